@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { EventEmitter } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Metadata, status } from '@grpc/grpc-js';
 import type { CallOptions, ServiceError } from '@grpc/grpc-js';
@@ -7,6 +7,9 @@ import { parseElectionName } from '@herald/core';
 import type { LeaderClaim } from '@herald/core';
 import { eventually, patienceMs } from '@herald/testbed';
 import { encodeRecord, readCaller } from '@herald/wire';
+import { systemClock } from '../clock.ts';
+import type { Clock } from '../clock.ts';
+import { VirtualClock } from '../memory/index.ts';
 import {
   deadlineIn,
   draw,
@@ -36,11 +39,12 @@ async function openOffice(
     readonly channel?: Record<string, unknown>;
     /** How long the Herald client looks for a leader. */
     readonly timeoutMs?: number;
+    readonly clock?: Clock;
   } = {},
 ): Promise<Office> {
-  const { channel: more, timeoutMs = patienceMs, ...rest } = options;
+  const { channel: more, clock = systemClock, timeoutMs = patienceMs, ...rest } = options;
   const [a, b, c] = await Promise.all(['a', 'b', 'c'].map((name) => startTicketServer(name)));
-  const world = startWorld({ timeoutMs });
+  const world = startWorld({ clock, timeoutMs });
   const channel = leaderChannel(world.client, rest);
   const stub = newStub(channel.target, { ...channel.options, ...more });
   const close = async (): Promise<void> => {
@@ -55,6 +59,23 @@ async function refused(call: Promise<unknown>): Promise<ServiceError> {
     () => assert.fail('the call was expected to fail'),
     (error: unknown) => error as ServiceError,
   );
+}
+
+/** A call that `a` has refused once. It waits for its next attempt until the test advances the clock. */
+async function refusedOnce(options: CallOptions = {}) {
+  const clock = new VirtualClock();
+  const office = await openOffice({ clock });
+  const { a, stub, world } = office;
+  world.elect(1, a.address, 10 * patienceMs);
+  a.refusal = refusalWith(undefined, 1_000);
+  await Promise.all([world.client.getLeader(), clock.advance(100)]);
+  const ticket = draw(stub, options);
+  const error = ticket.then(
+    () => undefined,
+    (thrown: unknown) => thrown as ServiceError,
+  );
+  await eventually('the refusal', () => world.client.stats().repeats === 1);
+  return { ...office, clock, ticket, error };
 }
 
 function reasonOf(error: ServiceError): unknown {
@@ -156,46 +177,58 @@ test('P2: NOT_LEADER with an older leader is not followed', async () => {
 });
 
 test('P5: a call that was refused while nobody leads goes to the successor', async () => {
-  await using office = await openOffice();
-  const { a, b, stub, world } = office;
-  world.elect(1, a.address);
-  a.refusal = refusalWith(undefined, 1_000);
-  const call = draw(stub);
-  await eventually('the refusal', () => a.seen.length === 1);
+  await using call = await refusedOnce();
+  const { a, b, clock, world } = call;
   world.resign(1);
-  await eventually('the vacancy', () => world.client.leader?.status === 'vacant');
+  await clock.advance(2_000);
+  assert.equal(world.client.leader?.status, 'vacant');
   world.elect(2, b.address);
-  assert.equal((await call).by, 'b');
+  await clock.advance(2_000);
+  assert.equal((await call.ticket).by, 'b');
   assert.equal(a.seen.length, 1);
 });
 
-test('P5: refusals are followed until the deadline, at the pace of a back-off', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
-  world.elect(1, a.address);
-  await draw(stub);
-  a.refusal = refusalWith();
-  // Until there is time for a refusal, however busy the machine is.
-  for (let timeoutMs = 500; ; timeoutMs *= 2) {
-    const startedAtMs = performance.now();
-    const error = await refused(draw(stub, { deadline: deadlineIn(timeoutMs) }));
-    const tookMs = performance.now() - startedAtMs;
-    assert.equal(error.code, status.DEADLINE_EXCEEDED);
-    assert.ok(tookMs >= timeoutMs - 50, `took ${String(tookMs)} ms`);
-    if (error.details.includes('refuses the work because it does not lead')) return;
-    assert.ok(timeoutMs < patienceMs, error.details);
-  }
-});
+const limitsOfCalls = [
+  {
+    title: 'with a deadline ends there, and names the refusal',
+    options: {},
+    limitMs: patienceMs,
+    code: status.DEADLINE_EXCEEDED,
+    details: (sent: string) => RegExp(`\\(sent ${sent}, refused last with: not the leader of`),
+  },
+  {
+    title: 'without a deadline ends with its refusal after 5 s',
+    options: { deadline: Infinity },
+    limitMs: 5_000,
+    code: status.FAILED_PRECONDITION,
+    details: (sent: string) => RegExp(`^not the leader of payments.* \\(sent ${sent}\\)$`),
+  },
+];
 
-test('P5: a refused call without a deadline ends with its refusal after 5 s', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
-  world.elect(1, a.address);
-  a.refusal = refusalWith();
-  const error = await refused(draw(stub, { deadline: Infinity }));
-  assert.equal(error.code, status.FAILED_PRECONDITION);
-  assert.match(error.details, /refuses the work because it does not lead.* within 5000 ms/);
-});
+for (const { title, options, limitMs, code, details } of limitsOfCalls) {
+  test(`P5: a refused call ${title}, if it waits for a leader`, async () => {
+    await using call = await refusedOnce(options);
+    call.world.resign(1);
+    assert.equal(await Promise.race([call.error, call.clock.advance(0.5 * limitMs)]), undefined);
+    const error = await Promise.race([call.error, call.clock.advance(0.5 * limitMs)]);
+    assert.equal(error?.code, code);
+    assert.match(error.details, details('once'));
+  });
+
+  test(`P5: a refused call ${title}, if its last attempt is refused late`, async () => {
+    await using call = await refusedOnce(options);
+    const { a, clock } = call;
+    const gate = new EventEmitter();
+    a.gate = once(gate, 'open').then(() => undefined);
+    await clock.advance(2_000);
+    await eventually('the second attempt', () => a.seen.length === 2);
+    await clock.advance(limitMs);
+    gate.emit('open');
+    const error = await call.error;
+    assert.equal(error?.code, code);
+    assert.match(error.details, details('2 times'));
+  });
+}
 
 test('while nobody leads calls fail at once with the reason, even if the old leader is connected', async () => {
   await using office = await openOffice();
@@ -324,33 +357,22 @@ test('a call that is cancelled after a refusal ends at once', async () => {
 });
 
 test('a refused call ends with its refusal if the client is closed', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
-  world.elect(1, a.address);
-  a.refusal = refusalWith(undefined, 1_000);
-  const call = refused(draw(stub));
-  await eventually('the refusal', () => world.client.leader !== undefined && a.seen.length === 1);
-  await world.client.close();
-  assert.equal((await call).code, status.FAILED_PRECONDITION);
-  assert.equal(a.seen.length, 1);
+  await using call = await refusedOnce();
+  await call.world.client.close();
+  assert.equal((await call.error)?.code, status.FAILED_PRECONDITION);
+  assert.equal(call.a.seen.length, 1);
 });
 
 test('a refused call ends with the call that it is part of', async () => {
-  await using office = await openOffice();
-  const { a, stub, world } = office;
-  world.elect(1, a.address);
-  a.refusal = refusalWith(undefined, 1_000);
   const parent = Object.assign(new EventEmitter(), {
     cancelled: false,
     getDeadline: () => deadlineIn(patienceMs),
   });
-  const options = { parent: parent as unknown as ServerSurfaceCall };
-  const call = refused(draw(stub, options));
-  await eventually('the refusal', () => world.client.leader !== undefined && a.seen.length === 1);
+  await using call = await refusedOnce({ parent: parent as unknown as ServerSurfaceCall });
   parent.cancelled = true;
-  const error = await call;
-  assert.equal(error.code, status.CANCELLED);
-  assert.equal(a.seen.length, 1);
+  await call.clock.advance(2_000);
+  assert.equal((await call.error)?.code, status.CANCELLED);
+  assert.equal(call.a.seen.length, 1);
 });
 
 test('calls of a closed client fail with the reason CLOSED', async () => {

@@ -17,7 +17,6 @@ import type {
   NextCall,
   StatusObject,
 } from '@grpc/grpc-js';
-import { messageOf } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
 import { systemClock } from '../clock.ts';
 import type { Election } from '../election.ts';
@@ -52,8 +51,10 @@ export class StubCall implements LowerCall {
   #isReadDue = false;
   /** grpc-js announces the lack of a unary answer by a message that is null. */
   #lacksAnswer = false;
-  /** Until the call is cancelled, or its time is up. */
-  #followsRefusals = true;
+  #isCancelled = false;
+  /** The status that a refusal ends the call with, once the search for the leader has failed. */
+  #finalStatusOf: ((refused: StatusObject) => StatusObject) | undefined;
+  #attempts = 0;
   /** The last refusal that was followed. */
   #refused: StatusObject | undefined;
   #sentAtMs = 0;
@@ -93,7 +94,7 @@ export class StubCall implements LowerCall {
   }
 
   cancelWithStatus(code: status, details: string): void {
-    this.#followsRefusals = false;
+    this.#isCancelled = true;
     if (this.#state === 'refused') {
       this.#end({ code, details, metadata: new Metadata() });
       if (this.#searching !== undefined) abort(this.#searching);
@@ -113,6 +114,7 @@ export class StubCall implements LowerCall {
   #run(): void {
     const call = this.#call;
     this.#state = 'running';
+    this.#attempts++;
     this.#lacksAnswer = false;
     this.#sentAtMs = systemClock.nowMs();
     call.start(this.#callerMetadata(), this.#listenerOf(call));
@@ -171,7 +173,7 @@ export class StubCall implements LowerCall {
       const roundTripMs = systemClock.nowMs() - this.#sentAtMs;
       election?.hear({ carried: refusal.known, endpoint: peer, roundTripMs });
     }
-    const mayFollow = this.#state === 'running' && this.#outbox.canReplay && this.#followsRefusals;
+    const mayFollow = this.#state === 'running' && this.#outbox.canReplay && !this.#isCancelled;
     if (!mayFollow || refusal === undefined || election?.electionName !== refusal.election) {
       this.#end(ended);
       return;
@@ -181,7 +183,8 @@ export class StubCall implements LowerCall {
     this.#state = 'refused';
     this.#refused = ended;
     this.#outbox.detach();
-    if (this.#searching === undefined) void this.#search(election, peer, error);
+    if (this.#finalStatusOf !== undefined) this.#end(this.#finalStatusOf(ended));
+    else if (this.#searching === undefined) void this.#search(election, peer, error);
     else this.#report(error);
   }
 
@@ -205,18 +208,18 @@ export class StubCall implements LowerCall {
         signal: searching.signal,
         timeoutMs: hasDeadline ? Math.max(1, leftMs) : defaults.timeoutMs,
       });
-    } catch (error) {
-      this.#followsRefusals = false;
-      const refused = this.#refused;
-      // Otherwise the call was cancelled, or is still running at a server.
-      if (this.#state !== 'refused' || refused === undefined) return;
-      const details = messageOf(error);
-      const isDeadlineOver = hasDeadline && !election.isClosed;
-      this.#end(
-        isDeadlineOver
-          ? { code: status.DEADLINE_EXCEEDED, details, metadata: new Metadata() }
-          : { ...refused, details },
-      );
+    } catch {
+      // The error of `withLeader` is not passed on: it takes an attempt that is under way for one that may have run.
+      this.#finalStatusOf = (refused) => {
+        if (election.isClosed) return refused;
+        if (!hasDeadline) return { ...refused, details: `${refused.details} (${this.#sent()})` };
+        const details = 'Deadline exceeded while the leader was looked for';
+        return { code: status.DEADLINE_EXCEEDED, details, metadata: new Metadata() };
+      };
+      // Otherwise the call was cancelled, or the answer to its last attempt decides.
+      if (this.#state === 'refused' && this.#refused !== undefined) {
+        this.#end(this.#finalStatusOf(this.#refused));
+      }
     }
   }
 
@@ -242,7 +245,18 @@ export class StubCall implements LowerCall {
     this.#outbox.detach();
     this.#report();
     if (this.#lacksAnswer) this.#listener.onReceiveMessage?.(null);
-    this.#listener.onReceiveStatus?.(ended);
+    this.#listener.onReceiveStatus?.(this.#explained(ended));
+  }
+
+  /** Adds the last refusal to a missed deadline, whether the search or gRPC noticed it first. */
+  #explained(ended: StatusObject): StatusObject {
+    if (this.#refused === undefined || ended.code !== status.DEADLINE_EXCEEDED) return ended;
+    const history = `${this.#sent()}, refused last with: ${this.#refused.details}`;
+    return { ...ended, details: `${ended.details} (${history})` };
+  }
+
+  #sent(): string {
+    return this.#attempts === 1 ? 'sent once' : `sent ${this.#attempts} times`;
   }
 
   #isUnderWay(): boolean {

@@ -103,7 +103,7 @@ export interface TicketServer extends AsyncDisposable {
   readonly seen: Metadata[];
   /** What it refuses calls with; `undefined`: it serves them. */
   refusal: NotLeader | undefined;
-  /** Calls are answered when this resolves. */
+  /** Calls are answered or refused when this resolves. */
   gate: Promise<void>;
   /** Of a stream: the answer comes, and then the refusal. */
   refusesLate: boolean;
@@ -125,12 +125,9 @@ export async function startTicketServer(by: string, at?: string): Promise<Ticket
   ): Promise<void> => {
     seen.push(metadata);
     const refused = refuse();
-    if (refused !== undefined) {
-      answer(refused);
-      return;
-    }
     await ticketServer.gate;
-    answer(null, { by, sent });
+    if (refused === undefined) answer(null, { by, sent });
+    else answer(refused);
   };
   const stream = (
     call: ServerWritableStream<string, Ticket> | ServerDuplexStream<string, Ticket>,
@@ -194,9 +191,9 @@ export interface World extends AsyncDisposable {
   resign(epoch: number): void;
 }
 
-/** A Herald client of one node, by the platform's clock. */
+/** A Herald client of one node, by default on the platform's clock. */
 export function startWorld(options: Partial<ClientOverOptions> = {}): World {
-  const network = new MemoryNetwork(systemClock);
+  const network = new MemoryNetwork(options.clock ?? systemClock);
   // Of all leaders in these tests, whether a node knows them or only a refusal names them.
   network.electors = Array.from({ length: 100 }, (_, epoch) => parseAddress(electorOf(epoch)));
   const client = createClientOver({
