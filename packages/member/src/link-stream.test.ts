@@ -4,7 +4,7 @@ import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/co
 import type { CloseCause, PushFrame } from '@herald/core';
 import { encodeRecord, gossipService, pushesProtocol } from '@herald/wire';
 import type { IncomingFrame, ReceivedMessage, SentMessage } from '@herald/wire';
-import { LinkStream, controlQueueMax } from './link-stream.ts';
+import { LinkStream, closeGraceMs, controlQueueMax } from './link-stream.ts';
 import type { FrameStream } from './link-stream.ts';
 import { leaderRecord } from './testing.ts';
 
@@ -161,6 +161,31 @@ describe('LinkStream', () => {
     );
   });
 
+  it('writes the frames that wait when it is closed, also to a blocked stream', async () => {
+    const { stream, link } = await blockedLink();
+    link.send({ kind: 'prune' });
+    link.send(push(7));
+    const closed = link.close();
+    assert.deepEqual(
+      stream.written.map(({ kind }) => kind),
+      ['graft', 'prune', 'push'],
+    );
+    stream.finish();
+    await closed;
+  });
+
+  it('is cancelled if its peer does not end its side in time', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const { stream, link } = await blockedLink();
+    const abort = t.mock.method(stream, 'abort');
+    const closed = link.close();
+    t.mock.timers.tick(closeGraceMs - 1);
+    assert.equal(abort.mock.callCount(), 0);
+    t.mock.timers.tick(1);
+    await closed;
+    assert.equal(abort.mock.callCount(), 1);
+  });
+
   it('reports its end once, and not after it was closed on this side', () => {
     const reasons: string[] = [];
     const open = (): { stream: BlockableStream; link: LinkStream } => {
@@ -173,7 +198,7 @@ describe('LinkStream', () => {
     first.stream.finish();
     assert.deepEqual(reasons, ['over']);
     const second = open();
-    second.link.close();
+    void second.link.close();
     second.stream.finish();
     assert.deepEqual(reasons, ['over']);
     assert.ok(second.stream.over);

@@ -47,7 +47,8 @@ export class LinkStream {
   #isFlushScheduled = false;
   #isBlocked = false;
   #isEnded = false;
-  #closing: NodeJS.Timeout | undefined;
+  /** Settles the promise of `close`. */
+  #finishClosing: (() => void) | undefined;
 
   constructor(stream: FrameStream, listener: LinkStreamListener) {
     this.#stream = stream;
@@ -63,7 +64,7 @@ export class LinkStream {
       this.#flush();
     });
     stream.onEnd((reason, cause) => {
-      clearTimeout(this.#closing);
+      this.#finishClosing?.();
       if (this.#isEnded) return;
       this.#isEnded = true;
       listener.ended(reason, cause);
@@ -87,29 +88,36 @@ export class LinkStream {
     return this.#controlFrames.length <= controlQueueMax;
   }
 
-  /** Ends the stream after the frames that wait. Neither frames nor the end are reported any more. */
-  close(): void {
+  /**
+   * Ends the stream after the frames that wait. Neither frames nor the end are reported any more. Resolves when the peer
+   * has read all and ended its side, or when the stream is cancelled after `closeGraceMs`.
+   */
+  async close(): Promise<void> {
     if (this.#isEnded) return;
-    this.#flush();
+    this.#flush({ isLast: true });
     this.#isEnded = true;
-    this.#stream.end();
-    this.#closing = setTimeout(() => {
-      this.#stream.abort();
-    }, closeGraceMs);
+    const grace = setTimeout(() => this.abort(), closeGraceMs);
+    await new Promise<void>((resolve) => {
+      this.#finishClosing = resolve;
+      this.#stream.end();
+    });
+    clearTimeout(grace);
   }
 
   /** Ends the stream at once. */
   abort(reason?: string): void {
-    clearTimeout(this.#closing);
+    this.#finishClosing?.();
     this.#isEnded = true;
     this.#stream.abort(reason);
   }
 
-  #flush(): void {
+  /** The last frames are written to a blocked stream, too: they are bounded, and may say that the member leaves. */
+  #flush({ isLast = false } = {}): void {
     this.#isFlushScheduled = false;
     // Pushes and other frames take turns: the greeting is first, and news of a leader never waits behind a list of
     // members.
-    for (let isPushNext = false; !this.#isBlocked && !this.#isEnded; isPushNext = !isPushNext) {
+    for (let isPushNext = false; !this.#isEnded; isPushNext = !isPushNext) {
+      if (this.#isBlocked && !isLast) return;
       const message = isPushNext
         ? (this.#takePushes() ?? this.#controlFrames.shift())
         : (this.#controlFrames.shift() ?? this.#takePushes());

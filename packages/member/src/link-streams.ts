@@ -102,20 +102,17 @@ export class LinkStreams {
 
   /** Ends a link after the frames that wait. */
   close(link: LinkId, reason: string): void {
-    this.#streams.get(link)?.close();
+    void this.#streams.get(link)?.close();
     this.#remove(link, reason);
   }
 
-  /** Ends all links after the frames that wait. The returned function ends those at once that are still open. */
-  closeAll(): () => void {
+  /** Ends all links after the frames that wait. Resolves when the last one has ended. */
+  async closeAll(): Promise<void> {
     this.#isClosed = true;
     this.#dialer.close();
     const streams = [...this.#streams.values()];
     this.#streams.clear();
-    for (const stream of streams) stream.close();
-    return () => {
-      for (const stream of streams) stream.abort();
-    };
+    await Promise.all(streams.map((stream) => stream.close()));
   }
 
   #add(link: LinkId, stream: FrameStream): void {

@@ -355,6 +355,16 @@ describe('a member over gRPC', () => {
     });
   });
 
+  it('a member that closes delivers its last frames over a link that it has dialled', async () => {
+    await using a = await startMember('a');
+    await using b = await startMember('b', { seeds: [a.address] });
+    await eventually('both know both', () => [a, b].every((m) => m.memberCounts().live === 2));
+    b.publish(leaderRecord(7));
+    await b.close();
+    await eventually('b is gone', () => a.memberCounts().live === 1);
+    assert.deepEqual({ left: a.memberCounts().left, epoch: epochOf(a) }, { left: 1, epoch: 7n });
+  });
+
   it('a port in use is named in the error', async () => {
     const blocker = createServer();
     await new Promise<void>((resolve) => blocker.listen(0, '127.0.0.1', resolve));
