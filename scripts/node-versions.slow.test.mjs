@@ -31,8 +31,10 @@ describe('tests of what is published', () => {
       // Inside of a test, Node's runner would report to that one.
       const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
       const options = { env, maxBuffer: 2 ** 28 };
-      const { stdout } = await execute(node, ['--test', ...files], options).catch((error) =>
-        assert.fail(error.stdout.slice(-8_000)),
+      // This reporter repeats the failures at its end.
+      const words = ['--test', '--test-reporter=spec', ...files];
+      const { stdout } = await execute(node, words, options).catch((error) =>
+        assert.fail(/failing tests:[^]*/.exec(error.stdout)?.[0] ?? error),
       );
       assert.match(stdout, /^. fail 0$/m);
     });

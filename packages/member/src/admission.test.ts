@@ -110,7 +110,7 @@ test('silent connections beyond the share of their address are closed, and close
   await Promise.all(silent.map((socket) => once(socket, 'connect')));
   const beyond = connect(port, '127.0.0.1').resume();
   beyond.on('error', () => undefined); // reset or ended, as it comes
-  await once(beyond, 'close');
+  await eventually('the fifth to be closed', () => beyond.closed);
   assert.equal(member.stats().connectionsRefused, 1);
   const other = await startMember('other', { seeds: [member.address] });
   await eventually('the other to be refused', () => member.stats().connectionsRefused > 1);
@@ -126,9 +126,8 @@ test('a member that closes ends silent connections, too', async () => {
   const silent = connect(port, '127.0.0.1').resume();
   silent.on('error', () => undefined); // reset or ended, as it comes
   await once(silent, 'connect');
-  const closed = once(silent, 'close');
   await member.close();
-  await closed;
+  await eventually('the connection to be closed', () => silent.closed);
 });
 
 /** An admission whose clock stands, and what it says of one more link of an address, which greets at once. */

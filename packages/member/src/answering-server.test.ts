@@ -117,8 +117,7 @@ it('P6: unread answers are bounded in all, and a connection that ends frees its 
 it('P6: a connection whose answer is not read in time is closed', async () => {
   await using here = await stage({ readTimeoutMs: 50 });
   const idle = here.connect();
-  const closed = once(idle, 'close');
   ask(idle);
-  await closed;
+  await eventually('the connection to be closed or reset', () => idle.destroyed);
   await eventually('nothing waits', () => here.server.unreadBytes === 0);
 });

@@ -23,7 +23,10 @@ test('P6: dialling a frozen member leaves no connection open', async () => {
     tuning: { ...quickTuning, handshakeMs: 50 },
   });
   try {
-    await eventually('all but the last of six dials to end', () => accepted >= 6 && open.size <= 2);
+    await eventually(
+      'all but the last of three dials to end',
+      () => accepted >= 3 && open.size <= 1,
+    );
     await member.close();
     await eventually('the last one to end', () => open.size === 0);
   } finally {

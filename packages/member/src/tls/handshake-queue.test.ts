@@ -4,11 +4,9 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, describe, it } from 'node:test';
-import { eventually } from '@herald/testbed';
+import { eventually, patienceMs } from '@herald/testbed';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { GiveUpReason, HandshakeQueueOptions } from './handshake-queue.ts';
-
-const long = { holdMs: 60_000, patienceMs: 60_000 };
 
 /** Somebody whose turn came: what it said, and what ends its handshake. */
 interface Turn {
@@ -41,7 +39,7 @@ class Door implements AsyncDisposable {
   }
 
   static async open(options: Partial<HandshakeQueueOptions> = {}): Promise<Door> {
-    const door = new Door({ ...long, ...options });
+    const door = new Door({ slotMs: patienceMs, timeoutMs: patienceMs, ...options });
     door.#server.listen(0, '127.0.0.1');
     await once(door.#server, 'listening');
     return door;

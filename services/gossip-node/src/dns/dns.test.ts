@@ -12,7 +12,7 @@ import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { decode, encode } from 'dns-packet';
 import type { Answer, Packet, RecordType } from 'dns-packet';
-import { patienceMs } from '@herald/testbed';
+import { eventually, patienceMs } from '@herald/testbed';
 import { createGossipNode } from '../gossip-node.ts';
 import { answerQuestion, rcodes } from './answer.ts';
 import type { DnsSource } from './answer.ts';
@@ -266,7 +266,7 @@ describe('P9: who leads, over DNS', () => {
       const tcp = connect(node.port, '127.0.0.1').resume();
       tcp.on('error', () => undefined); // reset or ended, as it comes
       tcp.write(Buffer.concat(Array.from({ length: count + 1 }, () => framed)));
-      await once(tcp, 'close');
+      await eventually('the connection to be closed', () => tcp.closed);
       return (node.dns.answers['NOERROR'] ?? 0) - before;
     };
     const { burst, perSecond } = dnsLimits.questionsPerAddress;
