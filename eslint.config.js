@@ -13,7 +13,8 @@ import tseslint from 'typescript-eslint';
  * package.json names.
  */
 const layers = [
-  ['core', 'page', 'testbed'],
+  ['testbed'],
+  ['core', 'page'],
   ['wire'],
   ['member', 'client', 'program'],
   ['gossip-node', 'certs', 'simulator'],
@@ -41,6 +42,12 @@ const arrows = layers.flatMap((layer, level) =>
         message: 'Import another package by its name.',
       },
     ];
+    if (name !== 'testbed') {
+      patterns.push({
+        regex: '^fast-check$',
+        message: 'Import @herald/testbed/properties, which has a seed.',
+      });
+    }
     if (!usesGrpc.test(name)) {
       patterns.push({ regex: '^(@grpc/|grpc-)', message: `${name} does not speak gRPC.` });
     }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters, styleText } from 'node:util';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { formatTable, listNames, toLine } from './output.ts';
 import type { Screen } from './output.ts';
 

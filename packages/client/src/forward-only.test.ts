@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareVersions } from '@herald/core';
 import type { LeaderRecord, Version } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { HeraldClientError } from './errors.ts';
 import type { Observation } from './belief.ts';
 import type { MemoryBehaviour } from './memory/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { RetryPolicy } from './retry-policy.ts';
 import { clientLimits, defaults, endpointTuning } from './tuning.ts';
 

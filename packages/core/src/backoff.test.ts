@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { Backoff } from './backoff.ts';
 import { seededRandom } from './random.ts';
 

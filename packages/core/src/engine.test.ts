@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { arbitraryRun, shellAfter } from './test-support/checked-shell.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { TokenBucket } from './token-bucket.ts';
 
 test('a token bucket lets no more through than its burst and its rate, whenever it is asked', () => {

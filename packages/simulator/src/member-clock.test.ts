@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { seededRandom } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { MemberClock } from './member-clock.ts';
 

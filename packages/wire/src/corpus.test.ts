@@ -7,7 +7,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import type { Frame } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { WireError } from './errors.ts';
 import { decodeFrame } from './gossip-messages.ts';
 import { decodeMessage, encodeMessage } from './link-messages.ts';

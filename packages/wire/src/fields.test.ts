@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { checkLine, printableText } from './fields.ts';
 
 describe('text that others chose', () => {

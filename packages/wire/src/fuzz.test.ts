@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import type { Frame, LeaderRecord } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import { WireError } from './errors.ts';
 import { decodeFrame, encodeFrame } from './gossip-messages.ts';
 import type { UnknownFrame } from './gossip-messages.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { credentials, Metadata, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
-import fc from 'fast-check';
 import { limits, parseElectionName, parseNodeId } from '@herald/core';
 import type { Version } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import {
   addElectorService,
   callerMetadata,

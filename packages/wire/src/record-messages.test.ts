@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import { limits, parseElectionName, parseNodeId } from '@herald/core';
 import type { Leader, LeaderClaim, LeaderRecord, Version } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import { rawCodec } from './proto.ts';
 import { decodeRecord, encodeRecord } from './record-messages.ts';
 import * as arbitrary from './test-support/arbitraries.ts';

@@ -23,9 +23,9 @@ import type {
   ServiceError,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import fc from 'fast-check';
 import { limits, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import type { Frame } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import {
   addElectorService,
   addNodeService,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { Outbox, replayMessagesMax } from './outbox.ts';
 import type { LowerCall, MessageContext } from './outbox.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { link1, payments, push, sealed, sent, version } from '../test-support/fixtures.ts';
 import type { DigestFrame } from '../frames.ts';

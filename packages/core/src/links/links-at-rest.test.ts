@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { Bench, Wire, contacts, ofKind } from '../test-support/fixtures.ts';
 import { defaultTuning } from '../tuning.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { InvalidValueError } from '../errors.ts';
 import { contact, member } from '../test-support/fixtures.ts';

@@ -1,7 +1,7 @@
 /** Arbitrary inputs for an engine, and a shell that checks after each of them all that must hold. */
 import assert from 'node:assert/strict';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import type { Contact, Role } from '../contact.ts';
 import type { CloseCause, Effect, Input } from '../effects.ts';

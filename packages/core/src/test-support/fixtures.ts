@@ -1,7 +1,7 @@
 /** What the tests of the core share: records and contacts, one engine on a bench, several on a wire. */
 import assert from 'node:assert/strict';
 
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import type { Contact, Role } from '../contact.ts';
 import type { CloseCause, Effect, Input } from '../effects.ts';

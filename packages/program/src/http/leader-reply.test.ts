@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
 import { formatVersion, limits, parseElectionName, parseNodeId } from '@herald/core';
 import type { LeaderClaim, Version } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import { toJson } from './json.ts';
 import {
   cacheHeaders,

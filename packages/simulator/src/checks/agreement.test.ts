@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 
 import { memberState, parseAddress, parseNodeId } from '@herald/core';
 import type { Contact, Effect, Engine, MemberView, NodeId } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 
 import { Agreement } from './agreement.ts';
 import { BrokenPromise } from './broken-promise.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { createPublicKey, verify } from 'node:crypto';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
 import { parseClusterName } from '@herald/core';
 import type { SealedRecord } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import { WireError } from '../errors.ts';
 import { decodeRecord, encodeRecord } from '../record-messages.ts';
 import * as arbitrary from '../test-support/arbitraries.ts';
@@ -103,6 +103,7 @@ describe('P7: a trust set', () => {
     const [record] = fc.sample(arbitrary.leaderRecord, 1);
     assert.ok(record !== undefined);
     const { bytes, keyId, signature } = encodeRecord(record, signer);
+    const intact = Buffer.from(signature);
     const first = decodeRecord(bytes, keyId, signature);
     assert.equal(trust.objectionTo(first), undefined);
     const second = decodeRecord(Buffer.from(bytes), keyId, Buffer.from(signature));
@@ -111,6 +112,8 @@ describe('P7: a trust set', () => {
     first.signature.fill(0);
     assert.equal(trust.objectionTo(second), undefined);
     assert.equal(trusting(mine).objectionTo(second), 'bad-signature');
+    // The decoder hands the same object to other tests.
+    first.signature.set(intact);
   });
 
   it('is replaced while old and new keys overlap, so that nothing is refused on the way', () => {

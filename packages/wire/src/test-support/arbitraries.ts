@@ -1,5 +1,4 @@
 /** Arbitrary valid values of the domain, for property tests; limit values and odd names included. */
-import fc from 'fast-check';
 import {
   limits,
   memberState,
@@ -24,6 +23,7 @@ import type {
   SealedRecord,
   Version,
 } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import { encodeRecord } from '../index.ts';
 import type {
   CarriedRecord,

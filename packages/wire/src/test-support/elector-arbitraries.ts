@@ -1,6 +1,6 @@
 /** Arbitrary questions and orders to an elector, and its answers, for property tests. */
-import fc from 'fast-check';
 import { limits } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
 import {
   electionName,
   leaderAnswer,

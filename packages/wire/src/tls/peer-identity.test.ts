@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseClusterName } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { electorService, gossipService, nodeService } from '../services.ts';
 import { discoveryPath } from '../discovery.ts';
 import { accessRefusal, rolesFor } from './access.ts';

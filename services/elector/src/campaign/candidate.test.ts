@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { checkProfile, formatCandidate, readCandidate, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 

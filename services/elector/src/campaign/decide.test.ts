@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { compareVersions, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { HeldRecord, LeaderRecord, Version } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { formatCandidate, readCandidate } from './candidate.ts';
 import { decide, hasSuccessor, isUrgent, renewalOf, versionOf, vouchedForMs } from './decide.ts';
 import type { OwnKey, ThisElector, Step } from './decide.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import type { EtcdKey, KeysRead } from '../etcd/etcd.ts';
 import { ElectionCache } from './election-cache.ts';
 
@@ -97,7 +97,6 @@ describe('the lines of all elections', () => {
           assert.equal(described(lines, a), store.line('a'));
         }
       }),
-      { seed: 24 },
     );
   });
 

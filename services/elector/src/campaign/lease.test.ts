@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { pace } from '../config.ts';
 import { Lease, Bid } from './lease.ts';
 

@@ -6,7 +6,7 @@ import { createLogger } from '@herald/program/log';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, startHerald, startProgram } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
 import { MemoryTier } from '../testing/memory-tier.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import { ElectorError } from '../errors.ts';
 import { compareTokens, fence } from './fence.ts';
 import type { FencingToken } from './fence.ts';

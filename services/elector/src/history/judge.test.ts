@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Version } from '@herald/core';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import type { HistoryRead } from '../etcd/etcd.ts';
 import {
   formatLostMark,

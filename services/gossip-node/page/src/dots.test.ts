@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '@herald/testbed/properties';
 import type { CensusEntry } from './contract.ts';
 import { dotsOf } from './dots.ts';
 import { madeUpFleet } from './test-support/made-up-fleet.ts';
