@@ -19,14 +19,18 @@ import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
 import { assemblePackage } from './pack.mjs';
 
-/** Most files wait half of their time: four of them fill two cores. */
-const CONCURRENCY = 4;
+/** Most files wait half of their time or more. Slow ones start whole clusters and compilers. */
+const CONCURRENCY = { fast: 6, slow: 4 };
 
 /** Ends a file that hangs. Each test has its own deadlines, far below. */
 const TIMEOUT_MS = 15 * 60_000;
 
 const options = { all: { type: 'boolean' }, slow: { type: 'boolean' } };
 const { values, positionals: filters } = parseArgs({ options, allowPositionals: true });
+
+const isFast = !values.all && !values.slow;
+// The fast tests download nothing, and each of their processes would parse these certificates at its start.
+if (isFast) delete process.env.NODE_EXTRA_CA_CERTS;
 
 // Integration tests first: they take longest, and none shall be left to run alone at the end.
 const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -46,7 +50,7 @@ const hasEngine = inContainers.length > 0 && spawnSync('docker', ['info']).statu
 const alone = files.filter((path) => path.includes('.timing.'));
 const together = files.filter((path) => !alone.includes(path) && !inContainers.includes(path));
 const groups = [
-  { paths: together, concurrency: CONCURRENCY },
+  { paths: together, concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
   { paths: [...alone, ...(hasEngine ? inContainers : [])], concurrency: 1 },
 ];
 
