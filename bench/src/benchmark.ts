@@ -9,7 +9,7 @@ import { defineCommand, parsedBy, wholeNumber } from '@herald/program';
 import type { Command, ListedCommand, OptionTable, ParsedOptions } from '@herald/program';
 import { findEtcd } from '@herald/testbed';
 import { circumstancesOf, markdownTable, tableOf } from './figures.ts';
-import type { Figures, Table } from './figures.ts';
+import type { FigureRows, Table } from './figures.ts';
 
 /** Hundreds of processes and connections have to end. */
 const shutdownTimeoutMs = 9_000;
@@ -17,14 +17,14 @@ const shutdownTimeoutMs = 9_000;
 const timeoutMs = 180_000;
 
 /** What `--json` writes. */
-export interface Report {
+export interface BenchReport {
   /** When and on what it was measured. */
   readonly caption: string;
   readonly table: Table;
 }
 
 /** What a benchmark is given to measure with. */
-export class Bench<Options = unknown> {
+export class BenchContext<Options = unknown> {
   readonly options: Options;
   readonly signal: AbortSignal;
   /** For whatever is waited for. */
@@ -53,7 +53,7 @@ export class Bench<Options = unknown> {
   /** Measures one side after the other, so that none is there while another one is measured. */
   async compare<Side>(
     sides: Readonly<Record<string, () => Promise<Side>>>,
-    figures: Figures<Side>,
+    figures: FigureRows<Side>,
   ): Promise<Table> {
     const measured: Record<string, Side> = {};
     for (const [name, measure] of Object.entries(sides)) {
@@ -67,7 +67,7 @@ export class Bench<Options = unknown> {
     const etcd = await findEtcd();
     const version = etcd.kind === 'docker' ? `of ${etcd.image}` : etcd.version;
     const { date, machine } = circumstancesOf(version);
-    const report: Report = { caption: `Measured on ${date}: ${machine}.`, table };
+    const report: BenchReport = { caption: `Measured on ${date}: ${machine}.`, table };
     this.#terminal.line(`\n${markdownTable(table)}\n\n${report.caption}\n`);
     if (file !== undefined) await writeFile(file, JSON.stringify(report, undefined, 2));
   }
@@ -78,7 +78,7 @@ export function defineBenchmark<const Options extends OptionTable>({
   options,
   ...command
 }: Pick<Command<Options>, 'name' | 'description' | 'options'> & {
-  readonly run: (bench: Bench<ParsedOptions<Options>>) => Promise<Table>;
+  readonly run: (bench: BenchContext<ParsedOptions<Options>>) => Promise<Table>;
 }): ListedCommand {
   const { name, description: summary } = command;
   const benchmark = defineCommand({
@@ -90,7 +90,7 @@ export function defineBenchmark<const Options extends OptionTable>({
       const own = given as unknown as ParsedOptions<Options> & { readonly json?: string };
       // As many wait for it as there are processes.
       setMaxListeners(0, signal);
-      const bench = new Bench(name, own, signal);
+      const bench = new BenchContext(name, own, signal);
       await bench.report(await run(bench), own.json);
     },
   });

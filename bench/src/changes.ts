@@ -6,7 +6,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, openEtcd, TestbedError } from '@herald/testbed';
 import type { EtcdCluster } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
-import type { Bench } from './benchmark.ts';
+import type { BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
 import { grouped, median } from './figures.ts';
 import { Followers } from './followers.ts';
@@ -23,7 +23,7 @@ interface Measured {
   readonly connections: number | undefined;
 }
 
-type Plan = Bench<{ readonly nodes: number; readonly changes: number }>;
+type Plan = BenchContext<{ readonly nodes: number; readonly changes: number }>;
 
 export const changes = defineBenchmark({
   name: 'changes',
@@ -87,8 +87,12 @@ async function measureWatchers(bench: Plan, etcd: EtcdCluster): Promise<Measured
     await writer.write(id);
     await delay(quietMs);
     const limits = { ...bench.limits, pollMs: quietMs };
-    const told = await eventually('all watchers to know', () => followers.sinceWhen(id), limits);
-    return spreadOf(told.map((atMs) => atMs - sentMs));
+    const arrivalsMs = await eventually(
+      'all watchers to know',
+      () => followers.sinceWhen(id),
+      limits,
+    );
+    return spreadOf(arrivalsMs.map((atMs) => atMs - sentMs));
   });
   return { changes: measured, connections };
 }

@@ -6,7 +6,7 @@ import { labNames, readKeys } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { defineBenchmark } from './benchmark.ts';
-import type { Bench } from './benchmark.ts';
+import type { BenchContext } from './benchmark.ts';
 import { grouped, timeAt } from './figures.ts';
 
 const warmUpMs = 500;
@@ -44,7 +44,7 @@ export const client = defineBenchmark({
     ),
 });
 
-async function measure(bench: Bench, insecure: boolean) {
+async function measure(bench: BenchContext, insecure: boolean) {
   await using lab = await bench.startLab({ nodes: 3, electors: 1, insecure });
   await using one = lab.createClient();
   return {

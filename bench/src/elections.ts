@@ -15,7 +15,7 @@ import {
 } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
-import type { Bench } from './benchmark.ts';
+import type { BenchContext } from './benchmark.ts';
 import type { ElectorWorker } from './elector-worker.ts';
 import { grouped, withUnit } from './figures.ts';
 
@@ -88,7 +88,10 @@ function buildConcurrency(file: string): Side | undefined {
   };
 }
 
-async function measure(side: Side, { options, signal }: Bench<{ readonly elections: number }>) {
+async function measure(
+  side: Side,
+  { options, signal }: BenchContext<{ readonly elections: number }>,
+) {
   const wanted = options.elections;
   const contenders: Contender[] = [];
   const countLed = (): Promise<number[]> =>

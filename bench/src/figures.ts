@@ -9,12 +9,12 @@ export type Table = readonly (readonly string[])[];
 export const unknown = '–';
 
 /** What is shown of each side, by the name of its row. */
-export type Figures<Side> = Readonly<Record<string, (side: Side) => string>>;
+export type FigureRows<Side> = Readonly<Record<string, (side: Side) => string>>;
 
 /** A column for each side, and a row for each figure. */
 export function tableOf<Side>(
   sides: Readonly<Record<string, Side>>,
-  figures: Figures<Side>,
+  figures: FigureRows<Side>,
   corner = '',
 ): Table {
   return [

@@ -23,7 +23,7 @@ export interface Statement {
 }
 
 /** Whom followers ask. */
-export interface Target {
+export interface FollowedCluster {
   readonly etcd: EtcdTarget;
   /** Nodes that clients of Herald are given. */
   readonly nodes?: readonly string[];
@@ -49,7 +49,7 @@ const promptMs = 50;
 const followers: { readonly way: Way; readonly statements: Statement[] }[] = [];
 let ownNodeUrl = '';
 
-const follow: Readonly<Record<Way, (target: Target, tell: Tell) => Promise<void>>> = {
+const follow: Readonly<Record<Way, (target: FollowedCluster, tell: Tell) => Promise<void>>> = {
   'plain-watch': ({ etcd }, tell) => watchKeys(etcd, false, tell),
   'careful-watch': ({ etcd }, tell) => watchKeys(etcd, true, tell),
   'election-observe': ({ etcd }, tell) => observeElection(etcd, tell),
@@ -65,7 +65,7 @@ const follow: Readonly<Record<Way, (target: Target, tell: Tell) => Promise<void>
 };
 
 /** Resolves when etcd has confirmed its watch. Herald's clients are on their way by then. */
-async function begin(way: Way, target: Target): Promise<void> {
+async function begin(way: Way, target: FollowedCluster): Promise<void> {
   const statements: Statement[] = [];
   followers.push({ way, statements });
   const following = follow[way](target, (leaderId) => {
@@ -76,7 +76,7 @@ async function begin(way: Way, target: Target): Promise<void> {
   if (!way.startsWith('herald-')) await following;
 }
 
-function open({ nodes = [] }: Target): Client {
+function open({ nodes = [] }: FollowedCluster): Client {
   const seeds = pickSome(nodes, seedsOfClient, Math.random);
   return createClient({ seeds, election, insecure: true });
 }
@@ -119,11 +119,11 @@ async function startNode({ port, advertise, httpPort }: ObserverPlace, seeds: re
 }
 
 const functions = {
-  follow: async (way: Way, count: number, target: Target) => {
+  follow: async (way: Way, count: number, target: FollowedCluster) => {
     await Promise.all(Array.from({ length: count }, () => begin(way, target)));
   },
   /** Follows in every way at once, as a machine of its own does. */
-  observe: async (place: ObserverPlace, target: Target) => {
+  observe: async (place: ObserverPlace, target: FollowedCluster) => {
     dialThrough(place.linePort);
     await startNode(place, target.nodes ?? []);
     await atLastHost(() => Promise.all(allWays.map((way) => begin(way, target))));

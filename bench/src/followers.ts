@@ -1,6 +1,6 @@
 /** Many clients that follow the leader, in a few processes of their own. */
 import { Worker } from '@herald/testbed';
-import type { FollowerWorker, Target } from './follower-worker.ts';
+import type { FollowerWorker, FollowedCluster } from './follower-worker.ts';
 import type { Way } from './ways.ts';
 
 /** How they come is not what is measured. */
@@ -20,7 +20,7 @@ export class Followers implements AsyncDisposable {
   }
 
   /** So many more that follow the leader in this way. */
-  async follow(way: Way, count: number, target: Target): Promise<void> {
+  async follow(way: Way, count: number, target: FollowedCluster): Promise<void> {
     for (let open = 0; open < count; open += openedAtOnce) {
       const worker = this.#workers[(open / openedAtOnce) % this.#workers.length];
       await worker?.call('follow', way, Math.min(openedAtOnce, count - open), target);

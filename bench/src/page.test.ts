@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { runHere } from '@herald/program/testing';
 import { temporaryFolder } from '@herald/testbed';
-import type { Report } from './benchmark.ts';
+import type { BenchReport } from './benchmark.ts';
 import { program } from './program.ts';
 
 const page = `# Figures
@@ -21,7 +21,7 @@ Between.
 <!-- end of what was measured -->
 `;
 
-const reports: Readonly<Record<string, Report>> = {
+const reports: Readonly<Record<string, BenchReport>> = {
   'crashes-nodes-3': {
     caption: 'On 2 cores.',
     table: [

@@ -14,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { defineCommand, ProcessError, text } from '@herald/program';
 import type { ListedCommand } from '@herald/program';
 import { temporaryFolder } from '@herald/testbed';
-import type { Report } from './benchmark.ts';
+import type { BenchReport } from './benchmark.ts';
 import { joined, markdownTable } from './figures.ts';
 
 const marked = /(<!-- table (\w+): (.+?) -->\n)[^]*?(<!-- end of what was measured -->)/g;
@@ -54,7 +54,7 @@ const command = defineCommand({
     await mkdir(folder, { recursive: true });
     for (const [, begin = '', table = '', commands = ''] of places) {
       if (names.length > 0 && !names.includes(table)) continue;
-      const reports: Report[] = [];
+      const reports: BenchReport[] = [];
       for (const each of commands.split('; ')) reports.push(await measure(each, folder, signal));
       const captions = new Set(reports.map(({ caption }) => caption));
       const tables = markdownTable(joined(reports.map((report) => report.table)));
@@ -78,7 +78,7 @@ export const page: ListedCommand = {
 };
 
 /** In a process of its own: what one benchmark leaves in memory would slow down the next. */
-async function measure(words: string, folder: string, signal: AbortSignal): Promise<Report> {
+async function measure(words: string, folder: string, signal: AbortSignal): Promise<BenchReport> {
   const file = join(folder, `${words.replaceAll(/[^\w]+/g, '-')}.json`);
   if (!existsSync(file)) {
     const main = fileURLToPath(new URL('./main.js', import.meta.url));
@@ -88,5 +88,5 @@ async function measure(words: string, folder: string, signal: AbortSignal): Prom
     if (code !== 0)
       throw new ProcessError('FAILED', `${words} ended with exit code ${code ?? '-'}`);
   }
-  return JSON.parse(await readFile(file, 'utf8')) as Report;
+  return JSON.parse(await readFile(file, 'utf8')) as BenchReport;
 }

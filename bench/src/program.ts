@@ -1,6 +1,6 @@
 /** `npm run bench`: lists the benchmarks, and runs the one that is named. */
 import { heraldVersion } from '@herald/program';
-import type { Program } from '@herald/program';
+import type { ProgramDefinition } from '@herald/program';
 import { changes } from './changes.ts';
 import { client } from './client.ts';
 import { crashes } from './crashes.ts';
@@ -12,7 +12,7 @@ import { staleness } from './staleness/staleness.ts';
 import { start } from './start.ts';
 import { storm } from './storm.ts';
 
-export const program: Program = {
+export const program: ProgramDefinition = {
   name: 'npm run bench --',
   summary: 'Measures Herald on this machine, beside what one would do without it.',
   version: heraldVersion,

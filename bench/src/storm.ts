@@ -8,7 +8,7 @@ import type { Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, totalUsage } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
-import type { Bench } from './benchmark.ts';
+import type { BenchContext } from './benchmark.ts';
 import { grouped, timeAt, unknown, withUnit } from './figures.ts';
 import { Followers } from './followers.ts';
 import type { Way } from './ways.ts';
@@ -63,7 +63,7 @@ export const storm = defineBenchmark({
   },
 });
 
-async function play(bench: Bench, way: Way, clients: number): Promise<Figures> {
+async function play(bench: BenchContext, way: Way, clients: number): Promise<Figures> {
   await using etcd = await startEtcd(bench);
   await using lab = await bench.startLab({ etcd, nodes, nodesPerProcess: 1, insecure: true });
   await using followers = new Followers(followerProcesses);
@@ -81,9 +81,9 @@ async function play(bench: Bench, way: Way, clients: number): Promise<Figures> {
 class Storm {
   readonly #lab: Lab;
   readonly #followers: Followers;
-  readonly #limits: Bench['limits'];
+  readonly #limits: BenchContext['limits'];
 
-  constructor(lab: Lab, followers: Followers, limits: Bench['limits']) {
+  constructor(lab: Lab, followers: Followers, limits: BenchContext['limits']) {
     this.#lab = lab;
     this.#followers = followers;
     this.#limits = limits;

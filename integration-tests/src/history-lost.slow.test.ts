@@ -27,7 +27,7 @@ test('P2: etcd was replaced: electors refuse, one command, and all goes on', asy
   const trouble = (await cluster.status(id))?.trouble ?? '';
   assert.ok(trouble.includes(`herald lineage raise --elector ${elector} --`), trouble);
   for (const each of cluster.nodeIds) {
-    const { epoch } = cluster.node(each).told?.record?.version ?? {};
+    const { epoch } = cluster.node(each).lastAnswer?.record?.version ?? {};
     assert.ok(epoch !== undefined && epoch >= before.epoch, 'what was known is still known');
   }
 

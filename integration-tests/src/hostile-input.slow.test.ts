@@ -14,7 +14,7 @@ import { limits } from '@herald/core';
 import { eventually, patienceMs, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { Attacker, field, framed, hello, numberField } from './support/attacker.ts';
-import type { Target } from './support/attacker.ts';
+import type { AttackedMember } from './support/attacker.ts';
 
 const election = 'payments';
 const cluster = 'hostile';
@@ -163,7 +163,7 @@ const attacks: Readonly<Record<string, Attack>> = {
 
 describe('P6: hostile input, at a node and an elector at once', () => {
   let etcd: EtcdServer;
-  const targets: Target[] = [];
+  const targets: AttackedMember[] = [];
 
   before(async () => {
     etcd = await startEtcd();
@@ -188,7 +188,10 @@ describe('P6: hostile input, at a node and an elector at once', () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  async function startTarget(kind: 'elector' | 'node', flags: readonly string[]): Promise<Target> {
+  async function startTarget(
+    kind: 'elector' | 'node',
+    flags: readonly string[],
+  ): Promise<AttackedMember> {
     const program = startHerald([kind, '--id', kind, ...flags]);
     const { address } = await program.logged(`${kind} ready`);
     const { url } = await program.logged('HTTP server ready');
@@ -208,7 +211,7 @@ describe('P6: hostile input, at a node and an elector at once', () => {
   });
 });
 
-async function crowd(target: Target): Promise<void> {
+async function crowd(target: AttackedMember): Promise<void> {
   await using client = createClient({
     seeds: [target.grpc],
     election,
@@ -235,7 +238,7 @@ async function crowd(target: Target): Promise<void> {
 }
 
 /** It answers meanwhile, and afterwards nothing is left of the attack. */
-async function withstand(target: Target, attack: Attack): Promise<void> {
+async function withstand(target: AttackedMember, attack: Attack): Promise<void> {
   const before = await leaderAt(target);
   const bytesBefore = await residentBytes(target);
   {
@@ -260,7 +263,7 @@ async function withstand(target: Target, attack: Attack): Promise<void> {
 }
 
 /** Who leads, asked as a client does. */
-async function leaderAt(target: Target): Promise<LeaderResult> {
+async function leaderAt(target: AttackedMember): Promise<LeaderResult> {
   await using client = createClient({
     seeds: [target.grpc],
     election,
@@ -278,11 +281,11 @@ function assertUnmoved(before: LeaderResult, after: LeaderResult): void {
   assert.ok(moved >= 0n && moved < 20n, `from epoch ${before.epoch} to ${after.epoch}`);
 }
 
-async function residentBytes({ program }: Target): Promise<number> {
+async function residentBytes({ program }: AttackedMember): Promise<number> {
   const status = await readFile(`/proc/${String(program.pid)}/status`, 'utf8');
   return Number(/VmRSS:\s+(\d+) kB/.exec(status)?.[1] ?? 0) * 1_024;
 }
 
-async function handleCount({ program }: Target): Promise<number> {
+async function handleCount({ program }: AttackedMember): Promise<number> {
   return (await readdir(`/proc/${String(program.pid)}/fd`)).length;
 }

@@ -5,7 +5,7 @@ import type { Lab } from '@herald/lab';
 import type { EtcdMember } from '@herald/testbed';
 
 /** What an event may touch. All of it is brought back afterwards. */
-export interface Scene {
+export interface StalenessScene {
   readonly lab: Lab;
   /** The servers that the observer listens to: a member of etcd, and a node or two. */
   readonly watched: readonly {
@@ -21,7 +21,7 @@ export interface StalenessEvent {
   readonly title: string;
   /** For how long Herald may name the leader that is gone. */
   readonly limitMs: number;
-  readonly act: (scene: Scene) => Promise<unknown>;
+  readonly act: (scene: StalenessScene) => Promise<unknown>;
 }
 
 /** For an answer on its way. */

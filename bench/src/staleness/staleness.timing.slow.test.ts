@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench } from '../benchmark.ts';
+import { BenchContext } from '../benchmark.ts';
 import { events } from './events.ts';
 import type { StalenessEvent } from './events.ts';
 import { findBreaches } from './judge.ts';
@@ -11,7 +11,7 @@ import { measureStaleness } from './watch-event.ts';
 const runsMax = 3;
 
 test('P4: Herald names no leader for longer than it may after it is gone', async ({ signal }) => {
-  const bench = new Bench('staleness', {}, signal);
+  const bench = new BenchContext('staleness', {}, signal);
   const { etcdDown, leaderKilled, stepDown, watchedServerStopped } = events;
   // One for each limit. The others take as long again.
   let played: StalenessEvent[] = [stepDown, leaderKilled, watchedServerStopped, etcdDown];

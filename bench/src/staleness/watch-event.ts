@@ -15,10 +15,10 @@ import {
   takeFreePorts,
 } from '@herald/testbed';
 import type { EtcdMember } from '@herald/testbed';
-import type { Bench } from '../benchmark.ts';
+import type { BenchContext } from '../benchmark.ts';
 import { startFollowers } from '../followers.ts';
 import type { ObserverPlace } from '../follower-worker.ts';
-import type { Scene, StalenessEvent } from './events.ts';
+import type { StalenessScene, StalenessEvent } from './events.ts';
 import { judge } from './judge.ts';
 import type { StalenessVerdict } from './judge.ts';
 
@@ -32,12 +32,12 @@ interface Stage {
   /** Of etcd: at which the observer opens its watches. */
   readonly watchedMember: EtcdMember;
   readonly place: ObserverPlace;
-  readonly silence: Scene['silence'];
+  readonly silence: StalenessScene['silence'];
   readonly signal: AbortSignal;
 }
 
 export async function measureStaleness(
-  bench: Bench,
+  bench: BenchContext,
   events: readonly StalenessEvent[],
   runs: number,
 ): Promise<readonly StalenessVerdict[]> {
@@ -55,7 +55,7 @@ export async function measureStaleness(
   await using inbound = await TcpProxy.start(`http://${labNames.host}:${port}`);
   const advertise = new URL(inbound.endpoint).host;
   const place = { port, httpPort, advertise, linePort: await network.line('observer') };
-  const silence: Scene['silence'] = (addresses) => {
+  const silence: StalenessScene['silence'] = (addresses) => {
     network.set((_, dialed) => {
       // What its node is asked is what that knows by itself, and Herald's clients are to ask others.
       if (dialed === advertise) return { kind: 'cut' };
@@ -109,7 +109,7 @@ async function watchEvent(
   await untilInLine(lab, signal);
 
   const load = await lab.nodes.load();
-  const watched: Scene['watched'] = [
+  const watched: StalenessScene['watched'] = [
     { address: new URL(watchedMember.clientEndpoint).host, process: watchedMember },
     ...lab.nodes.groups.flatMap(({ nodes: [node], worker }, index) =>
       node !== undefined && (load[index]?.watches ?? 0) > 0

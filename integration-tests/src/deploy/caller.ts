@@ -11,7 +11,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 export type CallerReport =
   | { readonly kind: 'failed'; readonly why: string }
   | {
-      readonly kind: 'told';
+      readonly kind: 'answer';
       readonly caller: string;
       readonly leaderId: string;
       readonly epoch: string;
@@ -36,7 +36,7 @@ async function callForEver(first: string): Promise<never> {
       await client.withLeader(
         async ({ address, epoch, leaderId }, { signal }) => {
           const atMs = monotonicNowMs();
-          report({ kind: 'told', caller, leaderId, epoch: String(epoch), atMs });
+          report({ kind: 'answer', caller, leaderId, epoch: String(epoch), atMs });
           const response = await fetch(`http://${address}`, { method: 'PUT', signal });
           await response.arrayBuffer();
           if (response.status === 421) throw new NotLeaderError();

@@ -185,7 +185,7 @@ class Fleet implements AsyncDisposable {
 
   #leadershipsOf(election: Election): Leaderships {
     const leaderships = new Leaderships();
-    const told = (text: string): readonly Turn[] =>
+    const logged = (text: string): readonly Turn[] =>
       this.#programs.flatMap(({ id, program }) =>
         program.lines
           .filter((line) => line.msg === text && line['election'] === election)
@@ -194,9 +194,9 @@ class Fleet implements AsyncDisposable {
             return { id, epoch: BigInt(String(epoch)), atMs: monotonicMs, untilMs };
           }),
       );
-    for (const { id, epoch, atMs } of told('leadership started'))
+    for (const { id, epoch, atMs } of logged('leadership started'))
       leaderships.started(id, epoch, atMs);
-    for (const { id, epoch, untilMs } of told('leadership ended'))
+    for (const { id, epoch, untilMs } of logged('leadership ended'))
       leaderships.ended(id, untilMs, epoch);
     return leaderships;
   }

@@ -74,8 +74,11 @@ export async function recoveryFrom(
 
 export function describeOutcome(outcome: RowOutcome): string {
   const { row, broken, errors: _, ...figures } = outcome;
-  const shown = Object.entries(figures).map(([name, figure]) => `${name} ${figure.toFixed(0)}`);
-  const lines = [`${row.id}: ${shown.join(', ')}`, ...broken.map((words) => `BROKEN: ${words}`)];
+  const formatted = Object.entries(figures).map(([name, figure]) => `${name} ${figure.toFixed(0)}`);
+  const lines = [
+    `${row.id}: ${formatted.join(', ')}`,
+    ...broken.map((words) => `BROKEN: ${words}`),
+  ];
   return lines.join('\n  ');
 }
 

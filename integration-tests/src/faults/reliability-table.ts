@@ -72,6 +72,6 @@ function errorsOf(runs: readonly RowOutcome[]): string {
 /** The median and the worst, or the only one. */
 function times(durationsMs: readonly number[]): string {
   const { p50Ms = 0, maxMs = 0 } = spreadOf(durationsMs) ?? {};
-  const shown = durationsMs.length === 1 ? [maxMs] : [p50Ms, maxMs];
-  return shown.map((durationMs) => `${(durationMs / 1_000).toFixed(2)} s`).join(', ');
+  const figuresMs = durationsMs.length === 1 ? [maxMs] : [p50Ms, maxMs];
+  return figuresMs.map((durationMs) => `${(durationMs / 1_000).toFixed(2)} s`).join(', ');
 }

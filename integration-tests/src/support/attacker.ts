@@ -10,7 +10,7 @@ import { patienceMs } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 
 /** Where a process is reached. */
-export interface Target {
+export interface AttackedMember {
   readonly program: Program;
   readonly grpc: string;
   readonly http: string;
@@ -54,9 +54,9 @@ export const hello = (inCluster: string, generation: bigint, nodeId = 'intruder'
 export class Attacker implements Disposable {
   readonly #sessions: ClientHttp2Session[] = [];
   readonly #sockets: Socket[] = [];
-  readonly #target: Target;
+  readonly #target: AttackedMember;
 
-  constructor(target: Target) {
+  constructor(target: AttackedMember) {
     this.#target = target;
   }
 

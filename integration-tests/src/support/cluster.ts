@@ -10,11 +10,11 @@ import { createClient, createOperator, HeraldClientError } from '@herald/client'
 import { compareTokens } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, Switchboard, takeFreePorts } from '@herald/testbed';
-import type { EtcdServer } from '@herald/testbed';
+import type { EtcdServer, EtcdUser } from '@herald/testbed';
 import type { ElectionStatus, StepDownResponse } from '@herald/wire';
 import { connectEtcdPersistently } from '../fixtures/etcd-client.ts';
-import type { EtcdClient, EtcdUser } from '../fixtures/etcd-client.ts';
-import type { ElectorPlan, NodePlan, Report, SeenLeadership } from '../fixtures/protocol.ts';
+import type { EtcdClient } from '../fixtures/etcd-client.ts';
+import type { ElectorPlan, NodeProcessPlan, Report, SeenLeadership } from '../fixtures/protocol.ts';
 import { TestProcess } from './test-process.ts';
 import { Witness } from './witness.ts';
 
@@ -266,11 +266,11 @@ export class Cluster implements AsyncDisposable {
     if (leader === undefined || others.length > 0) return undefined;
     if (after !== undefined && compareTokens(leader, after) <= 0) return undefined;
     const isNamed = this.#awakeNodes(except).every(
-      ({ told }) =>
-        told?.status === 'current' &&
-        told.record !== undefined &&
-        compareTokens(told.record.version, leader) === 0 &&
-        told.record.leaderId === leader.electorId,
+      ({ lastAnswer }) =>
+        lastAnswer?.status === 'current' &&
+        lastAnswer.record !== undefined &&
+        compareTokens(lastAnswer.record.version, leader) === 0 &&
+        lastAnswer.record.leaderId === leader.electorId,
     );
     return isNamed ? leader : undefined;
   }
@@ -293,7 +293,9 @@ export class Cluster implements AsyncDisposable {
   /** Waits until nobody leads, and every node says that what it knows is not to be believed. */
   async leaderless(): Promise<void> {
     await this.until('nobody to lead, and all nodes to say so', () => {
-      const isDoubted = this.#awakeNodes().every(({ told }) => told?.status !== 'current');
+      const isDoubted = this.#awakeNodes().every(
+        ({ lastAnswer }) => lastAnswer?.status !== 'current',
+      );
       return this.leading().length === 0 && isDoubted;
     });
   }
@@ -378,7 +380,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** How members find the others. */
-  get #joining(): Pick<NodePlan, 'join' | 'names'> {
+  get #joining(): Pick<NodeProcessPlan, 'join' | 'names'> {
     const [{ port = 0 } = {}] = this.#nodePlaces.values();
     const hosts = [...this.#nodePlaces.values()].map(({ host }) => host);
     if (this.#kind !== 'one-name') return { join: this.seeds };
@@ -427,7 +429,7 @@ export class Cluster implements AsyncDisposable {
       ];
     });
     const nodes = [...this.#nodes.values()].map((node) => {
-      const { status, record } = node.told ?? {};
+      const { status, record } = node.lastAnswer ?? {};
       return `${stateOf(node)}, says ${String(status)} at ${String(record?.version.epoch)}`;
     });
     return ['how things stood:', ...electors, ...nodes].join('\n');

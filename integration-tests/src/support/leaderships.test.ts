@@ -56,7 +56,7 @@ describe('Overlaps', () => {
     const version = { lineage: 0, epoch: 5n, sequence: 5n, renewal: 0 };
     const record = { election: 'payments', version, leaderId: 'b' };
     overlaps.begin(true);
-    overlaps.heard('a', { record, atMs: heardAtMs });
+    overlaps.addUpdate('a', { record, atMs: heardAtMs });
     return overlaps;
   };
 

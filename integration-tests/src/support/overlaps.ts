@@ -27,7 +27,7 @@ export class Overlaps {
   }
 
   /** @param record as the member applied it */
-  heard(
+  addUpdate(
     memberId: string,
     { record, atMs }: { readonly record: AppliedRecord; readonly atMs: number },
   ): void {
@@ -45,8 +45,8 @@ export class Overlaps {
     const id = `${earlier.election} ${pair}`;
     if (this.#excused.has(id)) return true;
     const news = this.#news.get(`${earlier.electorId} ${earlier.election}`) ?? [];
-    const heard = news.find(({ token }) => compareTokens(token, later) >= 0);
-    if (!this.#mayBe || heard === undefined || earlier.lastMs > heard.atMs) return false;
+    const update = news.find(({ token }) => compareTokens(token, later) >= 0);
+    if (!this.#mayBe || update === undefined || earlier.lastMs > update.atMs) return false;
     this.#excused.add(id);
     this.longestMs = Math.max(this.longestMs, earlier.lastMs - later.firstMs);
     return true;

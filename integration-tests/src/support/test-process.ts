@@ -1,14 +1,14 @@
 /** The test's handle of a process of a test cluster. What it reported is kept when it is gone: the dead are judged, too. */
 import { Worker } from '@herald/testbed';
-import type { Fixture } from '../fixtures/begin.ts';
+import type { ProcessOrders } from '../fixtures/begin.ts';
 import type {
   Awakening,
   ClientPlan,
   ElectorPlan,
-  NodePlan,
+  NodeProcessPlan,
   Report,
   SeenLeadership,
-  Told,
+  WatchAnswer,
 } from '../fixtures/protocol.ts';
 
 /** Many times what they need, and little enough to be used up within a moment. */
@@ -16,14 +16,14 @@ const heapMiBMax = 128;
 
 interface Plans {
   readonly elector: ElectorPlan;
-  readonly node: NodePlan;
+  readonly node: NodeProcessPlan;
   readonly client: ClientPlan;
 }
 
-export class TestProcess extends Worker<Fixture> {
+export class TestProcess extends Worker<ProcessOrders> {
   readonly awakenings: Awakening[] = [];
   /** What its watch was told last. */
-  told: Told | undefined;
+  lastAnswer: WatchAnswer | undefined;
   /** Of the last will of an elector. */
   guardianPid: number | undefined;
   /** Where it answers over gRPC. */
@@ -74,7 +74,7 @@ export class TestProcess extends Worker<Fixture> {
 
   #take(report: Report): void {
     if (report.kind === 'awoke') this.awakenings.push(report.awakening);
-    else if (report.kind === 'told') this.told = report.told;
+    else if (report.kind === 'answer') this.lastAnswer = report.answer;
     else if (report.kind === 'guarded') this.guardianPid = report.guardianPid;
     else if (report.kind === 'led') {
       const { election, lineage, epoch } = report.seen;

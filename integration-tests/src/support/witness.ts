@@ -83,11 +83,11 @@ export class Witness {
     switch (report.kind) {
       case 'applied':
         this.#judge.note(who, report.record);
-        this.#overlaps.heard(memberId, report);
+        this.#overlaps.addUpdate(memberId, report);
         return;
-      case 'told':
-        if (report.told.record !== undefined)
-          this.#judge.note(`${report.told.reader} of ${who}`, report.told.record);
+      case 'answer':
+        if (report.answer.record !== undefined)
+          this.#judge.note(`${report.answer.reader} of ${who}`, report.answer.record);
         return;
       case 'wrote':
         if (report.write.askedMs >= this.#ledgerBeganMs) this.#writes.push(report.write);

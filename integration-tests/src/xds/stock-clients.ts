@@ -13,12 +13,12 @@ import { startProgram } from '@herald/testbed';
 /** The method that they call; nothing is asked, and nothing answered. */
 export const askPath = '/test.Leader/Ask';
 
-export type Command = readonly [string, ...string[]];
+export type CommandWords = readonly [string, ...string[]];
 
 export interface StockClient {
   readonly language: string;
   /** Resolves with the command that runs it. Rejects if it cannot be had here. */
-  readonly install: (folder: string) => Promise<Command>;
+  readonly install: (folder: string) => Promise<CommandWords>;
 }
 
 const run = promisify(execFile);
@@ -184,7 +184,7 @@ export const stockClients: readonly StockClient[] = [python, node, envoy, java, 
 
 /** Runs the client until the test ends; `failures` grows with each call that fails. */
 export async function startClient(
-  command: Command,
+  command: CommandWords,
   folder: string,
   server: object,
 ): Promise<{ readonly failures: readonly string[] } & AsyncDisposable> {

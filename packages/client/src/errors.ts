@@ -2,7 +2,7 @@
  * The one error of the client. Its `code` is what a program switches on; its message says what was
  * known, what was tried, and what to do, for the person who reads the log.
  */
-import { InvalidValueError } from '@herald/core';
+import { InvalidValueError, messageOf } from '@herald/core';
 import type { Attempt } from './attempts.ts';
 
 /**
@@ -73,7 +73,7 @@ export class HeraldClientError extends Error {
   /** `thrown` itself when it is a HeraldClientError, else one with `code` that has it as its cause. */
   static from(thrown: unknown, code: ClientErrorCode = 'UNREACHABLE'): HeraldClientError {
     if (thrown instanceof HeraldClientError) return thrown;
-    const message = thrown instanceof Error ? thrown.message : String(thrown);
+    const message = messageOf(thrown);
     return new HeraldClientError(code, message, { cause: thrown });
   }
 }

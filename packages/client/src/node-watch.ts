@@ -2,7 +2,7 @@
  * The watch of one node, which feeds the belief. Decides for how long the node counts as healthy: a node that says
  * nothing hangs, or the way to it does; one whose leader nobody renews may be cut off, or the leader dead.
  */
-import { ageMs, isBehind, jittered } from '@herald/core';
+import { ageMs, isBehind, jittered, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
 import type { WatchedNode } from './after-search.ts';
@@ -84,7 +84,7 @@ export class NodeWatch {
         onAnswer();
       }
     } catch (error) {
-      return error instanceof Error ? error.message : String(error);
+      return messageOf(error);
     }
   }
 

@@ -9,6 +9,7 @@
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
 import type { Attempt } from './attempts.ts';
+import { messageOf } from '@herald/core';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 
@@ -96,8 +97,4 @@ function codeOf(error: unknown): string {
   if (error === undefined) return 'ok';
   if (error instanceof HeraldClientError) return error.code;
   return error instanceof Error ? error.name : 'error';
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -38,14 +38,14 @@ export interface SearchPlan {
 export type SearchOutcome = 'leader' | 'no-leader' | 'behind' | 'failed';
 
 /** The stream of a node that is watched. */
-export interface Stream {
+export interface WatchStream {
   readonly endpoint: Address;
   readonly controller: AbortController;
   answers?: AsyncIterator<LeaderAnswer>;
 }
 
 /** A watch that has brought its first answer. */
-export interface OpenWatch extends Required<Stream> {
+export interface OpenWatch extends Required<WatchStream> {
   /** Tells how long later answers were on their way. */
   readonly linkClock: LinkClock;
   readonly first: LeaderAnswer;
@@ -63,7 +63,7 @@ export class Search {
   readonly #belief: Belief;
   readonly #plan: SearchPlan;
   /** Those that are asked now, and since when. */
-  readonly #open = new Map<Stream, number>();
+  readonly #open = new Map<WatchStream, number>();
   #isAnswered = false;
   #cancelHedge: CancelTimer = () => undefined;
   #resolve: ((outcome: SearchOutcome) => void) | undefined;
@@ -98,7 +98,7 @@ export class Search {
 
   #ask(endpoint: Address): void {
     const { clock, counters, delays } = this.#parts;
-    const stream: Stream = { endpoint, controller: new AbortController() };
+    const stream: WatchStream = { endpoint, controller: new AbortController() };
     counters.asks++;
     this.asked.add(endpoint);
     this.#open.set(stream, clock.nowMs());
@@ -119,7 +119,7 @@ export class Search {
   }
 
   /** @throws HeraldClientError when the record that it carries is not acceptable. */
-  async #firstAnswer(stream: Stream, signal: AbortSignal): Promise<LeaderAnswer> {
+  async #firstAnswer(stream: WatchStream, signal: AbortSignal): Promise<LeaderAnswer> {
     const { counters, transport } = this.#parts;
     const { election, how, minVersion } = this.#plan;
     const { controller, endpoint } = stream;
@@ -151,7 +151,7 @@ export class Search {
     return behind || isBehind(carried?.sealed.record.version, known);
   }
 
-  #conclude(stream: Stream, end: QuestionEnd<LeaderAnswer>): void {
+  #conclude(stream: WatchStream, end: QuestionEnd<LeaderAnswer>): void {
     const { clock, endpoints } = this.#parts;
     const { endpoint } = stream;
     const nowMs = clock.nowMs();
@@ -252,7 +252,7 @@ export class Search {
 }
 
 /** Ends a question, and the stream of a watch: a stream that nobody reads frees nothing by itself. */
-export function endStream({ answers, controller }: Stream): void {
+export function endStream({ answers, controller }: WatchStream): void {
   abort(controller);
   void answers?.return?.();
 }

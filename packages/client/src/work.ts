@@ -8,7 +8,7 @@
  *    └───follow, or───┴──does not lead, not sent; or idempotent
  *        back off
  */
-import { parseEpoch } from '@herald/core';
+import { messageOf, parseEpoch } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from './retry-policy.ts';
 import type { TryEnd } from './retry-policy.ts';
@@ -284,8 +284,4 @@ class Term implements WorkContext, Disposable {
     this.#reason ??= reason;
     this.#controller?.abort(reason);
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

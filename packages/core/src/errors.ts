@@ -22,9 +22,9 @@ const charactersShownMax = 60;
 /** A value that was refused, for the end of a message: `, got …`. Without passwords in URLs. */
 export function describeGiven(value: unknown): string {
   if (typeof value === 'string') {
-    const shown = value.replace(/\/\/[^/\s]*@/, '//…@');
-    const isLong = shown.length > charactersShownMax;
-    return JSON.stringify(isLong ? `${shown.slice(0, charactersShownMax)}…` : shown);
+    const redacted = value.replace(/\/\/[^/\s]*@/, '//…@');
+    const isLong = redacted.length > charactersShownMax;
+    return JSON.stringify(isLong ? `${redacted.slice(0, charactersShownMax)}…` : redacted);
   }
   if (typeof value === 'function') return 'a function';
   return typeof value === 'object' && value !== null ? 'an object' : String(value);

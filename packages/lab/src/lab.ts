@@ -240,14 +240,14 @@ async function measureChange(
     // Read only now: the elector that was first may have been the last whose log reached us.
     const published = electors.change(id);
     if (published === undefined) throw new TestbedError('failed', `change ${id} is forgotten`);
-    const heard = arrivals.filter((arrival) => arrival !== null);
-    if (heard.length < arrivals.length && monotonicNowMs() < deadlineMs) continue;
+    const arrived = arrivals.filter((arrival) => arrival !== null);
+    if (arrived.length < arrivals.length && monotonicNowMs() < deadlineMs) continue;
     return {
       ...published,
       nodes: arrivals.length,
-      reached: heard.length,
-      spread: spreadOf(heard.map(({ atMs }) => atMs - published.publishedMs)),
-      maxHops: Math.max(0, ...heard.map(({ hops }) => hops)),
+      reached: arrived.length,
+      spread: spreadOf(arrived.map(({ atMs }) => atMs - published.publishedMs)),
+      maxHops: Math.max(0, ...arrived.map(({ hops }) => hops)),
       pushesPerNode: pushes / arrivals.length,
     };
   }

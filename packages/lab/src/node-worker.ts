@@ -43,7 +43,7 @@ export interface Arrival {
 }
 
 /** What a node makes of the members. */
-export interface MemberCounts {
+export interface LiveAndGone {
   readonly live: number;
   /** Unreachable, or left. */
   readonly gone: number;
@@ -175,7 +175,7 @@ const functions = {
       calls: calls.count,
       watches: node.member.stats().watchers,
     })),
-  members: (): MemberCounts[] =>
+  members: (): LiveAndGone[] =>
     nodes.map(({ node }) => {
       const { live, unreachable, left } = node.member.memberCounts();
       return { live, gone: unreachable + left };

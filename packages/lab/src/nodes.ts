@@ -1,10 +1,10 @@
 /** The gossip nodes of a lab: many full members in each of a few worker processes. */
 import { EventEmitter } from 'node:events';
-import { defaultTuning, pickSome } from '@herald/core';
+import { defaultTuning, parseAddress, pickSome, splitAddress } from '@herald/core';
 import type { LogLevel } from '@herald/program/log';
 import { TestbedError, Worker, eventually } from '@herald/testbed';
 import type { ProgramExit } from '@herald/testbed';
-import type { Arrival, MemberCounts, NodeLoad, NodePlan, NodeWorker } from './node-worker.ts';
+import type { Arrival, LiveAndGone, NodeLoad, NodePlan, NodeWorker } from './node-worker.ts';
 import type { KeysFolder } from './security.ts';
 
 /** Nodes that are started together, and how many of those that run they are given to join by. */
@@ -109,7 +109,9 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
    */
   async restart(group: NodeGroup, signal?: AbortSignal, keepsPorts = false): Promise<void> {
     if (group.worker.isRunning) throw new TestbedError('failed', `${group.worker.name} still runs`);
-    const ports = keepsPorts ? group.nodes.map(({ address }) => portOf(address)) : [];
+    const ports = keepsPorts
+      ? group.nodes.map(({ address }) => splitAddress(parseAddress(address)).port)
+      : [];
     group.nodes = [];
     group.worker = this.#startWorker(this.groups.indexOf(group));
     this.#watch(group);
@@ -124,7 +126,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
       ...limits
     }: { goneMax: number; timeoutMs: number; signal?: AbortSignal | undefined },
   ): Promise<void> {
-    let others: readonly MemberCounts[] = [];
+    let others: readonly LiveAndGone[] = [];
     const agree = async (): Promise<boolean> => {
       const counts = (await this.#ask('members')).flat();
       others = counts.filter((one) => one.live !== live || one.gone > goneMax);
@@ -254,10 +256,6 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     });
     return (await Promise.all(replies)).flat();
   }
-}
-
-function portOf(address: string): number {
-  return Number(address.slice(address.lastIndexOf(':') + 1));
 }
 
 /**

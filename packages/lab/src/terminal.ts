@@ -14,7 +14,7 @@ export class Terminal {
   /** Whether progress stands on the screen, without a line end. */
   #hasProgress = false;
   /** What progress was shown of last, and when. */
-  #shown = { label: '', atMs: 0 };
+  #lastProgress = { label: '', atMs: 0 };
 
   constructor(output: NodeJS.WriteStream) {
     this.#output = output;
@@ -45,15 +45,15 @@ export class Terminal {
   /** A row that the next one with progress replaces, until `isDone`. */
   progress(label: string, text: string, isDone: boolean): void {
     const nowMs = performance.now();
-    if (label !== this.#shown.label) this.#shown = { label, atMs: nowMs };
+    if (label !== this.#lastProgress.label) this.#lastProgress = { label, atMs: nowMs };
     if (this.#isLive) {
       clearLine(this.#output, 0);
       cursorTo(this.#output, 0);
       this.#output.write(this.#row(label, text));
       this.#hasProgress = !isDone;
       if (isDone) this.#output.write('\n');
-    } else if (isDone || nowMs - this.#shown.atMs > progressEveryMs) {
-      this.#shown = { label, atMs: nowMs };
+    } else if (isDone || nowMs - this.#lastProgress.atMs > progressEveryMs) {
+      this.#lastProgress = { label, atMs: nowMs };
       this.row(label, text);
     }
   }

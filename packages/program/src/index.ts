@@ -16,7 +16,7 @@ export { flagsOf } from './help.ts';
 export { isLoopback, isWildcard, parseListenAddress } from './listen-address.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
-export type { ListedCommand, Program, ProgramIo } from './run-program.ts';
+export type { ListedCommand, ProgramDefinition, ProgramIo } from './run-program.ts';
 export { heraldVersion } from './version.ts';
 export { visibleJson, visibleText } from './visible-text.ts';
 export { aborted } from './process-scope.ts';

@@ -26,7 +26,7 @@ export interface ListedCommand extends NamedCommand {
   readonly load: () => Promise<Command>;
 }
 
-export interface Program {
+export interface ProgramDefinition {
   readonly name: string;
   readonly summary: string;
   readonly version: string;
@@ -47,7 +47,7 @@ export interface ProgramIo {
 }
 
 /** Runs the command line of this process, and ends it. */
-export async function runProgram(program: Program): Promise<never> {
+export async function runProgram(program: ProgramDefinition): Promise<never> {
   const stopping = new AbortController();
   const stop = (reason: string): void => {
     stopping.abort(reason);
@@ -96,7 +96,7 @@ export function runOneCommand(command: Command, version: string): Promise<never>
 }
 
 /** A program with a single command. */
-export function programOf(command: Command, version: string): Program {
+export function programOf(command: Command, version: string): ProgramDefinition {
   const { name, description } = command;
   const only = {
     name: '',
@@ -107,7 +107,7 @@ export function programOf(command: Command, version: string): Program {
 }
 
 /** Runs one command line and returns its exit code. */
-export async function runCommandLine(program: Program, io: ProgramIo): Promise<number> {
+export async function runCommandLine(program: ProgramDefinition, io: ProgramIo): Promise<number> {
   const { argv, env, note, print } = io;
   const dispatch = findCommand(program, argv);
   if (dispatch.kind === 'text') {
@@ -201,7 +201,7 @@ type Dispatch =
 
 /** The command that `argv` names, or the text to print instead. */
 function findCommand(
-  { name, summary, version, commands }: Program,
+  { name, summary, version, commands }: ProgramDefinition,
   argv: readonly string[],
 ): Dispatch {
   if (/^(--version|-V)$/.test(argv[0] ?? '')) {

@@ -3,7 +3,7 @@ import { Output } from '@herald/testbed';
 import type { EndedProgram, ProgramExit } from '@herald/testbed';
 import type { Command, Environment } from './command.ts';
 import { runCommandLine } from './run-program.ts';
-import type { Program } from './run-program.ts';
+import type { ProgramDefinition } from './run-program.ts';
 
 /** A running program. It offers what programs of the testbed offer. */
 export class ProgramHere extends Output implements AsyncDisposable {
@@ -11,7 +11,7 @@ export class ProgramHere extends Output implements AsyncDisposable {
   readonly #ended: Promise<ProgramExit>;
 
   /** @param env The whole environment. That of the test is not used. */
-  constructor(program: Program, argv: readonly string[], env: Environment = {}) {
+  constructor(program: ProgramDefinition, argv: readonly string[], env: Environment = {}) {
     super(argv[0] ?? program.name);
     const [print, note] = [this.#linesOf('stdout'), this.#linesOf('stderr')];
     this.#ended = runCommandLine(program, {
@@ -51,7 +51,7 @@ export class ProgramHere extends Output implements AsyncDisposable {
 
 /** Runs a command line to its end. */
 export async function runHere(
-  program: Program,
+  program: ProgramDefinition,
   argv: readonly string[],
   env?: Environment,
 ): Promise<EndedProgram> {
@@ -61,7 +61,7 @@ export async function runHere(
 }
 
 /** A program `herald` with a single command. */
-export function heraldWith(command: Command): Program {
+export function heraldWith(command: Command): ProgramDefinition {
   const { name } = command;
   const listed = { name, summary: '', load: () => Promise.resolve(command) };
   return { name: 'herald', summary: '', version: '0.0.0', commands: [listed] };

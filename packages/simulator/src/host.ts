@@ -18,7 +18,7 @@ import type {
 import type { RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import type { MemberClock } from './member-clock.ts';
-import type { Arrival, EndOwner, Network, StreamEnd } from './network.ts';
+import type { Delivery, EndOwner, Network, StreamEnd } from './network.ts';
 import type { SimulatedMember, SimulationObserver } from './observer.ts';
 
 /** Node's timers fire no sooner than this after they were set. */
@@ -28,7 +28,7 @@ const timerMsMin = 1;
 const toleratedPauseMs = 1000;
 
 /** What a process finds around it. */
-export interface World {
+export interface HostEnvironment {
   readonly nowMs: number;
   readonly network: Network;
   readonly observers: readonly SimulationObserver[];
@@ -63,7 +63,7 @@ export class Host implements SimulatedMember {
   slowness = 1;
   /** What its thread has yet to take, in the order of arrival. */
   readonly inbox: (() => void)[] = [];
-  readonly #world: World;
+  readonly #world: HostEnvironment;
   readonly #clock: MemberClock;
   /** Dials that nobody answered yet. */
   readonly #dials = new Set<LinkId>();
@@ -81,7 +81,7 @@ export class Host implements SimulatedMember {
 
   /** @param before the process that ran on this machine until it ended */
   constructor(
-    world: World,
+    world: HostEnvironment,
     index: number,
     contact: Contact,
     engine: Engine,
@@ -149,7 +149,7 @@ export class Host implements SimulatedMember {
   }
 
   /** Something has come to this end of a stream. */
-  arrive(end: StreamEnd, arrival: Arrival): void {
+  arrive(end: StreamEnd, arrival: Delivery): void {
     const { network, nowMs } = this.#world;
     if (!this.alive || end.life !== this.contact.generation || !end.open) {
       // The machine knows of no such stream, and says so; unless it has no power.

@@ -8,7 +8,7 @@ import type { Frame } from '@herald/core';
 import { lan, wan } from './latency.ts';
 import type { Latency } from './latency.ts';
 import { Network, home, streamGivesUpMs } from './network.ts';
-import type { Arrival, StreamEnd } from './network.ts';
+import type { Delivery, StreamEnd } from './network.ts';
 
 const away = 1;
 const prune: Frame = { kind: 'prune' };
@@ -16,7 +16,7 @@ const prune: Frame = { kind: 'prune' };
 interface Arrived {
   readonly atMs: number;
   readonly end: StreamEnd;
-  readonly arrival: Arrival;
+  readonly arrival: Delivery;
 }
 
 /** Two members, one stream, and what the network put into virtual time. */

@@ -17,7 +17,7 @@ const retransmitMsMax = 120_000;
 const stalledMax = 256;
 
 /** What arrives at an end of a stream: a frame, bytes that are none, its proper end, or that it broke. */
-export type Arrival = Frame | 'garbled' | 'ended' | 'lost';
+export type Delivery = Frame | 'garbled' | 'ended' | 'lost';
 
 /** Whose end of a stream it is: the member, in this life of it, and its handle of the link. */
 export interface EndOwner {
@@ -39,7 +39,7 @@ export class StreamEnd implements EndOwner {
   /** When the last of what was written here arrives: nothing overtakes it. */
   arrivesMs = 0;
   /** What was written since the path failed. */
-  stalled: Arrival[] | undefined;
+  stalled: Delivery[] | undefined;
   stalledSinceMs = 0;
 
   constructor({ member, life, link }: EndOwner, delayMs: number) {
@@ -52,7 +52,7 @@ export class StreamEnd implements EndOwner {
 
 /** Puts what the network decided into virtual time. */
 export interface NetworkEvents {
-  arrive(atMs: number, end: StreamEnd, arrival: Arrival): void;
+  arrive(atMs: number, end: StreamEnd, arrival: Delivery): void;
   /** The sender has waited for long enough since `sinceMs`: `giveUp` is to be called. */
   expire(atMs: number, end: StreamEnd, sinceMs: number): void;
 }
@@ -158,7 +158,7 @@ export class Network {
   }
 
   /** Returns false when the stream has stalled for so long that no more fits its buffers. */
-  write(end: StreamEnd, arrival: Arrival, nowMs: number): boolean {
+  write(end: StreamEnd, arrival: Delivery, nowMs: number): boolean {
     const { other } = end;
     if (end.stalled === undefined && this.reaches(end.member, other.member)) {
       const tookMs = this.latency.frameMs(end.delayMs, this.#random);

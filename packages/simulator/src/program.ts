@@ -1,9 +1,9 @@
 /** `npm run sim`: plays scenarios and says whether the promises held. */
 import { counted } from '@herald/core';
 import { defineCommand, durationMs, heraldVersion, oneOf, wholeNumber } from '@herald/program';
-import type { Program } from '@herald/program';
+import type { ProgramDefinition } from '@herald/program';
 import { play, verdictOf } from './run.ts';
-import type { Outcome } from './run.ts';
+import type { SimulationResult } from './run.ts';
 import { scenarioNames, scenarios } from './scenarios/index.ts';
 
 const summaries = scenarioNames.map((name) => `${name}: ${scenarios[name].summary}.`);
@@ -46,7 +46,7 @@ const command = defineCommand({
     },
   },
   run: ({ options: { scenario, nodes, first, seeds, soak }, print }) => {
-    const outcomes: Outcome[] = [];
+    const outcomes: SimulationResult[] = [];
     const untilMs = performance.now() + (soak ?? 0);
     const goesOn = (): boolean =>
       soak === undefined ? outcomes.length < seeds : performance.now() < untilMs;
@@ -71,7 +71,7 @@ const command = defineCommand({
   },
 });
 
-export const program: Program = {
+export const program: ProgramDefinition = {
   name: 'npm run sim --',
   summary: command.description,
   version: heraldVersion,

@@ -5,11 +5,11 @@ import { runHere } from '@herald/program/testing';
 import { BrokenPromise } from './checks/broken-promise.ts';
 import { program } from './program.ts';
 import { verdictOf } from './run.ts';
-import type { Outcome } from './run.ts';
+import type { SimulationResult } from './run.ts';
 import { scenarioNames } from './scenarios/index.ts';
 import { duration, share } from './wording.ts';
 
-const held: Outcome = {
+const held: SimulationResult = {
   scenario: 'calm',
   nodes: 1000,
   seed: 8,

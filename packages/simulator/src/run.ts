@@ -8,13 +8,13 @@ import type { Scenario } from './scenarios/scenario.ts';
 import { Stage } from './stage.ts';
 import type { Figures } from './stage.ts';
 
-export interface Run {
+export interface SimulationPlan {
   readonly scenario: ScenarioName;
   readonly nodes: number;
   readonly seed: number;
 }
 
-export interface Outcome extends Run {
+export interface SimulationResult extends SimulationPlan {
   /** Why the run is broken; undefined when all promises held. */
   readonly broken: Error | undefined;
   readonly figures: Figures;
@@ -33,7 +33,7 @@ export interface RunHooks {
 /** Keeps what a scenario draws for its conditions apart from what else the seed decides. */
 const conditionsSalt = 0x0ddba11;
 
-export function play(run: Run, { log, tuning }: RunHooks = {}): Outcome {
+export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): SimulationResult {
   const usedBefore = process.cpuUsage();
   const scenario: Scenario = scenarios[run.scenario];
   const conditions = scenario.conditions?.(seededRandom(run.seed ^ conditionsSalt));
@@ -60,7 +60,12 @@ export function play(run: Run, { log, tuning }: RunHooks = {}): Outcome {
 }
 
 /** What became of a run; if it is broken, with the line that plays it again. */
-export function verdictOf({ broken, virtualSeconds, cpuSeconds, ...run }: Outcome): string {
+export function verdictOf({
+  broken,
+  virtualSeconds,
+  cpuSeconds,
+  ...run
+}: SimulationResult): string {
   if (broken === undefined) {
     const took = `${virtualSeconds.toFixed(1)} s of virtual time, ${cpuSeconds.toFixed(1)} s of CPU`;
     return `held: every check after every step; ${took}`;

@@ -20,7 +20,7 @@ import type { Received } from './corruption.ts';
 import { EventQueue } from './event-queue.ts';
 import type { Forgery } from './forgery.ts';
 import { Host, closed } from './host.ts';
-import type { World } from './host.ts';
+import type { HostEnvironment } from './host.ts';
 import { lan } from './latency.ts';
 import type { Latency } from './latency.ts';
 import { MemberClock } from './member-clock.ts';
@@ -54,7 +54,7 @@ const defaultClockSkew = 0.0001;
 /** Beside the electors, a member is given this many others as seeds, as a DNS name of the tier gives. */
 const otherSeeds = 5;
 
-export class Simulation implements World {
+export class Simulation implements HostEnvironment {
   readonly network: Network;
   /** They look on from the moment when they are added. */
   readonly observers: SimulationObserver[] = [];

@@ -11,7 +11,7 @@ import { BrokenPromise } from './checks/broken-promise.ts';
 import type { PromiseCode } from './checks/broken-promise.ts';
 import { HeldRecordsCheck } from './checks/held-records-check.ts';
 import { MemberStatesCheck } from './checks/member-states-check.ts';
-import { Spread, quantile } from './measures/spread.ts';
+import { SpreadMeter, quantile } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
 import { simulatedElection } from './records.ts';
 import { SimulatedEtcd } from './simulated-etcd.ts';
@@ -85,7 +85,7 @@ export class Stage {
   readonly simulation: Simulation;
   readonly etcd: SimulatedEtcd;
   readonly wire = new WireMeter();
-  readonly spread: Spread;
+  readonly spread: SpreadMeter;
   readonly agreement: Agreement;
   readonly figures: Figures = {};
   /** For the scenario's own choices, so that they do not depend on the network's. */
@@ -111,7 +111,7 @@ export class Stage {
     this.simulation = simulation;
     this.log = (line) => log?.(simulation.nowMs, line);
     this.etcd = new SimulatedEtcd(simulation, electors);
-    this.spread = new Spread(simulation);
+    this.spread = new SpreadMeter(simulation);
     this.agreement = new Agreement(simulation);
     simulation.observers.push(
       new HeldRecordsCheck(simulation, this.etcd),

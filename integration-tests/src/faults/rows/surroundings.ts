@@ -24,7 +24,7 @@ export const surroundingRows: readonly FaultRow[] = [
       const after = await cluster.stepDown();
       await cluster.recovered({ after, except: far });
       await cluster.until('the far side to say that what it knows has expired', () =>
-        [...far].every((id) => cluster.node(id).told?.status === 'expired'),
+        [...far].every((id) => cluster.node(id).lastAnswer?.status === 'expired'),
       );
       cluster.network.clear();
       return cluster.recovered({ after });

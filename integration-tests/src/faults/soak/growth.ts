@@ -4,7 +4,7 @@
  * to the last of them is the growth. It counts when it is more than a process of Node moves by itself
  * (`floor`) and more than chance: three standard errors of that gain.
  */
-import type { ProcessUsage } from '../../fixtures/process-usage.ts';
+import type { HeldResources } from '../../fixtures/process-usage.ts';
 
 /** Code is compiled, caches fill, links find their number: that is no growth. */
 const warmUpShare = 1 / 3;
@@ -14,7 +14,7 @@ const bytesPerMiB = 1024 * 1024;
 
 export interface Reading {
   readonly atMs: number;
-  readonly usage: ProcessUsage;
+  readonly usage: HeldResources;
   /** The event-loop delay (p99) of a process with little to do at the same time: the machine's share. */
   readonly backgroundDelayMs: number;
 }

@@ -69,9 +69,9 @@ async function readAll(): Promise<void> {
 
 function firstAndLast(readings: readonly Reading[]): Record<string, string> {
   const ends = [readings[0]!, readings.at(-1)!];
-  const shown = Object.entries(measures).map(([name, { read }]) => [
+  const formatted = Object.entries(measures).map(([name, { read }]) => [
     name,
     ends.map((reading) => read(reading).toFixed(1)).join(' → '),
   ]);
-  return Object.fromEntries(shown) as Record<string, string>;
+  return Object.fromEntries(formatted) as Record<string, string>;
 }

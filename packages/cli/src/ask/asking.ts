@@ -179,7 +179,10 @@ const flagsByOption = [
 /** In the words of the command line. */
 export function describeClientError(error: HeraldClientError): string {
   const { code, message, redirects, retries } = error;
-  const text = flagsByOption.reduce((said, [name, flag]) => said.replace(name, flag), message);
+  const text = flagsByOption.reduce(
+    (replaced, [name, flag]) => replaced.replace(name, flag),
+    message,
+  );
   const effort = retries === 0 ? '' : ` (after ${1 + redirects + retries} attempts)`;
   return visibleText(`${code}: ${text}${effort}`);
 }

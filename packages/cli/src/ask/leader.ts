@@ -79,11 +79,11 @@ export const watchCommand = (asking: Asking) =>
     },
     run: async ({ options, note, print, signal }) => {
       await using client = openClient(asking, options);
-      let told: string | undefined;
+      let lastTrouble: string | undefined;
       const timer = setInterval(() => {
         const { watchTrouble } = client.stats();
-        if (watchTrouble === undefined || watchTrouble === told) return;
-        told = watchTrouble;
+        if (watchTrouble === undefined || watchTrouble === lastTrouble) return;
+        lastTrouble = watchTrouble;
         note(`herald watch: lost a node: ${visibleText(watchTrouble)}; trying others\n`);
       }, troubleEveryMs);
       try {

@@ -50,7 +50,7 @@ export function checkEnd(subject: string, endMs: number, remedy: string, nowMs: 
 }
 
 /** What a member shows to whoever connects; whether it is to be trusted is told by the question for its members. */
-export async function checkShown(
+export async function checkPeerCertificate(
   address: Address,
   { ca, cert, key }: TlsMaterial,
   signal: AbortSignal,
@@ -65,9 +65,9 @@ export async function checkShown(
   });
   try {
     await once(socket, 'secureConnect', { signal });
-    const shown = socket.getPeerX509Certificate();
-    if (shown === undefined) return [];
-    return [checkEnd(address, Date.parse(shown.validTo), renewals.cert, Date.now())];
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined) return [];
+    return [checkEnd(address, Date.parse(certificate.validTo), renewals.cert, Date.now())];
   } catch {
     // That it cannot be reached is told by the question for its members.
     return [];

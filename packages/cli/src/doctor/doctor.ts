@@ -29,7 +29,7 @@ import { toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
 import { problemsOf } from '../status/problems.ts';
-import { checkFiles, checkShown } from './certificates.ts';
+import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -132,8 +132,8 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
   const material = connection?.tls?.material;
   if (material === undefined) return inFiles;
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(options.timeoutMs)]);
-  const shown = options.join.map((address) => checkShown(address, material, deadline));
-  return [...inFiles, ...(await Promise.all(shown)).flat()];
+  const ofPeers = options.join.map((address) => checkPeerCertificate(address, material, deadline));
+  return [...inFiles, ...(await Promise.all(ofPeers)).flat()];
 }
 
 /** Those that were named have to answer; of the default ones, one. Any that does is asked how the cluster is. */
@@ -152,9 +152,9 @@ async function members(patient: Patient): Promise<readonly Finding[]> {
     const remedy = 'start one on this machine, or name one elsewhere with --join';
     return [finding('member', asked.join(', '), 'no member answers there', remedy)];
   }
-  const told = (isNamed ? found : answering).flatMap(({ findings }) => findings);
+  const ofMembers = (isNamed ? found : answering).flatMap(({ findings }) => findings);
   const seeds = answering.map(({ address }) => address);
-  return seeds.length === 0 ? told : [...told, ...(await checkCluster(seeds, patient))];
+  return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, patient))];
 }
 
 /** What `herald status` would say is wrong. */

@@ -45,8 +45,8 @@ export async function checkMember(address: Address, questions: Questions): Promi
     return [finding('member', address, found), await checkClock(address, questions)];
   } catch (error) {
     signal.throwIfAborted();
-    const said = messageOf(error);
-    const found = deadline.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : said;
+    const reason = messageOf(error);
+    const found = deadline.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
     const remedy = remedies.find(([pattern]) => pattern.test(found))?.[1];
     return [finding('member', address, found, remedy ?? 'check the log of that member')];
   }

@@ -197,14 +197,14 @@ export function electionState(
   election: string,
   electors: readonly StatusResponse[],
 ): WithoutNews | undefined {
-  const told = electors.flatMap(({ electorId, elections }) =>
+  const statuses = electors.flatMap(({ electorId, elections }) =>
     elections.filter((each) => each.election === election).map((each) => ({ electorId, ...each })),
   );
-  if (told.length === 0) return undefined;
-  const job = jobOf(told);
-  const newest = newestOf(told);
+  if (statuses.length === 0) return undefined;
+  const job = jobOf(statuses);
+  const newest = newestOf(statuses);
   const record = newest?.best.carried?.sealed.record;
-  const leading = told.find(({ state }) => state === 'leading');
+  const leading = statuses.find(({ state }) => state === 'leading');
   if (leading !== undefined) {
     const { electorId, epoch, leadingForMs, ledForMs } = leading;
     const own = record?.kind === 'leader' && record.leader.id === electorId ? record : undefined;
@@ -228,8 +228,8 @@ export function electionState(
 }
 
 /** Whoever has seen the latest run knows best when the next one is due. */
-function jobOf(told: readonly ElectionStatus[]): JobInfo | undefined {
-  return told
+function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
+  return statuses
     .flatMap(({ job }) => job ?? [])
     .reduce<JobInfo | undefined>((latest, job) => {
       return (job.nextDueMs ?? 0) >= (latest?.nextDueMs ?? 0) ? job : latest;
@@ -242,10 +242,10 @@ function claimOf(record: LeaderClaim | Vacancy): Partial<WithoutNews> {
   return { leaderId: leader.id, address: leader.address, epoch: version.epoch };
 }
 
-function newestOf<Told extends Pick<ElectionStatus, 'best'>>(
-  told: readonly Told[],
-): Told | undefined {
-  return told.reduce<Told | undefined>((newest, each) => {
+function newestOf<Status extends Pick<ElectionStatus, 'best'>>(
+  statuses: readonly Status[],
+): Status | undefined {
+  return statuses.reduce<Status | undefined>((newest, each) => {
     const [a, b] = [newest?.best.carried, each.best.carried];
     if (b === undefined) return newest;
     const isNewer =

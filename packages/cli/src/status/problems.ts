@@ -190,9 +190,9 @@ function doubles(state: ClusterState): readonly Problem[] {
 
 function sharedAddresses(state: ClusterState): readonly Problem[] {
   // Electors notice it by themselves, after some seconds.
-  const told = new Set(troubledBy(state, 'double').map(({ elector }) => elector.address));
+  const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.address));
   return state.members.sharedAddresses
-    .filter(({ address }) => !told.has(address))
+    .filter(({ address }) => !reported.has(address))
     .map(({ address, members: ids }) => ({
       problem: `${listNames(ids)} give out the same address, ${address}: only one of them can be reached there`,
       remedy: 'start each with an --advertise of its own',
@@ -305,8 +305,8 @@ function withoutSuccessor(state: ClusterState): readonly Problem[] {
 function unreachableMembers({ electors, members }: ClusterState): readonly Problem[] {
   // Electors that do not answer are told of already.
   const silent = electors.filter(({ silence }) => silence !== undefined);
-  const told = new Set(silent.map(({ electorId }) => electorId));
-  const gone = members.unreachable.filter((id) => !told.has(id));
+  const reported = new Set(silent.map(({ electorId }) => electorId));
+  const gone = members.unreachable.filter((id) => !reported.has(id));
   if (gone.length === 0) return [];
   return [
     {

@@ -30,7 +30,7 @@ export const topCommand = (asking: Asking) =>
       using keys = isLive ? quitKeys() : undefined;
       const signal = keys === undefined ? stopped : AbortSignal.any([stopped, keys.signal]);
       let before: ClusterState | undefined;
-      let shown = '';
+      let lastLine = '';
       while (!signal.aborted) {
         const next = sleep(everyMs, undefined, { signal }).catch(() => undefined);
         const look = { client, connection, election, signal, timeoutMs, before };
@@ -51,8 +51,8 @@ export const topCommand = (asking: Asking) =>
           print(redrawn(`${timeOfDay()}  q ends this\n\n${text}`, screen));
         } else {
           const line = isLost ? describeClientError(found) : summaryOf(found);
-          if (line !== shown) print(`${timeOfDay()}  ${line}\n`);
-          shown = line;
+          if (line !== lastLine) print(`${timeOfDay()}  ${line}\n`);
+          lastLine = line;
         }
         await next;
       }

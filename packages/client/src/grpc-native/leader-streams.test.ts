@@ -13,7 +13,7 @@ import {
 } from '../test-support/tickets.ts';
 import type { Ticket, TicketServer, TicketsStub, World } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
-import { replayMessagesMax } from './outbox.ts';
+import { replayMessagesMax } from './replay-buffer.ts';
 
 interface Pair extends AsyncDisposable {
   readonly world: World;

@@ -25,8 +25,8 @@ import { clientLimits, defaults } from '../tuning.ts';
 import { NotLeaderError } from '../work-failure.ts';
 import type { Work } from '../work.ts';
 import { timeLeftMs } from './deadline.ts';
-import { Outbox } from './outbox.ts';
-import type { LowerCall, MessageContext } from './outbox.ts';
+import { ReplayBuffer } from './replay-buffer.ts';
+import type { LowerCall, MessageContext } from './replay-buffer.ts';
 import type { ElectionSource } from './sources.ts';
 
 export interface StubCallSettings {
@@ -41,7 +41,7 @@ export class StubCall implements LowerCall {
   readonly #options: InterceptorOptions;
   readonly #nextCall: NextCall;
   readonly #settings: StubCallSettings;
-  readonly #outbox = new Outbox();
+  readonly #messages = new ReplayBuffer();
   #state: State = 'new';
   /** The present call, or the last one while there is none. */
   #call: LowerCall;
@@ -77,7 +77,7 @@ export class StubCall implements LowerCall {
   }
 
   sendMessageWithContext(context: MessageContext, message: unknown): void {
-    this.#outbox.push(context, message);
+    this.#messages.push(context, message);
   }
 
   sendMessage(message: unknown): void {
@@ -85,7 +85,7 @@ export class StubCall implements LowerCall {
   }
 
   halfClose(): void {
-    this.#outbox.close();
+    this.#messages.close();
   }
 
   startRead(): void {
@@ -119,7 +119,7 @@ export class StubCall implements LowerCall {
     this.#sentAtMs = systemClock.nowMs();
     call.start(this.#callerMetadata(), this.#listenerOf(call));
     if (this.#isReadDue) call.startRead();
-    this.#outbox.attach(call);
+    this.#messages.attach(call);
   }
 
   /** The caller's, and what the client knows: a leader that has been followed refuses by that. */
@@ -161,7 +161,7 @@ export class StubCall implements LowerCall {
   /** The server has begun to answer: the call stays with it. */
   #accept(): void {
     this.#state = 'accepted';
-    this.#outbox.stopKeeping();
+    this.#messages.stopKeeping();
     this.#report();
   }
 
@@ -173,7 +173,7 @@ export class StubCall implements LowerCall {
       const roundTripMs = systemClock.nowMs() - this.#sentAtMs;
       election?.hear({ carried: refusal.known, endpoint: peer, roundTripMs });
     }
-    const mayFollow = this.#state === 'running' && this.#outbox.canReplay && !this.#isCancelled;
+    const mayFollow = this.#state === 'running' && this.#messages.canReplay && !this.#isCancelled;
     if (!mayFollow || refusal === undefined || election?.electionName !== refusal.election) {
       this.#end(ended);
       return;
@@ -182,7 +182,7 @@ export class StubCall implements LowerCall {
     const error = new NotLeaderError(ended.details, { retryAfterMs });
     this.#state = 'refused';
     this.#refused = ended;
-    this.#outbox.detach();
+    this.#messages.detach();
     if (this.#finalStatusOf !== undefined) this.#end(this.#finalStatusOf(ended));
     else if (this.#searching === undefined) void this.#search(election, peer, error);
     else this.#report(error);
@@ -242,7 +242,7 @@ export class StubCall implements LowerCall {
 
   #end(ended: StatusObject): void {
     this.#state = 'ended';
-    this.#outbox.detach();
+    this.#messages.detach();
     this.#report();
     if (this.#lacksAnswer) this.#listener.onReceiveMessage?.(null);
     this.#listener.onReceiveStatus?.(this.#explained(ended));

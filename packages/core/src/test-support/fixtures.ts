@@ -61,14 +61,14 @@ export function contacts(count: number, prefix = 'peer', role: Role = 'node'): C
   return Array.from({ length: count }, (_, n) => contact(`${prefix}-${n}`, { role }));
 }
 
-export interface MemberParts extends Partial<Omit<CarriedMember, 'state'>> {
+export interface MemberOverrides extends Partial<Omit<CarriedMember, 'state'>> {
   readonly version?: number;
   readonly status?: MemberStatus;
   readonly zone?: string;
 }
 
 /** What a member says of itself, and what is said of it. */
-export function member(of: Contact, parts: MemberParts = {}): CarriedMember {
+export function member(of: Contact, parts: MemberOverrides = {}): CarriedMember {
   const { version: at = 1, status = 'up', zone = '', ...rest } = parts;
   const facts = { zone, build: '', metadata: {} };
   const state = memberState({ contact: of, version: at, status, facts });

@@ -11,7 +11,7 @@ import type { Terminal } from '../terminal.ts';
 import { askLeader, askWhile, judgeCalls } from './client-probe.ts';
 import type { ProbeCall } from './client-probe.ts';
 import { judge, reportChange, roundedOrNull } from './report.ts';
-import type { ChangeReport, Finding, LabReport, MassFailureReport } from './report.ts';
+import type { ChangeReport, PromiseCheck, LabReport, MassFailureReport } from './report.ts';
 
 /** On top of the lease: for an election, on a busy machine. */
 const successorMarginMs = 20_000;
@@ -36,7 +36,7 @@ export interface DemonstrationOptions {
 
 export async function demonstrate(
   options: DemonstrationOptions,
-): Promise<{ readonly report: LabReport; readonly findings: readonly Finding[] }> {
+): Promise<{ readonly report: LabReport; readonly findings: readonly PromiseCheck[] }> {
   const { lab, losesNodes, terminal, signal } = options;
   const { leaderships } = lab.electors;
   const changes: ChangeReport[] = [];

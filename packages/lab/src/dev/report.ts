@@ -100,18 +100,18 @@ export interface Observed {
   readonly epochInHerald: bigint | undefined;
 }
 
-export interface Finding {
+export interface PromiseCheck {
   readonly promise: string;
   readonly held: boolean;
   readonly seen: string;
 }
 
 /** One finding for each promise that was put to the test. */
-export function judge(report: LabReport, observed: Observed): readonly Finding[] {
+export function judge(report: LabReport, observed: Observed): readonly PromiseCheck[] {
   const { changes, client, electors, etcd, members, nodes } = report;
   const { epochInEtcd, epochInHerald, leaderships, overlaps } = observed;
   const epochs = changes.map(({ epoch }) => epoch);
-  const findings: Finding[] = [
+  const findings: PromiseCheck[] = [
     {
       promise: 'one leader at a time',
       held: overlaps === 0,

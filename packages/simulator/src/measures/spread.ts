@@ -4,7 +4,7 @@ import type { Effect, Input, Version } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedElection } from '../records.ts';
 
-export class Spread implements SimulationObserver {
+export class SpreadMeter implements SimulationObserver {
   /** When each live member applied the newest change or a renewal of it, milliseconds after the start. */
   #appliedAtMs = new Map<number, number>();
   #hops: number[] = [];

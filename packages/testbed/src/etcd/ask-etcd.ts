@@ -26,7 +26,7 @@ export interface EtcdUser {
 }
 
 /** Who asks. */
-export interface EtcdAccess {
+export interface EtcdCredentials {
   readonly tls?: TlsFiles | undefined;
   readonly user?: EtcdUser | undefined;
 }
@@ -52,7 +52,7 @@ interface KeyInJson {
 export async function readKeys(
   endpoint: string,
   prefix: string,
-  access?: EtcdAccess,
+  access?: EtcdCredentials,
 ): Promise<readonly EtcdKey[]> {
   const range = {
     ...rangeOf(prefix),
@@ -69,7 +69,7 @@ export async function readKeys(
 }
 
 /** Whether the member serves clients, and follows a leader with a quorum. */
-export async function isHealthy(endpoint: string, { tls }: EtcdAccess = {}): Promise<boolean> {
+export async function isHealthy(endpoint: string, { tls }: EtcdCredentials = {}): Promise<boolean> {
   // etcd's gateway takes no questions of users who show a certificate with a common name. This needs no user.
   const asked = ask(endpoint, '/health', undefined, { tls }, stateTimeoutMs);
   const { health } = (await asked) as { health: string };
@@ -77,7 +77,7 @@ export async function isHealthy(endpoint: string, { tls }: EtcdAccess = {}): Pro
 }
 
 /** What a member says of itself. */
-export async function readStatus(endpoint: string, access?: EtcdAccess): Promise<EtcdStatus> {
+export async function readStatus(endpoint: string, access?: EtcdCredentials): Promise<EtcdStatus> {
   const { header, version, leader } = (await ask(
     ...([endpoint, '/v3/maintenance/status', {}, access, stateTimeoutMs] as const),
   )) as {
@@ -103,7 +103,7 @@ export async function ask(
   endpoint: string,
   path: string,
   body: object | undefined,
-  { tls, user }: EtcdAccess = {},
+  { tls, user }: EtcdCredentials = {},
   timeoutMs = answerTimeoutMs,
 ): Promise<unknown> {
   const url = new URL(path, endpoint);

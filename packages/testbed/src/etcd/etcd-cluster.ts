@@ -1,7 +1,7 @@
 /** An etcd that answers: one of our own, one in a container, or somebody else's. */
 import { countConnections } from '../program/processes.ts';
 import { readKeys, readStatus } from './ask-etcd.ts';
-import type { EtcdAccess, EtcdKey } from './ask-etcd.ts';
+import type { EtcdCredentials, EtcdKey } from './ask-etcd.ts';
 import type { EtcdMember } from './etcd-member.ts';
 import type { EtcdSource } from './find-etcd.ts';
 
@@ -33,7 +33,7 @@ export class EtcdCluster implements AsyncDisposable {
   }
 
   /** As whom it is asked. */
-  protected get access(): EtcdAccess {
+  protected get access(): EtcdCredentials {
     return {};
   }
 

@@ -5,7 +5,7 @@ import { startProgram } from '../program/program.ts';
 import type { Program } from '../program/program.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { isHealthy } from './ask-etcd.ts';
-import type { EtcdAccess } from './ask-etcd.ts';
+import type { EtcdCredentials } from './ask-etcd.ts';
 
 /** Its log is read when it fails to start. */
 const keptLinesMax = 100;
@@ -18,7 +18,7 @@ export interface MemberPlan {
   readonly words: () => readonly string[];
   readonly env: NodeJS.ProcessEnv;
   /** As whom it is asked whether it answers. */
-  readonly access: () => EtcdAccess;
+  readonly access: () => EtcdCredentials;
 }
 
 export class EtcdMember {
@@ -65,7 +65,7 @@ export class EtcdMember {
 export async function untilServing(
   endpoint: string,
   etcd: Program,
-  access: () => EtcdAccess = () => ({}),
+  access: () => EtcdCredentials = () => ({}),
   limits?: WaitLimits,
 ): Promise<void> {
   const serves = async (): Promise<boolean> => {

@@ -12,7 +12,7 @@ import { countConnectionsFrom } from '../program/processes.ts';
 import { temporaryFolder } from '../program/temporary-folder.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { ask } from './ask-etcd.ts';
-import type { EtcdAccess, EtcdUser, TlsFiles } from './ask-etcd.ts';
+import type { EtcdCredentials, EtcdUser, TlsFiles } from './ask-etcd.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import type { EtcdParts } from './etcd-cluster.ts';
 import { EtcdMember } from './etcd-member.ts';
@@ -100,7 +100,7 @@ interface Layout {
   readonly folder: string;
   readonly places: readonly Place[];
   /** Changed when it becomes another cluster, or asks who calls. */
-  readonly state: { token: string; access: EtcdAccess };
+  readonly state: { token: string; access: EtcdCredentials };
   /** Members that came to a cluster that was there: etcd wants to be told so at their first start. */
   readonly joined: Set<string>;
 }
@@ -108,7 +108,7 @@ interface Layout {
 export class EtcdServer extends EtcdCluster {
   readonly #layout: Layout;
   /** Files, with who had to be named when they were written: users are in the data, too. */
-  readonly #snapshots = new Map<string, EtcdAccess>();
+  readonly #snapshots = new Map<string, EtcdCredentials>();
 
   private constructor(parts: EtcdParts, layout: Layout) {
     super(parts);
@@ -161,7 +161,7 @@ export class EtcdServer extends EtcdCluster {
     return new EtcdServer(parts, { env, folder: folder.path, places, state, joined });
   }
 
-  protected override get access(): EtcdAccess {
+  protected override get access(): EtcdCredentials {
     return this.#layout.state.access;
   }
 

@@ -8,7 +8,7 @@ import { eventually } from '../eventually.ts';
 import { Program } from './program.ts';
 import type { EndedProgram, ProgramOptions } from './program.ts';
 import { watchOver } from './watchdog.ts';
-import type { Watch } from './watchdog.ts';
+import type { DutyHandle } from './watchdog.ts';
 
 /** Variables beside those of any program; none of our own that configure Herald, etcd or Node are passed on. */
 type Variables = Readonly<Record<string, string>>;
@@ -26,7 +26,7 @@ export function heraldProgram(): string {
 /** It begins in an empty folder of its own, which is also where its temporary files go. */
 class HeraldProgram extends Program {
   readonly #folder: string;
-  readonly #watch: Watch;
+  readonly #watch: DutyHandle;
 
   constructor(words: readonly string[], env: Variables, options: HeraldOptions) {
     const folder = mkdtempSync(join(tmpdir(), 'herald-test-'));

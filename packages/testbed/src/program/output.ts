@@ -17,11 +17,11 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
-export type Stream = 'stdout' | 'stderr';
+export type OutputName = 'stdout' | 'stderr';
 
 export class Output {
   readonly name: string;
-  readonly #printed: { readonly stream: Stream; readonly text: string }[] = [];
+  readonly #printed: { readonly stream: OutputName; readonly text: string }[] = [];
   readonly #lines: LogLine[] = [];
   readonly #keptLinesMax: number;
   #exit: ProgramExit | undefined;
@@ -42,7 +42,7 @@ export class Output {
   }
 
   /** A line that it has printed. */
-  protected take(stream: Stream, text: string): void {
+  protected take(stream: OutputName, text: string): void {
     const line = parseLine(text) ?? (stream === 'stdout' ? { msg: text } : undefined);
     if (line !== undefined) keep(this.#lines, line, this.#keptLinesMax);
     keep(this.#printed, { stream, text }, this.#keptLinesMax);
@@ -87,7 +87,7 @@ export class Output {
     return [`${this.name} ended: ${how ?? 'still running'}`, ...last].join('\n');
   }
 
-  #textOf(stream: Stream): string {
+  #textOf(stream: OutputName): string {
     const own = this.#printed.filter((each) => each.stream === stream);
     return own.map(({ text }) => text).join('\n');
   }

@@ -10,7 +10,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { TestbedError } from '../testbed-error.ts';
 import { Output } from './output.ts';
-import type { ProgramExit, Stream } from './output.ts';
+import type { ProgramExit, OutputName } from './output.ts';
 import { watchOver } from './watchdog.ts';
 
 /** Becomes the program once it reads its line; at end of file it just ends. */
@@ -27,7 +27,7 @@ export interface ProgramOptions {
   /** The machine that it runs on, in a network of the test's own; default: that of the test. */
   readonly on?: { readonly enter: readonly string[] } | undefined;
   /** Called with each line that it prints. */
-  readonly onLine?: ((line: string, stream: Stream) => void) | undefined;
+  readonly onLine?: ((line: string, stream: OutputName) => void) | undefined;
   /** Called with each message of a Node program; opens the channel that `send` needs. */
   readonly onMessage?: (message: unknown) => void;
   /** How many of its last lines can be read later. */

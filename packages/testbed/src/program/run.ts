@@ -25,7 +25,7 @@ export async function run(
     const failure = error as Error & { code?: unknown; killed?: boolean; stderr?: string };
     if (failure.code === 'ENOENT') throw new Error(`there is no ${command}`, { cause: error });
     if (failure.killed) throw new Error(`${command} did not end in time`, { cause: error });
-    const said = (failure.stderr ?? '').trim() || failure.message;
-    throw new Error(said.split('\n').at(-1), { cause: error });
+    const output = (failure.stderr ?? '').trim() || failure.message;
+    throw new Error(output.split('\n').at(-1), { cause: error });
   }
 }

@@ -15,7 +15,7 @@ export type Duty =
   | { readonly kind: 'directory'; readonly path: string }
   | { readonly kind: 'container'; readonly name: string };
 
-export interface Watch {
+export interface DutyHandle {
   /** Call it once what the duty is about is gone. */
   release(): void;
 }
@@ -46,7 +46,7 @@ const duties = new Set<string>();
 let watchdog: { readonly process: ChildProcess; readonly pipe: Writable } | undefined;
 
 /** Has the watchdog do `duty` if this process ends before `release` is called. */
-export function watchOver(duty: Duty): Watch {
+export function watchOver(duty: Duty): DutyHandle {
   const value =
     duty.kind === 'process' ? duty.pid : duty.kind === 'directory' ? duty.path : duty.name;
   const text = `${duty.kind}:${value}`;

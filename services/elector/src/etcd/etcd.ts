@@ -83,7 +83,7 @@ export interface LeaseObserver {
   drop(leaseId: bigint): void;
 }
 
-export interface EtcdOptions extends Omit<EtcdSessionOptions, 'onCall'> {
+export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
   readonly onCall?: (connection: 'data' | 'lease', outcome: 'ok' | 'failed') => void;
   readonly leaseObserver?: LeaseObserver | undefined;
 }
@@ -93,7 +93,7 @@ export class Etcd implements Disposable {
   readonly #leases: EtcdSession;
   readonly #leaseObserver: LeaseObserver | undefined;
 
-  constructor({ onCall, leaseObserver, ...options }: EtcdOptions) {
+  constructor({ onCall, leaseObserver, ...options }: EtcdClientOptions) {
     this.#leaseObserver = leaseObserver;
     const open = (connection: 'data' | 'lease'): EtcdSession =>
       new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) });

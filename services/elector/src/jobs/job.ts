@@ -42,7 +42,7 @@ export interface Interlock {
   isEnding: boolean;
 }
 
-export interface JobOptions {
+export interface JobParts {
   readonly election: ElectionName;
   readonly id: NodeId;
   readonly schedule: DueTimes;
@@ -84,7 +84,7 @@ export interface JobProgress {
 }
 
 export class Job {
-  readonly #options: JobOptions;
+  readonly #options: JobParts;
   readonly #trouble: TroubleLog;
   /** As it was read or written last. */
   #record: JobRecord | undefined;
@@ -99,7 +99,7 @@ export class Job {
   #end: JobLeader['end'];
 
   /** @param since Where there is no record, due times before this are not made up for. */
-  constructor(options: JobOptions, since: { readonly ms: number; readonly lineage: number }) {
+  constructor(options: JobParts, since: { readonly ms: number; readonly lineage: number }) {
     this.#options = options;
     this.#trouble = new TroubleLog('running a job', options.logger);
     this.#sinceMs = since.ms;

@@ -152,7 +152,7 @@ class EtcdSketch {
 
   #tellLeader(): void {
     const [first] = this.#line;
-    if (first !== undefined) first[1].owner.told(first[0]);
+    if (first !== undefined) first[1].owner.onElected(first[0]);
   }
 }
 
@@ -226,7 +226,7 @@ class Copy {
   }
 
   /** Its key is the first in line. */
-  told(epoch: bigint): void {
+  onElected(epoch: bigint): void {
     this.#later(this.#world.upTo(50), () => {
       if (epoch !== this.#epoch || epoch === this.#ledEpoch || !this.#isHeld()) return;
       this.#ledEpoch = epoch;
@@ -321,7 +321,7 @@ class Copy {
         }
         this.#deadlineMs = sentMs + ttlMs - marginMs;
         this.#keepRenewing(this.#epoch);
-        if (this.#world.etcd.leader === this.#epoch) this.told(this.#epoch);
+        if (this.#world.etcd.leader === this.#epoch) this.onElected(this.#epoch);
       },
     );
   }

@@ -22,7 +22,7 @@ interface Outgoing {
   readonly written: (error?: Error | null) => void;
 }
 
-export class Outbox {
+export class ReplayBuffer {
   /** All messages while they are kept; afterwards those that were not handed over. */
   #messages: Outgoing[] = [];
   /** How many of `#messages` the present call was handed. */

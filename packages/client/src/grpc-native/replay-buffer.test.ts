@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { Outbox, replayMessagesMax } from './outbox.ts';
-import type { LowerCall, MessageContext } from './outbox.ts';
+import { ReplayBuffer, replayMessagesMax } from './replay-buffer.ts';
+import type { LowerCall, MessageContext } from './replay-buffer.ts';
 
 /** A call that takes messages when the test says so. */
 class SlowCall {
@@ -43,7 +43,7 @@ const step = fc.oneof(
 test('however calls are refused, the last one gets every message once, in order, and then the close', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const outbox = new Outbox();
+      const buffer = new ReplayBuffer();
       let call = new SlowCall();
       let isAttached = false;
       const written: number[] = [];
@@ -51,23 +51,23 @@ test('however calls are refused, the last one gets every message once, in order,
       for (const what of steps) {
         if (what === 'push' && pushed < replayMessagesMax) {
           const number = pushed++;
-          outbox.push({ callback: () => written.push(number) }, number);
+          buffer.push({ callback: () => written.push(number) }, number);
         } else if (what === 'take') {
           call.take();
         } else if (what === 'refused') {
-          outbox.detach();
+          buffer.detach();
           isAttached = false;
         } else if (what === 'attach' && !isAttached) {
           call = new SlowCall();
-          outbox.attach(call.lower);
+          buffer.attach(call.lower);
           isAttached = true;
         }
       }
-      assert.ok(outbox.canReplay);
-      outbox.close();
+      assert.ok(buffer.canReplay);
+      buffer.close();
       if (!isAttached) {
         call = new SlowCall();
-        outbox.attach(call.lower);
+        buffer.attach(call.lower);
       }
       for (let taken = 0; taken <= pushed; taken++) call.take();
       const all = Array.from({ length: pushed }, (_, index) => index);
@@ -79,30 +79,30 @@ test('however calls are refused, the last one gets every message once, in order,
 });
 
 test('a call that was accepted is handed what comes, and nothing is kept', () => {
-  const outbox = new Outbox();
+  const buffer = new ReplayBuffer();
   const call = new SlowCall();
-  outbox.attach(call.lower);
-  outbox.push({}, 1);
-  outbox.stopKeeping();
-  assert.ok(!outbox.canReplay);
-  outbox.push({}, 2);
+  buffer.attach(call.lower);
+  buffer.push({}, 1);
+  buffer.stopKeeping();
+  assert.ok(!buffer.canReplay);
+  buffer.push({}, 2);
   call.take();
-  outbox.push({}, 3);
+  buffer.push({}, 3);
   call.take();
   call.take();
-  outbox.close();
+  buffer.close();
   assert.deepEqual(call.received, [1, 2, 3]);
   assert.ok(call.isClosed);
 });
 
 test('more than is kept is sent all the same, to the call there is', () => {
-  const outbox = new Outbox();
+  const buffer = new ReplayBuffer();
   const call = new SlowCall();
   const count = replayMessagesMax + 5;
-  for (let number = 0; number < 3; number++) outbox.push({}, number);
-  outbox.attach(call.lower);
-  for (let number = 3; number < count; number++) outbox.push({}, number);
-  assert.ok(!outbox.canReplay);
+  for (let number = 0; number < 3; number++) buffer.push({}, number);
+  buffer.attach(call.lower);
+  for (let number = 3; number < count; number++) buffer.push({}, number);
+  assert.ok(!buffer.canReplay);
   for (let taken = 0; taken < count; taken++) call.take();
   assert.deepEqual(
     call.received,
