@@ -60,8 +60,6 @@ export const documents = pages
   .filter(({ blocks }) => blocks.length > 0);
 
 export const isRun = ({ blocks }) => blocks.some(({ use }) => use === 'run' || use === 'start');
-/** With an etcd, electors and nodes of its own. */
-export const isSlow = ({ blocks }) => blocks.some(({ use }) => use === 'start');
 
 function blocksOf(page) {
   const before = '(?:^<!-- before\\n((?:(?!-->).)*?)-->\\n+)?';
