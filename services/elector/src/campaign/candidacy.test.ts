@@ -273,6 +273,12 @@ describe('the application', { concurrency: 4 }, () => {
   });
 });
 
+/** Waits for a deadline that only a renewal from now on can give. */
+function waitForRenewal({ candidacy }: Contestant, ttlSeconds: number): Promise<boolean> {
+  const leaseEndsMs = monotonicNowMs() + ttlSeconds * 1_000;
+  return eventually('a renewal', () => monotonicNowMs() + candidacy.leadingForMs() > leaseEndsMs);
+}
+
 describe('faults', { concurrency: 4 }, () => {
   test('P1: a leader cut off from etcd ends by its own deadline, before its successor begins', async () => {
     await using ground = newGround();
@@ -303,7 +309,7 @@ describe('faults', { concurrency: 4 }, () => {
     await using ground = newGround();
     await using first = await TcpProxy.start(etcd.endpoint);
     await using second = await TcpProxy.start(etcd.endpoint);
-    const ttlSeconds = 15;
+    const ttlSeconds = 30;
     const a = await ground.join('a', {
       endpoint: first.endpoint,
       moreEndpoints: [second.endpoint],
@@ -314,12 +320,8 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await using watch = checkOneLeader([a]);
-    const swallowedMs = monotonicNowMs();
     first.set({ kind: 'hold' });
-    const leaseEndsMs = swallowedMs + ttlSeconds * 1_000;
-    await eventually('a deadline that only a renewal since can have moved there', () => {
-      return monotonicNowMs() + a.candidacy.leadingForMs() > leaseEndsMs;
-    });
+    await waitForRenewal(a, ttlSeconds);
     assert.ok(a.candidacy.isLeader());
     assert.equal(a.candidacy.epoch, epoch);
     assert.equal(watch.interruptions('a'), 0);
@@ -377,13 +379,13 @@ describe('faults', { concurrency: 4 }, () => {
   test('etcd that is killed and is back within the lease costs no leadership', async () => {
     await using server = await startEtcd();
     await using ground = newGround();
-    const a = await ground.join('a', { endpoint: server.endpoint, ttlSeconds: 10 });
+    const a = await ground.join('a', { endpoint: server.endpoint, ttlSeconds: 30 });
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await using watch = checkOneLeader([a]);
     await server.stop('SIGKILL');
     await server.resume();
-    await eventually('it is renewed again', () => a.candidacy.leadingForMs() > 8_000);
+    await waitForRenewal(a, 30);
     assert.equal(a.candidacy.epoch, epoch);
     assert.equal(watch.interruptions('a'), 0);
   });
@@ -507,8 +509,8 @@ describe('faults', { concurrency: 4 }, () => {
   test('etcd that does not answer at the start is an error that names it', async () => {
     await using ground = newGround();
     await assert.rejects(
-      ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 300 }),
-      /no etcd at http:\/\/127.0.0.1:1 within 0.3 s \(connection refused\)/,
+      ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 5_000 }),
+      /no etcd at http:\/\/127.0.0.1:1 within 5 s \(connection refused\)/,
     );
   });
 });

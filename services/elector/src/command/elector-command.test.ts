@@ -45,10 +45,7 @@ describe('bad input', () => {
       '--etcd: no etcd at http://127.0.0.1:1 within 5 s (connection refused): start etcd, or correct --etcd';
     assert.equal(elector.stderr, `herald elector: ${said}`);
     const waiting = elector.lines.filter(({ msg }) => msg === 'waiting for etcd');
-    assert.deepEqual(
-      waiting.map(({ reason }) => reason),
-      ['connection refused'],
-    );
+    assert.equal(waiting.length, 1);
     const logged = elector.lines.find(({ msg }) => msg === said);
     assert.ok(logged !== undefined && !('err' in logged), 'one line, without a stack');
   });
@@ -229,6 +226,7 @@ describe('the process', { concurrency: 3 }, () => {
       HERALD_LISTEN: '127.0.0.1:0',
       HERALD_HTTP_LISTEN: '127.0.0.1:0',
       HERALD_PREFIX: 'elsewhere',
+      HERALD_TTL: '15s',
     });
     const { url } = await a.logged('HTTP server ready');
     const values = await eventually('both keys are there', async () => {

@@ -1,5 +1,6 @@
 /** Electors without members, around one etcd and one tier in memory, for tests of the campaign. */
 import { parseAddress, parseClusterName, parseElectionName } from '@herald/core';
+import { patienceMs } from '@herald/testbed';
 import type { Candidacy } from '../campaign/candidacy.ts';
 import { startCampaigns } from '../campaigns.ts';
 import type { Campaigns } from '../campaigns.ts';
@@ -45,7 +46,7 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
     cluster,
     elections: [election],
     ttlSeconds: ttlSecondsDefault,
-    etcd: { endpoints, ...(callTimeoutMs && { callTimeoutMs }), ...(waitMs && { waitMs }) },
+    etcd: { endpoints, ...(callTimeoutMs && { callTimeoutMs }), waitMs: waitMs ?? patienceMs },
   });
   const address = parseAddress(`127.0.0.1:${++portCount}`);
   const campaigns = await startCampaigns({ ...settings, ...others }, tier, address, others);

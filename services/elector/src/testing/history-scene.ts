@@ -29,11 +29,11 @@ export class Scene implements AsyncDisposable {
   async join(name: string, options: Partial<ContestantOptions> = {}): Promise<Contestant> {
     const { tier, etcd } = this;
     const contestant = await newContestant({
-      // A command waits for the last leader's lease to end.
       name,
       tier,
       endpoint: etcd.endpoint,
-      ttlSeconds: 2,
+      // A command waits for the last leader's lease to end, and a call to etcd may take a fifth of it.
+      ttlSeconds: 6,
       ...options,
     });
     this.all.push(contestant);
