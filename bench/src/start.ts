@@ -50,11 +50,8 @@ export const start = defineBenchmark({
       const script = `import ${JSON.stringify(import.meta.resolve(name))}`;
       commands.set(`\`import '${name}'\``, [node, '--input-type=module', '-e', script]);
     }
-    const rows = [['', 'CPU', 'memory']];
-    for (const [what, words] of commands) {
-      log(what);
-      rows.push([what, ...(await measureStart(words, runs, signal))]);
-    }
+    log('starts');
+    const rows = [['', 'CPU', 'memory'], ...(await measureStarts(commands, runs, signal))];
     log('a node');
     await using served = startHerald(
       ['node', '--id', 'node', '--join', address, ...listen],
@@ -73,25 +70,39 @@ async function publishedProgram(): Promise<string> {
   return `${cwd}dist/herald/bin/herald.js`;
 }
 
-/** The median of its CPU time; and its memory, if it is a program of Node's. */
-async function measureStart(
-  words: readonly string[],
+/** A row for each command. The commands take turns, so that a machine that changes its speed treats all alike. */
+async function measureStarts(
+  commands: ReadonlyMap<string, readonly string[]>,
   runs: number,
   signal: AbortSignal,
-): Promise<readonly string[]> {
-  const seconds: number[] = [];
+): Promise<readonly string[][]> {
+  const starts = [...commands].map(([what, words]) => ({ what, words, seconds: [] as number[] }));
   for (let run = 0; run < runs; run++) {
-    const script = 'TIMEFORMAT="cpu %U %S"; time "$@" >/dev/null 2>&1';
-    const { stderr } = await execute('bash', ['-c', script, 'bash', ...words], { signal });
-    const [, user, system] = /cpu (\S+) (\S+)/.exec(stderr) ?? [];
-    seconds.push(Number(user) + Number(system));
+    for (const { words, seconds } of starts) seconds.push(await cpuSecondsOf(words, signal));
   }
-  const cpu = withUnit(median(seconds), 2, 's');
-  const [program = '', ...rest] = words;
-  if (program !== process.execPath) return [cpu, unknown];
+  const rows: string[][] = [];
+  for (const { what, words, seconds } of starts) {
+    rows.push([what, withUnit(median(seconds), 2, 's'), await memoryOf(words, signal)]);
+  }
+  return rows;
+}
+
+async function cpuSecondsOf(words: readonly string[], signal: AbortSignal): Promise<number> {
+  const script = 'TIMEFORMAT="cpu %U %S"; time "$@" >/dev/null 2>&1';
+  const { stderr } = await execute('bash', ['-c', script, 'bash', ...words], { signal });
+  const [, user, system] = /cpu (\S+) (\S+)/.exec(stderr) ?? [];
+  return Number(user) + Number(system);
+}
+
+/** Known for programs of Node's only. */
+async function memoryOf(
+  [program, ...rest]: readonly string[],
+  signal: AbortSignal,
+): Promise<string> {
+  if (program !== process.execPath) return unknown;
   const { stderr } = await execute(program, ['--import', tellMemory, ...rest], { signal });
   const kib = Number(/\nmemory (\d+)/.exec(stderr)?.[1]);
-  return [cpu, withUnit(kib / 1_024, 0, 'MiB')];
+  return withUnit(kib / 1_024, 0, 'MiB');
 }
 
 /** A leader renews its record about once a second, and each watcher is told. */
