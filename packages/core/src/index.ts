@@ -1,4 +1,4 @@
-/** The public surface of the pure core. */
+/** The pure core. The engine is `@herald/core/engine`, so that a client does not load the gossip protocol. */
 export { counted } from './counted.ts';
 export { assert, assertNever } from './assert.ts';
 export { describeGiven, InvalidValueError, messageOf } from './errors.ts';
@@ -95,7 +95,6 @@ export { TokenBucket } from './token-bucket.ts';
 export type { Rate } from './token-bucket.ts';
 export { jittered, pickOne, pickSome, seededRandom } from './random.ts';
 export type { Random } from './random.ts';
-export { Engine } from './engine.ts';
 export type { LinkView } from './engine.ts';
 export type { CloseCause, Effect, Input } from './effects.ts';
 export { defaultTuning } from './tuning.ts';

@@ -3,7 +3,8 @@
  * and again only after another cause, or after a link to that address.
  */
 import { limits } from '@herald/core';
-import type { Address, CloseCause, Effect, Engine, LinkId } from '@herald/core';
+import type { Address, CloseCause, Effect, LinkId } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
 import { dropOldest } from './oldest.ts';

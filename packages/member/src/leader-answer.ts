@@ -1,6 +1,7 @@
 /** What a member answers when it is asked for a leader. */
 import { isBehind } from '@herald/core';
-import type { Address, ElectionName, Engine, LinkView, Version } from '@herald/core';
+import type { Address, ElectionName, LinkView, Version } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import { answerFieldsOf } from '@herald/wire';
 import type { LeaderAnswer } from '@herald/wire';
 

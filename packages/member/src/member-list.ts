@@ -1,5 +1,6 @@
 /** The lists of members that a member answers with. */
-import type { ClusterName, Engine, MemberView } from '@herald/core';
+import type { ClusterName, MemberView } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 
 /** Members in one page, whatever its reader asks for: usually some 50 kB, and at most 300 kB. */

@@ -1,5 +1,6 @@
 /** The counters of a member. */
-import type { Engine, LeaderCounters, LinkView, MembershipCounters } from '@herald/core';
+import type { LeaderCounters, LinkView, MembershipCounters } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import type { Admission } from './admission.ts';
 import type { FrameCounts } from './frame-counter.ts';
 import type { LinkStreams } from './link-streams.ts';

@@ -2,7 +2,7 @@
  * Wakes the engine when it is due, but first lets it read what has already arrived. Otherwise a process that was
  * paused would treat news that waits in its sockets as news that never came.
  */
-import type { Engine } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import { nowMs } from './clock.ts';
 
 export class WakeTimer {

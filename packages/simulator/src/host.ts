@@ -9,12 +9,12 @@ import type {
   CloseCause,
   Contact,
   Effect,
-  Engine,
   Frame,
   Input,
   LinkId,
   SealedRecord,
 } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import type { RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import type { MemberClock } from './member-clock.ts';

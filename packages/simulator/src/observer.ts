@@ -1,5 +1,6 @@
 /** What those who check and those who measure see of a simulation. */
-import type { Contact, Effect, Engine, Frame, Input } from '@herald/core';
+import type { Contact, Effect, Frame, Input } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 
 export interface SimulatedMember {
   readonly index: number;

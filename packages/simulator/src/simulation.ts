@@ -3,7 +3,7 @@
  * from the members' timers and from whoever plays a scenario. Everything random comes from one seed,
  * so a run is its seed and replays.
  */
-import { Engine, memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
+import { memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
 import type {
   Address,
   Contact,
@@ -15,6 +15,7 @@ import type {
   Role,
   SealedRecord,
 } from '@herald/core';
+import { Engine } from '@herald/core/engine';
 import type { RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import { EventQueue } from './event-queue.ts';

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { memberState, parseAddress, parseNodeId } from '@herald/core';
-import type { Contact, Effect, Engine, MemberView, NodeId } from '@herald/core';
+import type { Contact, Effect, MemberView, NodeId } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 import { fc } from '@herald/testbed/properties';
 
 import { Agreement } from './agreement.ts';

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { memberState, parseNodeId } from '@herald/core';
-import type { BrokenRule, Engine, HeldRecord, MemberState, MembersFrame } from '@herald/core';
+import type { BrokenRule, HeldRecord, MemberState, MembersFrame } from '@herald/core';
+import type { Engine } from '@herald/core/engine';
 
 import { lies, spreadLie } from '../lies.ts';
 import { TestStage } from '../test-support/test-stage.ts';
