@@ -8,8 +8,8 @@
  */
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
-import type { Attempt } from './attempts.ts';
 import { messageOf } from '@herald/core';
+import type { Attempt } from './attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 
