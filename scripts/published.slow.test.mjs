@@ -82,7 +82,14 @@ describe('this repository, as npm installs it from git', () => {
     await runsJob(join(cwd, 'node_modules/.bin/herald'));
   });
 
-  // npm 11 hands `--global` on to the installation in which it builds the package, which then fails.
+  // npm 11 hands `--global` on to the installation in which it builds the package, which would link to the clone.
+  it('is a program of the system with --install-links', async () => {
+    const prefix = join(scratch, 'global-without-links');
+    const options = ['--global', '--install-links', '--prefix', prefix];
+    await execute('npm', ['install', ...options, `git+file://${repository}`]);
+    await runsJob(join(prefix, 'bin/herald'));
+  });
+
   it('is a program of the system with npm 12', async () => {
     const node = `node-${process.platform}-${process.arch}`;
     const home = await project('npm-12', `${node}@24`, 'npm@12');
