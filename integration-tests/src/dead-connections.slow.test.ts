@@ -55,8 +55,9 @@ test('P6: callers whose machine vanished give their places back', async () => {
   await eventually('all of them to be gone', async () => (await held()) === '0,0,0');
 });
 
-test('P5: clients and stubs go on after a balancer forgot their connections', async () => {
+test('P5: clients and stubs go on after a balancer forgot their connections', async (t) => {
   const service = new Server();
+  t.after(() => service.forceShutdown());
   const path = '/test.Service/Call';
   const same = (bytes: Buffer): Buffer => bytes;
   const pay: handleUnaryCall<Buffer, Buffer> = (_, answer) => {
@@ -107,6 +108,5 @@ test('P5: clients and stubs go on after a balancer forgot their connections', as
     await eventually('the next ones', both);
   } finally {
     stub.close();
-    service.forceShutdown();
   }
 });

@@ -114,6 +114,9 @@ export class OwnNetwork {
    * its address and not the caller's.
    */
   async balancer(name: string, port: number, targets: readonly string[]): Promise<Balancer> {
+    if (spawnSync('nft', ['--version']).error) {
+      throw new TestbedError('unavailable', 'a balancer needs nft: apt-get install nftables');
+    }
     const balancer = new Balancer(await this.machine(name), port, targets);
     await balancer.forgetFlows();
     return balancer;
