@@ -283,7 +283,7 @@ describe('faults', { concurrency: 4 }, () => {
   test('P1: a leader cut off from etcd ends by its own deadline, before its successor begins', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
-    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 5 });
+    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 10 });
     await waitForLeader([a]);
     const b = await ground.join('b');
     await waitForAllInLine([b]);
@@ -351,7 +351,7 @@ describe('faults', { concurrency: 4 }, () => {
     await using ground = newGround();
     const three = await Promise.all(
       ['a', 'b', 'c'].map((name) =>
-        ground.join(name, { endpoint: server.endpoint, ttlSeconds: 3 }),
+        ground.join(name, { endpoint: server.endpoint, ttlSeconds: 10 }),
       ),
     );
     await waitForAllInLine(three);
@@ -394,7 +394,8 @@ describe('faults', { concurrency: 4 }, () => {
     await using server = await startEtcd();
     await using ground = newGround();
     await using proxy = await TcpProxy.start(server.endpoint);
-    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 3 });
+    // It has to lead until etcd is killed, also on a busy machine.
+    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 10 });
     await waitForLeader([a]);
     const others = await Promise.all(
       ['b', 'c'].map((name) => ground.join(name, { endpoint: server.endpoint, ttlSeconds: 3 })),
@@ -411,6 +412,7 @@ describe('faults', { concurrency: 4 }, () => {
     proxy.set({ kind: 'hold' });
     ground.tier.isDeafTo = ({ issuer }) => issuer === 'a';
     await server.stop('SIGKILL');
+    assert.notEqual(statusOfA(), 'gone', 'a lost its lease before the fault began');
     await eventually('the record expires', () => statusOfA() === 'expired');
     // etcd gives its lease the full time again, though nobody renews it.
     await server.resume();
