@@ -2,7 +2,7 @@
  * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. What a file is called
  * decides when it runs:
  *
- *   *.test.ts          with `npm test`, several files at a time
+ *   *.test.ts          with `npm test`. The files of a folder share a process, and several folders run at a time
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
  *   *.slow.test.ts     with `npm run test:all`, or with `--slow`, which runs no others
  *
@@ -11,11 +11,12 @@
  */
 import { spawnSync } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
+import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { assemblePackage } from './pack.mjs';
 
@@ -32,9 +33,10 @@ const isFast = !values.all && !values.slow;
 // The fast tests download nothing, and each of their processes would parse these certificates at its start.
 if (isFast) delete process.env.NODE_EXTRA_CA_CERTS;
 
-// Integration tests first: they take longest, and none shall be left to run alone at the end.
+// Tests with real processes go first: they take longest, and none shall be left to run alone at the end.
 const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
-const files = [...workspaces.map((folder) => join(folder, 'src')).reverse(), 'scripts']
+const folders = new Set(['integration-tests', 'services/elector', ...workspaces.toReversed()]);
+const files = [...Array.from(folders, (folder) => join(folder, 'src')), 'scripts']
   .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
   .filter((path) => /\.test\.(ts|mjs)$/.test(path))
   .filter((path) => values.all || path.includes('.slow.') === (values.slow ?? false))
@@ -50,8 +52,8 @@ const hasEngine = inContainers.length > 0 && spawnSync('docker', ['info']).statu
 const alone = files.filter((path) => path.includes('.timing.'));
 const together = files.filter((path) => !alone.includes(path) && !inContainers.includes(path));
 const groups = [
-  { paths: together, concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
-  { paths: [...alone, ...(hasEngine ? inContainers : [])], concurrency: 1 },
+  { entries: entriesOf(together), concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
+  { entries: [...alone, ...(hasEngine ? inContainers : [])].map(built), concurrency: 1 },
 ];
 
 // Tests start `herald` as it is published. A test of packing writes to `dist-packages`.
@@ -65,15 +67,42 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 
 Readable.from(results()).compose(new spec()).pipe(process.stdout);
 
+function built(path) {
+  return path.replace('/src/', '/dist/').replace(/\.ts$/, '.js');
+}
+
+/**
+ * One file for each process to start. The fast tests of a folder share one, because loading and compiling the same
+ * modules for each file takes longer than most of them run.
+ */
+function entriesOf(paths) {
+  const [slow, fast] = [true, false].map((isSlow) => {
+    return paths.filter((path) => path.includes('.slow.') === isSlow);
+  });
+  const shared = [...new Set(fast.map(dirname))].map((folder) => {
+    const entry = join('dist/tests', `${folder}.mjs`);
+    // A suite for each file keeps its hooks to itself.
+    const suites = fast
+      .filter((path) => dirname(path) === folder)
+      .map((path) =>
+        [path, pathToFileURL(resolve(built(path)))].map((each) => JSON.stringify(each)),
+      )
+      .map(([name, url]) => `describe(${name}, () => import(${url}));\n`);
+    mkdirSync(dirname(entry), { recursive: true });
+    writeFileSync(entry, `import { describe } from 'node:test';\n${suites.join('')}`);
+    return entry;
+  });
+  return [...slow.map(built), ...shared];
+}
+
 /** What happens in all groups, and one summary at the end. */
 async function* results() {
   const totals = new Map();
   const skipped = [];
-  for (const { paths, concurrency } of groups) {
-    const built = paths.map((path) => path.replace('/src/', '/dist/').replace(/\.ts$/, '.js'));
-    if (built.length === 0) continue;
+  for (const { entries, concurrency } of groups) {
+    if (entries.length === 0) continue;
     const { signal } = interruption;
-    for await (const event of run({ files: built, concurrency, timeout: TIMEOUT_MS, signal })) {
+    for await (const event of run({ files: entries, concurrency, timeout: TIMEOUT_MS, signal })) {
       if (event.type === 'test:fail') process.exitCode = 1;
       const { name, skip } = event.data;
       if (event.type === 'test:pass' && typeof skip === 'string') skipped.push(`${skip}: ${name}`);
