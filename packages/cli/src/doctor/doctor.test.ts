@@ -1,4 +1,4 @@
-/** What each check makes of what it reads; `real-cluster.test.ts` has the whole command. */
+/** What each check makes of what it reads; `real-cluster.slow.test.ts` has the whole command. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';

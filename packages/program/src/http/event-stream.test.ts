@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { describe, test } from 'node:test';
-import { patienceMs } from '@herald/testbed';
+import { eventually } from '@herald/testbed';
 import { createLogger } from '../log/logger.ts';
 import { startOperationsServer } from './operations-server.ts';
 import { EventStreams } from './event-stream.ts';
@@ -94,13 +94,13 @@ describe('event streams', () => {
     // Nobody reads: what the sockets take is sent, then one event waits and no other is asked for.
     await readUntil(response, /id: 0\n/);
     response.pause();
-    const deadlineMs = performance.now() + patienceMs;
-    let before = -1;
-    for (let quiet = 0; quiet < 20 && performance.now() < deadlineMs;) {
+    let [before, quiet] = [-1, 0];
+    const hasStopped = () => {
       quiet = sent.length === before ? quiet + 1 : 0;
       before = sent.length;
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+      return quiet >= 20;
+    };
+    await eventually('the events to stop', hasStopped, { pollMs: 10 });
     assert.ok(sent.length < 20, `${sent.length} events of 4 MiB without a reader`);
     assert.ok(
       waiting.every((bytes) => bytes === 0),
@@ -136,12 +136,7 @@ describe('event streams', () => {
     const { asked } = await open(server.url);
     assert.equal(streams.isFull, true);
     asked.destroy();
-    const deadlineMs = performance.now() + patienceMs;
-    const isFull = () => streams.isFull;
-    while (isFull()) {
-      assert.ok(performance.now() < deadlineMs, 'the place is free again');
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
+    await eventually('the place to be free again', () => !streams.isFull);
   });
 
   test('end in order, without a reset, when the server closes', async () => {
