@@ -1,5 +1,7 @@
 /** The command lines that the lab shows: each works as it stands, pasted into another terminal. */
-import { join } from 'node:path';
+import { existsSync, realpathSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { heraldProgram } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import { labNames } from '../names.ts';
 
@@ -8,7 +10,7 @@ export function pasteableCommands(lab: Pick<Lab, 'keys' | 'nodes' | 'httpUrl'>):
   const election = `--election ${labNames.election}`;
   const join_ = `--join ${lab.nodes.live[0]?.address ?? ''}`;
   const as = (holder: string): string =>
-    lab.keys === undefined ? '--insecure' : `--keys ${join(lab.keys, holder)}`;
+    lab.keys === undefined ? '--insecure' : `--keys ${shellWord(join(lab.keys, holder))}`;
   const herald = heraldOnCommandLine();
   return [
     `${herald} status ${join_} ${as('client')}`,
@@ -22,8 +24,21 @@ export function pasteableCommands(lab: Pick<Lab, 'keys' | 'nodes' | 'httpUrl'>):
   ];
 }
 
-/** An installation for all of the machine is started without npm. A clone, or a project's own, needs `npx`. */
+/**
+ * The program by its name if another terminal finds it so, and otherwise by its path. `npx herald` is not shown: in a
+ * clone it builds the package first, and in any other folder it offers to download somebody else's.
+ */
 function heraldOnCommandLine(): string {
-  const isInstalled = import.meta.url.includes('/node_modules/');
-  return isInstalled && process.env['npm_command'] === undefined ? 'herald' : 'npx herald';
+  const program = heraldProgram();
+  const { npm_command: npmCommand, PATH = '' } = process.env;
+  const found = PATH.split(delimiter)
+    .map((folder) => join(folder, 'herald'))
+    .find((path) => existsSync(path));
+  // npm adds folders to the PATH that the other terminal lacks.
+  const isOnPath = npmCommand === undefined && found !== undefined;
+  return isOnPath && realpathSync(found) === program ? 'herald' : shellWord(program);
+}
+
+function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

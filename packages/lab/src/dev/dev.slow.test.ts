@@ -50,13 +50,13 @@ describe('herald dev', { skip }, () => {
       await untilPrinted(dev, 'Or kill a process');
       const page = /http:\S+(?=\/#token=)/.exec(dev.stdout)?.[0] ?? '';
       assert.match(await (await fetch(page)).text(), /Herald/);
-      const commands = dev.stdout.match(/(?<=^ +)(?:npx herald|curl) .*$/gm) ?? [];
+      const commands = dev.stdout.match(/(?<=^ +)(?:\S*herald(?:\.js)? \w|curl ).*$/gm) ?? [];
       assert.equal(commands.length, 8);
       for (const command of commands) {
         // It goes on until Ctrl-C; all others end by themselves.
         const isEndless = command.includes(' watch ');
         const pasted = isEndless ? `timeout 10 ${command} || true` : command;
-        const { exit, stdout, stderr } = await runProgram(['sh', '-c', pasted]);
+        const { exit, stdout, stderr } = await runProgram(['sh', '-c', pasted], { cwd: '/' });
         assert.equal(exit, 0, stderr);
         assert.match(stdout, /demo|elector-\d/, command);
       }
