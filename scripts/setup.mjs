@@ -5,8 +5,9 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
@@ -16,6 +17,10 @@ if (major < 20 || (major === 20 && minor < 19)) {
   process.exit(1);
 }
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+if (isLinkedToTemporaryClone()) {
+  console.error('setup: to install Herald globally from git, this npm needs --install-links');
+  process.exit(1);
+}
 
 await takeTurn();
 if (!isInstalled()) {
@@ -28,6 +33,19 @@ const etcd = 'packages/testbed/dist/etcd/ensure-main.js';
 const words = process.argv.slice(2);
 if (!words.includes('--no-etcd')) {
   await step('looking for etcd', process.execPath, etcd, ...words);
+}
+
+/**
+ * Before version 12, `npm install --global git+…` links the global package to the clone that it builds in and then
+ * removes (https://github.com/npm/pacote/pull/494). That fails after a minute, with errors about other files.
+ */
+function isLinkedToTemporaryClone() {
+  const { env } = process;
+  // npm sets this while it builds a package from git.
+  if (env._PACOTE_NO_PREPARE_ === undefined) return false;
+  const { npm_config_global_prefix: prefix = '', npm_package_name: name = '' } = env;
+  const path = join(prefix, 'lib/node_modules', name);
+  return existsSync(path) && realpathSync(path) === realpathSync('.');
 }
 
 /** npm writes its own record of what it installed last, so a record that is older than the lock file is outdated. */
