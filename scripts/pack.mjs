@@ -8,6 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
+import { urlOf } from '../site/pages.mjs';
 import { bundleProgram } from './bundle.mjs';
 
 const OUT = 'dist-packages';
@@ -16,10 +17,14 @@ const OUT = 'dist-packages';
 const run = ['bin', 'dist', 'generated'];
 const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|testing|fixtures|stamp)$/;
 
+/** A package of this repository and its entry, where code names them. Inside a tarball no such name is known. */
+const ownImports =
+  /(?<=(?:from |import |import\(|resolve\()['"])(@herald\/[^/'"]+|herald(?=\/))([^'"]*)/g;
+
 const readManifest = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`);
 /** Folders, and the names that they are published under. */
-const { published, workspaces } = readManifest('.');
+const { homepage, published, workspaces } = readManifest('.');
 const packages = new Map(
   workspaces.map((folder) => {
     const manifest = readManifest(folder);
@@ -28,13 +33,16 @@ const packages = new Map(
 );
 
 /** Writes a package as it is published, with the program in few files, and returns its folder in `out`. */
-export async function assemblePackage(source, out = OUT) {
+export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
   const folder = resolve(out, basename(manifest.name));
   rmSync(folder, { recursive: true, force: true });
   assemble(manifest, folder);
-  const name = published[source];
-  writeJson(join(folder, 'package.json'), { ...publishedManifest(manifest), name });
+  writeJson(join(folder, 'package.json'), { ...publishedManifest(manifest), name, homepage });
+  // The image is built without documents.
+  if (existsSync(join(source, 'README.md'))) {
+    writeFileSync(join(folder, 'README.md'), publishedReadme(source, name));
+  }
   if (manifest.bin !== undefined) await bundleProgram(folder);
   return folder;
 }
@@ -64,22 +72,30 @@ function assemble({ name: packageName }, folder) {
     writeFileSync(join(place, 'package.json'), JSON.stringify({ name, version, type }));
   }
   cpSync('LICENSE', join(folder, 'LICENSE'));
-  const readme = join(packages.get(packageName).folder, 'README.md');
-  if (existsSync(readme)) cpSync(readme, join(folder, 'README.md'));
 
   for (const name of readdirSync(folder, { recursive: true })) {
     if (!/\.(js|d\.ts)$/.test(name)) continue;
     const path = join(folder, name);
     const text = readFileSync(path, 'utf8')
       .replace(/^\/\/# sourceMappingURL=.*\n?/m, '')
-      .replace(/(?<=(?:from |import |import\(|resolve\()['"])@herald\/[^'"]+/g, (specifier) => {
-        const [, imported, entry] = /^(@herald\/[^/]+)(.*)$/.exec(specifier);
-        const file = packages.get(imported).manifest.exports[`.${entry}`].default;
+      .replace(ownImports, (_, imported, entry) => {
+        const exported = packages.get(imported).manifest.exports[`.${entry}`];
+        const file = exported.default ?? exported;
         const target = relative(dirname(name), join(placeOf(imported, packageName), file));
         return target.startsWith('.') ? target : `./${target}`;
       });
     writeFileSync(path, text);
   }
+}
+
+/** A package's page as a registry shows it: samples import the published name, and links lead to the site. */
+function publishedReadme(source, name) {
+  const imports = new RegExp(`(?<=(?:from|import) ')${readManifest(source).name}(?=['/])`, 'g');
+  return readFileSync(join(source, 'README.md'), 'utf8')
+    .replaceAll(imports, name)
+    .replaceAll(/(?<=\]\()\.\.\/[^)]+/g, (link) => {
+      return homepage + urlOf(join(source, link)).replace(/(?<!\/)(#|$)/, '.html$1');
+    });
 }
 
 /** Where a package is in another one's tarball. */
@@ -88,7 +104,7 @@ function placeOf(name, within) {
 }
 
 /** What a package is published with: all that its parts depend on, and `herald` has the client's entries, too. */
-export function publishedManifest({ scripts, devDependencies, files, ...manifest }) {
+function publishedManifest({ scripts, devDependencies, files, ...manifest }) {
   const dependencies = {};
   const parts = [...withImported(manifest.name)].map((name) => packages.get(name).manifest);
   for (const [name, range] of parts.flatMap((part) => Object.entries(part.dependencies ?? {}))) {

@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { startEtcd } from '@herald/testbed';
 import { compile, documents, execute, isRun, runPage } from './documents.mjs';
+import { assemblePackage } from './pack.mjs';
 
 const scratch = mkdtempSync(join(tmpdir(), 'herald-published-'));
 after(() => rmSync(scratch, { recursive: true, force: true }));
@@ -49,8 +50,32 @@ describe('a tarball that is installed alone', () => {
 
   it('has all that the program loads', async () => {
     const cwd = await project('program', tarballs.program);
-    const { stdout } = await execute('npx', ['herald', '--version'], { cwd });
+    const { stdout } = await execute('npx', ['--no', '--', 'herald', '--version'], { cwd });
     assert.match(stdout, /\d+\.\d+\.\d+/);
+  });
+});
+
+describe('the package under a scope of its own', () => {
+  const name = '@example/leader';
+  let cwd;
+  before(async () => {
+    const folder = await assemblePackage('packages/cli', join(scratch, 'scope'), name);
+    cwd = await project('scoped', '--install-links', folder);
+  });
+
+  it('starts its own electors in `herald dev`', async () => {
+    const words = ['dev', '--nodes', '3', '--lose-nodes', 'off', '--once'];
+    const { stdout } = await execute(join(cwd, 'node_modules/.bin/herald'), words);
+    assert.match(stdout, /elector-\d/);
+  });
+
+  it('has a page whose samples import that name, and whose links lead to the site', () => {
+    const page = readFileSync(join(cwd, 'node_modules', name, 'README.md'), 'utf8');
+    const { homepage } = readJson('package.json');
+    assert.ok(page.includes(`import { createElector } from '${name}';`));
+    assert.ok(page.includes(`](${homepage}/operations.html#last-will)`));
+    assert.ok(page.includes(`](${homepage}/packages/client/)`));
+    assert.doesNotMatch(page, /\]\(\.|from 'herald/);
   });
 });
 
@@ -74,12 +99,28 @@ describe('this repository, as npm installs it from git', () => {
     await execute('git', ['clone', '--quiet', '--bare', '.', repository]);
   });
 
-  it('is the program and both libraries in a project', async () => {
-    const cwd = await project('from-git', `git+file://${repository}`);
+  async function hasProgramAndLibraries(cwd) {
     const imports = ['herald', 'herald/client', 'herald/client/testing'];
     const code = imports.map((name) => `import '${name}';`).join('');
     await execute(process.execPath, ['--input-type=module', '-e', code], { cwd });
     await runsJob(join(cwd, 'node_modules/.bin/herald'));
+  }
+
+  it('is the program and both libraries in a project', async () => {
+    await hasProgramAndLibraries(await project('from-git', `git+file://${repository}`));
+  });
+
+  it('is the same from the folder of a clone that was never built', async () => {
+    const clone = join(scratch, 'clone');
+    await execute('git', ['clone', '--quiet', repository, clone]);
+    await hasProgramAndLibraries(await project('from-folder', `file:${clone}`));
+  });
+
+  it('names the flag that npm 11 needs for a global installation', async () => {
+    const npm = join(await project('npm-11', 'npm@11.19.1'), 'node_modules/npm/bin/npm-cli.js');
+    const options = ['--global', '--prefix', join(scratch, 'global-with-links')];
+    const words = [npm, 'install', ...options, `git+file://${repository}`];
+    await assert.rejects(execute(process.execPath, words), /this npm needs --install-links/);
   });
 
   // npm 11 hands `--global` on to the installation in which it builds the package, which would link to the clone.

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 
 const OUT = 'dist-packages';
+const { published, version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const { values } = parseArgs({
   options: { image: { type: 'boolean', default: true } },
   allowNegative: true,
@@ -19,7 +20,7 @@ const run = (program, ...args) =>
 
 rmSync(OUT, { recursive: true, force: true });
 run(process.execPath, 'scripts/pack.mjs');
-for (const folder of ['packages/cli', 'packages/client']) listParts(folder);
+for (const [folder, name] of Object.entries(published)) listParts(folder, name);
 if (values.image) saveImage();
 
 const files = readdirSync(OUT, { withFileTypes: true }).filter((each) => each.isFile());
@@ -33,19 +34,18 @@ writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
 console.log(`${OUT}:\n${sums.join('')}`);
 
 /** Beside a package, the libraries that it brings, in the versions that it was tested with. */
-function listParts(folder) {
-  const { name, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+function listParts(folder, name) {
   const format = ['--sbom-format=cyclonedx', '--omit=dev', '--package-lock-only'];
   const list = JSON.parse(run('npm', 'sbom', '--workspace', folder, ...format).toString());
   // npm calls it by the name of the folder that this repository lies in.
-  Object.assign(list.metadata.component, { name, version, purl: `pkg:npm/${name}@${version}` });
+  const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
+  Object.assign(list.metadata.component, { name, version, purl });
   const file = `${name.replace('@', '').replace('/', '-')}-${version}.cdx.json`;
   writeFileSync(join(OUT, file), `${JSON.stringify(list, null, 2)}\n`);
 }
 
 /** As a file that `docker load` reads. NODE_IMAGE may name another base. */
 function saveImage() {
-  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
   const { NODE_IMAGE: base } = process.env;
   const tag = `herald:${version}`;
   const options = base === undefined ? [] : ['--build-arg', `NODE_IMAGE=${base}`];
