@@ -32,7 +32,7 @@ interface Contender {
 }
 
 /** Starts a contender, and resolves when the next one may start. */
-type Side = (id: string, etcd: string, elections: number) => Promise<Contender> | Contender;
+type ContenderStarter = (id: string, etcd: string, elections: number) => Promise<Contender> | Contender;
 
 export const elections = defineBenchmark({
   name: 'elections',
@@ -66,7 +66,7 @@ export const elections = defineBenchmark({
 });
 
 /** The library in a process of its own. The log of a thousand elections would cost as much as what is measured. */
-function heraldSide(): Side {
+function heraldSide(): ContenderStarter {
   const script = new URL('./elector-worker.js', import.meta.url);
   const seeds: string[] = [];
   return async (id, etcd, count) => {
@@ -77,7 +77,7 @@ function heraldSide(): Side {
 }
 
 /** Undefined where there is no Go. */
-function buildConcurrency(file: string): Side | undefined {
+function buildConcurrency(file: string): ContenderStarter | undefined {
   if (spawnSync('go', ['version']).status !== 0) return undefined;
   const cwd = fileURLToPath(new URL('../concurrency', import.meta.url));
   const { status, stderr } = spawnSync('go', ['build', '-o', file], { cwd, encoding: 'utf8' });
@@ -89,7 +89,7 @@ function buildConcurrency(file: string): Side | undefined {
 }
 
 async function measure(
-  side: Side,
+  side: ContenderStarter,
   { options, signal }: BenchContext<{ readonly elections: number }>,
 ) {
   const wanted = options.elections;

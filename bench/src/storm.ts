@@ -20,7 +20,7 @@ const sampleEveryMs = 250;
 /** Clients that come back are seen within this time after the last node. */
 const aftermathMs = 5_000;
 
-interface Figures {
+interface StormFigures {
   /** When each client knew the next leader, from the start of etcd on. */
   readonly knownMs: readonly number[];
   /** Of etcd meanwhile; the other two are the most that it had. */
@@ -43,8 +43,8 @@ export const storm = defineBenchmark({
   run: (bench) => {
     const { clients } = bench.options;
     const count = grouped(clients);
-    const at = (share: number) => (side: Figures) => timeAt(share, side.knownMs);
-    return bench.compare<Figures>(
+    const at = (share: number) => (side: StormFigures) => timeAt(share, side.knownMs);
+    return bench.compare<StormFigures>(
       {
         [`${count} watchers`]: () => play(bench, 'plain-watch', clients),
         [`${count} of Herald`]: () => play(bench, 'herald-watch-leader', clients),
@@ -63,7 +63,7 @@ export const storm = defineBenchmark({
   },
 });
 
-async function play(bench: BenchContext, way: Way, clients: number): Promise<Figures> {
+async function play(bench: BenchContext, way: Way, clients: number): Promise<StormFigures> {
   await using etcd = await startEtcd(bench);
   await using lab = await bench.startLab({ etcd, nodes, nodesPerProcess: 1, insecure: true });
   await using followers = new Followers(followerProcesses);
@@ -90,7 +90,7 @@ class Storm {
   }
 
   /** Kills etcd and starts it again; as soon as it answers, the leader is asked to step down. */
-  async restartEtcd(): Promise<Figures> {
+  async restartEtcd(): Promise<StormFigures> {
     await this.#untilAllKnow(0n);
     const { etcd } = this.#lab;
     const epoch = this.#epoch;

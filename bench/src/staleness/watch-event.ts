@@ -27,7 +27,7 @@ const nodes = 5;
 /** From the end of an event on: who has not named the next leader by then does not do so by itself. */
 const patienceMs = 20_000;
 
-interface Stage {
+interface EventSetup {
   readonly lab: Lab;
   /** Of etcd: at which the observer opens its watches. */
   readonly watchedMember: EtcdMember;
@@ -67,7 +67,7 @@ export async function measureStaleness(
     });
     inbound.set({ kind: addresses === 'all' ? 'hold' : 'clear' });
   };
-  const stage: Stage = { lab, watchedMember, place, silence, signal };
+  const stage: EventSetup = { lab, watchedMember, place, silence, signal };
   const verdicts: StalenessVerdict[] = [];
   for (let run = 1; run <= runs; run++) {
     for (const event of events) {
@@ -81,7 +81,7 @@ export async function measureStaleness(
 }
 
 async function watchEvent(
-  { lab, watchedMember, place, silence, signal }: Stage,
+  { lab, watchedMember, place, silence, signal }: EventSetup,
   event: StalenessEvent,
 ): Promise<readonly StalenessVerdict[]> {
   silence([]);
@@ -129,7 +129,7 @@ async function watchEvent(
 }
 
 /** Brings back all that an event may have taken away, and waits until everybody is in place. */
-async function heal({ lab, signal }: Stage): Promise<void> {
+async function heal({ lab, signal }: EventSetup): Promise<void> {
   for (const { worker } of lab.nodes.groups) worker.resume();
   for (const member of lab.etcd.members) member.resume();
   const { all } = lab.electors;

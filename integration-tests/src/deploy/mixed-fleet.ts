@@ -13,18 +13,18 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import type { Build } from './earlier-build.ts';
 
 const elections = ['payments', 'mail', 'nightly'] as const;
-type Election = (typeof elections)[number];
+type SharedElection = (typeof elections)[number];
 /** Whose key was copied into an etcd without its lease. */
 const strayId = 'long-gone';
 
-interface Place {
+interface ElectorSlot {
   readonly id: string;
   readonly address: string;
   readonly url: string;
 }
 
 /** What an elector says over HTTP. */
-interface Answer {
+interface HttpLeader {
   readonly status: string;
   readonly leader?: { readonly id: string };
   readonly version?: { readonly lineage: number; readonly epoch: string };
@@ -84,13 +84,13 @@ export async function rollMixedFleet(
 }
 
 class Fleet implements AsyncDisposable {
-  readonly places: readonly Place[];
+  readonly places: readonly ElectorSlot[];
   readonly #etcd: EtcdServer;
-  readonly #running = new Map<Place, { readonly build: Build; readonly program: Program }>();
+  readonly #running = new Map<ElectorSlot, { readonly build: Build; readonly program: Program }>();
   /** Of all that ever ran, with whom they were. */
   readonly #programs: { readonly id: string; readonly program: Program }[] = [];
 
-  private constructor(etcd: EtcdServer, places: readonly Place[]) {
+  private constructor(etcd: EtcdServer, places: readonly ElectorSlot[]) {
     this.#etcd = etcd;
     this.places = places;
   }
@@ -110,7 +110,7 @@ class Fleet implements AsyncDisposable {
   }
 
   /** Ends the elector that stands there in good order, and starts one of that build. */
-  async replace(place: Place, build: Build): Promise<void> {
+  async replace(place: ElectorSlot, build: Build): Promise<void> {
     await this.#running.get(place)?.program.stop({ graceMs: 60_000 });
     const words = [
       ...['elector', '--id', place.id, '--listen', place.address, '--check', 'off'],
@@ -124,21 +124,21 @@ class Fleet implements AsyncDisposable {
     await program.logged('elector ready');
   }
 
-  async putStray(election: Election): Promise<void> {
+  async putStray(election: SharedElection): Promise<void> {
     const address = '127.0.0.1:1';
     const value = { herald: 1, id: strayId, address, electorAddress: address, metadata: {} };
     const text = JSON.stringify({ ...value, ttlSeconds: 3, priority: 0 });
     await this.#etcd.ctl('put', strayKeyOf(election), text);
   }
 
-  async untilGone(election: Election): Promise<void> {
+  async untilGone(election: SharedElection): Promise<void> {
     await eventually('the key without a lease to be deleted', async () => {
       return (await this.#etcd.keys(strayKeyOf(election))).length === 0;
     });
   }
 
   /** Until each of these electors names the same living leader of each election. */
-  async untilLed(which: readonly Election[], by: readonly Place[]): Promise<void> {
+  async untilLed(which: readonly SharedElection[], by: readonly ElectorSlot[]): Promise<void> {
     for (const election of which) {
       await eventually(`all to name one leader of ${election}`, async () => {
         const answers = await Promise.all(by.map((place) => ask(place, election)));
@@ -153,7 +153,7 @@ class Fleet implements AsyncDisposable {
   }
 
   /** Until whoever runs names that leader. */
-  async untilNamed(election: Election, leaderId: string): Promise<void> {
+  async untilNamed(election: SharedElection, leaderId: string): Promise<void> {
     await eventually(`${leaderId} to be named`, async () => {
       const answers = await Promise.all(
         [...this.#running.keys()].map((each) => ask(each, election)),
@@ -183,7 +183,7 @@ class Fleet implements AsyncDisposable {
     return { broken, leaderships: count };
   }
 
-  #leadershipsOf(election: Election): Leaderships {
+  #leadershipsOf(election: SharedElection): Leaderships {
     const leaderships = new Leaderships();
     const logged = (text: string): readonly Turn[] =>
       this.#programs.flatMap(({ id, program }) =>
@@ -207,12 +207,12 @@ class Fleet implements AsyncDisposable {
 }
 
 /** Undefined where it does not answer, or knows nothing. */
-async function ask({ url }: Place, election: Election): Promise<Answer | undefined> {
+async function ask({ url }: ElectorSlot, election: SharedElection): Promise<HttpLeader | undefined> {
   const asked = fetch(`${url}/v1/elections/${election}/leader`);
-  return asked.then((response) => response.json() as Promise<Answer>).catch(() => undefined);
+  return asked.then((response) => response.json() as Promise<HttpLeader>).catch(() => undefined);
 }
 
-function strayKeyOf(election: Election): string {
+function strayKeyOf(election: SharedElection): string {
   return `herald/default/${election}/1a2b3c`;
 }
 

@@ -41,7 +41,7 @@ export interface UpgradeOutcome {
 }
 
 /** A member that keeps its name, ports and keys when its build changes. */
-interface Place {
+interface MemberSlot {
   readonly id: string;
   readonly words: readonly string[];
   /** Where it answers over gRPC, and over HTTP. */
@@ -56,7 +56,7 @@ export async function upgradeWhileCalled(
 ): Promise<UpgradeOutcome> {
   await using folder = await temporaryFolder('herald-upgrade');
   await using etcd = await startEtcd();
-  await using cluster = await Cluster.lay(folder.path, etcd.endpoints);
+  await using cluster = await UpgradedCluster.lay(folder.path, etcd.endpoints);
   const { electors, nodes } = cluster;
   const all = [...electors, ...nodes];
   const half = all.filter((_, index) => index % 2 === 0);
@@ -78,21 +78,21 @@ export async function upgradeWhileCalled(
   return cluster.judge();
 }
 
-class Cluster implements AsyncDisposable {
-  readonly electors: readonly Place[];
-  readonly nodes: readonly Place[];
+class UpgradedCluster implements AsyncDisposable {
+  readonly electors: readonly MemberSlot[];
+  readonly nodes: readonly MemberSlot[];
   readonly #keys: string;
   readonly #services: readonly Service[];
   /** By their places, the newest last: those that were replaced are kept for what they logged. */
-  readonly #programs = new Map<Place, Program[]>();
+  readonly #programs = new Map<MemberSlot, Program[]>();
   readonly #callers: AsyncDisposable[] = [];
   readonly #reports: CallerReport[] = [];
 
   private constructor(
     keys: string,
     services: readonly Service[],
-    electors: readonly Place[],
-    nodes: readonly Place[],
+    electors: readonly MemberSlot[],
+    nodes: readonly MemberSlot[],
   ) {
     this.#keys = keys;
     this.#services = services;
@@ -101,7 +101,7 @@ class Cluster implements AsyncDisposable {
   }
 
   /** Gives each member its place. None runs yet. */
-  static async lay(keys: string, etcd: readonly string[]): Promise<Cluster> {
+  static async lay(keys: string, etcd: readonly string[]): Promise<UpgradedCluster> {
     const ids = Array.from({ length: electorCount }, (_, index) => `elector-${index + 1}`);
     await writeClusterKeys({
       folder: keys,
@@ -118,7 +118,7 @@ class Cluster implements AsyncDisposable {
       ...listens.flatMap((address) => ['--join', address]),
     ];
     const services: Service[] = [];
-    const electors: Place[] = [];
+    const electors: MemberSlot[] = [];
     for (const [index, id] of ids.entries()) {
       const http = takeAddress();
       const service = await startService(`http://${http}`);
@@ -127,16 +127,16 @@ class Cluster implements AsyncDisposable {
       const words = ['elector', ...join(id, String(listens[index]), http), ...stand];
       electors.push({ id, url: `http://${http}`, address: String(listens[index]), words });
     }
-    const nodes = Array.from({ length: nodeCount }, (_, index): Place => {
+    const nodes = Array.from({ length: nodeCount }, (_, index): MemberSlot => {
       const [id, address, http] = [`node-${index + 1}`, takeAddress(), takeAddress()];
       const words = ['node', '--id', id, ...join('node', address, http)];
       return { id, url: `http://${http}`, address, words };
     });
-    return new Cluster(keys, services, electors, nodes);
+    return new UpgradedCluster(keys, services, electors, nodes);
   }
 
   /** Ends the member that stands there, if one does, and starts one of this build. Resolves when it is ready. */
-  async replace(place: Place, build: Build): Promise<void> {
+  async replace(place: MemberSlot, build: Build): Promise<void> {
     const programs = this.#programs.get(place) ?? [];
     this.#programs.set(place, programs);
     // A leader that was killed would say nothing of its end.
@@ -180,7 +180,7 @@ class Cluster implements AsyncDisposable {
   }
 
   /** Has leaders step down until this elector leads, by the commands of all these builds. */
-  async letLead(elector: Place, builds: readonly Build[]): Promise<void> {
+  async letLead(elector: MemberSlot, builds: readonly Build[]): Promise<void> {
     const operator = ['--keys', join(this.#keys, 'operator'), '--join', elector.address];
     const words = ['step-down', '--election', 'payments', ...operator];
     let tried = 0;

@@ -64,13 +64,13 @@ export interface Recovery {
 /** How one elector differs from the others. */
 export type ElectorTraits = Partial<Pick<ElectorPlan, 'check' | 'lastWill' | 'ttlSeconds'>>;
 
-interface Place {
+interface NodePorts {
   readonly host: string;
   readonly port: number;
   readonly linePort: number;
 }
 
-interface ElectorPlace extends Place {
+interface ElectorPorts extends NodePorts {
   readonly ledgerPort: number;
 }
 
@@ -83,8 +83,8 @@ export class Cluster implements AsyncDisposable {
   readonly #etcdUser: EtcdUser | undefined;
   readonly #name: string;
   readonly #prefix: string;
-  readonly #electorPlaces = new Map<string, ElectorPlace>();
-  readonly #nodePlaces = new Map<string, Place>();
+  readonly #electorPlaces = new Map<string, ElectorPorts>();
+  readonly #nodePlaces = new Map<string, NodePorts>();
   readonly #electors = new Map<string, TestProcess>();
   /** Electors that differ from the others, until all is healed. */
   readonly #special = new Set<string>();

@@ -7,14 +7,14 @@ import { compareTokens } from '@herald/elector';
 import type { FencingToken } from '@herald/elector';
 import type { AppliedRecord, SeenLeadership } from '../fixtures/protocol.ts';
 
-interface News {
+interface TokenArrival {
   readonly token: FencingToken;
   readonly atMs: number;
 }
 
 export class Overlaps {
   /** By member and election: when it knew of each leadership, or of a later one. */
-  readonly #news = new Map<string, News[]>();
+  readonly #news = new Map<string, TokenArrival[]>();
   /** Those of earlier rows stay excused. */
   readonly #excused = new Set<string>();
   #mayBe = false;

@@ -8,7 +8,7 @@ import { jittered, pickOne, pickSome } from '@herald/core';
 import type { Address, Random } from '@herald/core';
 import { clientLimits, endpointTuning as tuning } from './tuning.ts';
 
-interface Endpoint {
+interface EndpointState {
   readonly address: Address;
   readonly isSeed: boolean;
   failures: number;
@@ -30,7 +30,7 @@ export interface EndpointInfo {
 }
 
 export class EndpointPool {
-  readonly #endpoints = new Map<Address, Endpoint>();
+  readonly #endpoints = new Map<Address, EndpointState>();
   readonly #random: Random;
   #preferred: Address | undefined;
   /** Times an endpoint was ejected. */
@@ -68,7 +68,7 @@ export class EndpointPool {
     const fresh = preferably(standing, ({ address }) => !avoid.has(address));
     const best = preferSeeds ? preferably(fresh, ({ isSeed }) => isSeed) : fresh;
     if (best.length === 0) {
-      return candidates.reduce<Endpoint | undefined>(
+      return candidates.reduce<EndpointState | undefined>(
         (first, each) =>
           first === undefined || each.ejectedUntilMs < first.ejectedUntilMs ? each : first,
         undefined,
@@ -156,7 +156,7 @@ export class EndpointPool {
     );
   }
 
-  #learnt(): Endpoint[] {
+  #learnt(): EndpointState[] {
     return [...this.#endpoints.values()].filter(({ isSeed }) => !isSeed);
   }
 
@@ -168,14 +168,14 @@ export class EndpointPool {
 
 /** Those of `all` that are as wished, or all when none is. */
 function preferably(
-  all: readonly Endpoint[],
-  wish: (endpoint: Endpoint) => boolean,
-): readonly Endpoint[] {
+  all: readonly EndpointState[],
+  wish: (endpoint: EndpointState) => boolean,
+): readonly EndpointState[] {
   const wished = all.filter(wish);
   return wished.length > 0 ? wished : all;
 }
 
-function newEndpoint(address: Address, isSeed: boolean): Endpoint {
+function newEndpoint(address: Address, isSeed: boolean): EndpointState {
   return {
     address,
     isSeed,

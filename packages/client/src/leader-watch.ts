@@ -7,14 +7,14 @@ import { isNewer, isSameChange } from '@herald/core';
 import { HeraldClientError } from './errors.ts';
 import type { LeaderUpdate } from './results.ts';
 
-type Step = IteratorResult<LeaderUpdate, undefined>;
-const done: Step = { done: true, value: undefined };
+type NextUpdate = IteratorResult<LeaderUpdate, undefined>;
+const done: NextUpdate = { done: true, value: undefined };
 
 export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefined> {
   readonly #election: { readonly leader: LeaderUpdate | undefined };
   readonly #includeRenewals: boolean;
   #lastUpdate: LeaderUpdate | undefined;
-  #reader: ((step: Step) => void) | undefined;
+  #reader: ((step: NextUpdate) => void) | undefined;
   #isEnded = false;
   /** Called once, when the watch ends. */
   onEnd: () => void = () => undefined;
@@ -29,7 +29,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
   }
 
   /** @throws HeraldClientError when another `next` is still waiting: one reader per watch. */
-  next(): Promise<Step> {
+  next(): Promise<NextUpdate> {
     if (this.#isEnded) return Promise.resolve(done);
     if (this.#reader !== undefined) {
       const message = 'a watch has one reader: next() is still pending';
@@ -41,7 +41,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     });
   }
 
-  return(): Promise<Step> {
+  return(): Promise<NextUpdate> {
     this.end();
     return Promise.resolve(done);
   }
@@ -62,7 +62,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     this.#answer(done);
   }
 
-  #answer(step: Step): void {
+  #answer(step: NextUpdate): void {
     const reader = this.#reader;
     this.#reader = undefined;
     reader?.(step);

@@ -38,7 +38,7 @@ export interface WorkContext {
 
 export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
 
-type RunEnd<T> =
+type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
   | { readonly kind: 'threw'; readonly error: unknown }
   /** The call ended first, and the work goes on unheard. */
@@ -109,7 +109,7 @@ function run<T>(
   work: Work<T>,
   leader: LeaderResult,
   context: WorkContext,
-): Promise<RunEnd<T>> {
+): Promise<WorkEnd<T>> {
   // A function of its own, so that what work throws at once is caught as well.
   const start = async (): Promise<T> => work(leader, context);
   return new Promise((resolve) => {

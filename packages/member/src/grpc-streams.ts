@@ -73,11 +73,11 @@ export function acceptedStream(
   };
 }
 
-type Call =
+type DuplexCall =
   | ClientDuplexStream<SentMessage, ReceivedMessage>
   | ServerDuplexStream<ReceivedMessage, SentMessage>;
 
-function framesOf(call: Call): Omit<FrameStream, 'abort' | 'onEnd'> {
+function framesOf(call: DuplexCall): Omit<FrameStream, 'abort' | 'onEnd'> {
   return {
     write: (message) => call.write(message),
     end: () => {

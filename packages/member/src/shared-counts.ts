@@ -11,7 +11,7 @@ const sharedForMs = 1000;
 /** Counts that run or are shared. Callers can invent names of elections, and members pass on ten questions a second. */
 const countsMax = 8;
 
-interface Count {
+interface SharedCount {
   readonly census: Promise<Census>;
   readonly resolve: (census: Census) => void;
   readonly reject: (error: MemberError) => void;
@@ -20,7 +20,7 @@ interface Count {
 }
 
 export class SharedCounts {
-  readonly #counts = new Map<string, Count>();
+  readonly #counts = new Map<string, SharedCount>();
   readonly #start: (election: ElectionName, details: boolean) => void;
   #isClosed = false;
 
@@ -83,9 +83,9 @@ function keyOf(election: ElectionName, details: boolean): string {
   return `${details} ${election}`;
 }
 
-function newCount(): Count {
-  let resolve!: Count['resolve'];
-  let reject!: Count['reject'];
+function newCount(): SharedCount {
+  let resolve!: SharedCount['resolve'];
+  let reject!: SharedCount['reject'];
   const census = new Promise<Census>((...settle) => {
     [resolve, reject] = settle;
   });

@@ -1,13 +1,13 @@
 /** Virtual time: a binary heap of events, ordered by time and, within one instant, by insertion. */
 
-interface Entry<Event> {
+interface QueuedEvent<Event> {
   readonly atMs: number;
   readonly order: number;
   readonly event: Event;
 }
 
 export class EventQueue<Event> {
-  readonly #heap: Entry<Event>[] = [];
+  readonly #heap: QueuedEvent<Event>[] = [];
   #order = 0;
 
   get size(): number {
@@ -55,6 +55,6 @@ export class EventQueue<Event> {
   }
 }
 
-function isBefore(a: Entry<unknown>, b: Entry<unknown>): boolean {
+function isBefore(a: QueuedEvent<unknown>, b: QueuedEvent<unknown>): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

@@ -57,7 +57,7 @@ export function isGrowing({ gained, allowed }: Growth): boolean {
   return gained > allowed;
 }
 
-interface Point {
+interface Sample {
   readonly x: number;
   readonly y: number;
 }
@@ -68,7 +68,7 @@ interface Fit {
 }
 
 /** What the line of least squares gains over the points, and how far chance may have moved that. */
-function fit(points: readonly Point[]): Fit {
+function fit(points: readonly Sample[]): Fit {
   const mean = (values: readonly number[]): number =>
     values.reduce((sum, value) => sum + value, 0) / values.length;
   const meanX = mean(points.map(({ x }) => x));

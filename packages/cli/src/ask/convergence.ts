@@ -15,7 +15,7 @@ import type { Asking } from './asking.ts';
 /** No honest tree is deeper, and one liar shall not fill a terminal with blanks. */
 const indentMax = 32;
 
-type Entry = ConvergenceAnswer['entries'][number];
+type CountedMember = ConvergenceAnswer['entries'][number];
 
 export const convergenceCommand = (asking: Asking) =>
   askCensus(asking, {
@@ -35,14 +35,14 @@ export const traceCommand = (asking: Asking) =>
     format: formatTrace,
   });
 
-interface Wording {
+interface CensusWording {
   readonly name: 'convergence' | 'trace';
   readonly description: string;
   readonly details: boolean;
   readonly format: (answer: ConvergenceAnswer, screen: Screen) => string;
 }
 
-const askCensus = (asking: Asking, { name, description, details, format }: Wording) =>
+const askCensus = (asking: Asking, { name, description, details, format }: CensusWording) =>
   askCommand({
     name,
     description,
@@ -106,20 +106,20 @@ function holds(version: Version | undefined, newest: Version): boolean {
 }
 
 interface Placed {
-  readonly entry: Entry;
+  readonly entry: CountedMember;
   readonly depth: number;
 }
 
 /** Each entry once, under the one that brought it: what members say may be no tree at all. */
-function treeOf(entries: readonly Entry[]): readonly Placed[] {
+function treeOf(entries: readonly CountedMember[]): readonly Placed[] {
   const byHops = [...entries].sort((a, b) => a.hops - b.hops || a.ageMs - b.ageMs);
-  const broughtBy = new Map<string | undefined, Entry[]>();
+  const broughtBy = new Map<string | undefined, CountedMember[]>();
   for (const entry of byHops) {
     const siblings = broughtBy.get(entry.parent) ?? [];
     siblings.push(entry);
     broughtBy.set(entry.parent, siblings);
   }
-  const placed = new Map<Entry, Placed>();
+  const placed = new Map<CountedMember, Placed>();
   for (const top of [...(broughtBy.get(undefined) ?? []), ...byHops]) {
     const open: Placed[] = [{ entry: top, depth: 0 }];
     for (let next = open.pop(); next !== undefined; next = open.pop()) {

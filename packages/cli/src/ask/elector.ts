@@ -165,14 +165,14 @@ export const resumeCommand = (asking: Asking) =>
     isDone: () => true,
   });
 
-interface Wording {
+interface PauseWording {
   readonly name: 'pause' | 'resume';
   readonly description: string;
   readonly format: (status: StatusResponse) => string;
   readonly isDone: (status: StatusResponse) => boolean;
 }
 
-const askElector = (asking: Asking, { name, description, format, isDone }: Wording) =>
+const askElector = (asking: Asking, { name, description, format, isDone }: PauseWording) =>
   askCommand({
     name,
     description,

@@ -58,7 +58,7 @@ const raiseOptions = {
   ...security,
 } as const;
 
-type Options = ParsedOptions<typeof raiseOptions>;
+type RaiseOptions = ParsedOptions<typeof raiseOptions>;
 
 export const raiseLineageCommand = (asking: Asking) =>
   askCommand({
@@ -123,7 +123,7 @@ async function raiseWhenFree(
 async function membersAt(
   endpoint: string,
   asking: Asking,
-  options: Options,
+  options: RaiseOptions,
   signal: AbortSignal,
 ): Promise<MemberList> {
   await using client = openClient(asking, { ...options, join: [endpoint] });

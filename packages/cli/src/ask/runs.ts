@@ -56,7 +56,7 @@ const runsOptions = {
   },
 } as const;
 
-type Context = CommandContext<typeof runsOptions>;
+type RunsContext = CommandContext<typeof runsOptions>;
 
 export const runsCommand = (asking: Asking) =>
   askCommand({
@@ -89,7 +89,7 @@ export const runsCommand = (asking: Asking) =>
     },
   });
 
-async function jobOf(election: ElectionName, asking: Asking, context: Context): Promise<JobInfo> {
+async function jobOf(election: ElectionName, asking: Asking, context: RunsContext): Promise<JobInfo> {
   const { etcd } = context.options;
   if (etcd.length > 0) return askEtcd(election, context, etcd);
   try {
@@ -109,7 +109,7 @@ async function jobOf(election: ElectionName, asking: Asking, context: Context): 
 async function askElectors(
   election: ElectionName,
   asking: Asking,
-  { options, signal }: Context,
+  { options, signal }: RunsContext,
 ): Promise<JobInfo> {
   const { forget, timeoutMs } = options;
   const connection = connect(asking, options);
@@ -140,7 +140,7 @@ function isRefusal({ code, message }: HeraldClientError): boolean {
 
 function askEtcd(
   election: ElectionName,
-  context: Context,
+  context: RunsContext,
   etcd: readonly string[],
 ): Promise<JobInfo> {
   return readOrForgetRuns({ ...context.options, etcd }, election, context.options);

@@ -67,11 +67,11 @@ const doctorOptions = {
   ...etcdTlsOptions,
 } as const;
 
-type Options = ParsedOptions<typeof doctorOptions>;
+type DoctorOptions = ParsedOptions<typeof doctorOptions>;
 
 interface Patient {
   readonly asking: Asking;
-  readonly options: Options;
+  readonly options: DoctorOptions;
   /** Undefined when the keys cannot be used. */
   readonly connection: Connection | undefined;
   readonly signal: AbortSignal;
@@ -114,7 +114,7 @@ type Opened =
   | { readonly kind: 'open'; readonly connection: Connection }
   | { readonly kind: 'refused'; readonly finding: Finding };
 
-function open(asking: Asking, options: Options): Opened {
+function open(asking: Asking, options: DoctorOptions): Opened {
   try {
     return { kind: 'open', connection: connect(asking, options) };
   } catch (error) {
@@ -123,7 +123,7 @@ function open(asking: Asking, options: Options): Opened {
   }
 }
 
-function refusedKeys({ keys }: Options, error: unknown, remedy: string): Finding {
+function refusedKeys({ keys }: DoctorOptions, error: unknown, remedy: string): Finding {
   return finding('keys', keys ?? '-', describeError(error), remedy);
 }
 

@@ -32,9 +32,9 @@ export interface EtcdFacts {
 /** Share of the quota. At the whole of it etcd refuses every write, and nobody can lead. */
 const fullAt = 0.8;
 
-type Judge = (facts: EtcdFacts) => readonly [found: string, remedy: string] | undefined;
+type EtcdCheck = (facts: EtcdFacts) => readonly [found: string, remedy: string] | undefined;
 
-const judges: readonly Judge[] = [
+const judges: readonly EtcdCheck[] = [
   ({ alarms }) =>
     alarms.includes('NOSPACE')
       ? [

@@ -58,7 +58,7 @@ const readingsEach = 3;
 /** Leaders keep a tenth of the lease as a margin; no clock that is in order comes near this. */
 const rateErrorMax = 0.02;
 
-interface Reading {
+interface ClockReading {
   readonly remoteMs: number;
   readonly localMs: number;
   /** How far the two may be apart at most. */
@@ -89,8 +89,8 @@ async function checkClock(address: Address, questions: Questions): Promise<Findi
 }
 
 export function compareClocks(
-  first: Reading,
-  second: Reading,
+  first: ClockReading,
+  second: ClockReading,
 ): { readonly rate: number; readonly errorShare: number } {
   const localMs = second.localMs - first.localMs;
   // A member's clock comes as 32 bits, which run over.
@@ -102,8 +102,8 @@ export function compareClocks(
 async function readClock(
   address: Address,
   { signal, timeoutMs, transport }: Questions,
-): Promise<Reading> {
-  const readings: Reading[] = [];
+): Promise<ClockReading> {
+  const readings: ClockReading[] = [];
   while (readings.length < readingsEach) {
     const sentAtMs = monotonicNowMs();
     const call = { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) };

@@ -55,13 +55,13 @@ export function checkLimits(): Finding[] {
   });
 }
 
-interface Report {
+interface ProcessReport {
   readonly userLimits?: Readonly<Record<string, { readonly soft: number | 'unlimited' }>>;
 }
 
 /** Node raises soft limits to the hard ones when it starts, here as in a member. */
 function userLimit(name: string): number | undefined {
-  const { userLimits } = process.report.getReport() as Report;
+  const { userLimits } = process.report.getReport() as ProcessReport;
   const soft = userLimits?.[name]?.soft;
   return soft === 'unlimited' ? Infinity : soft;
 }

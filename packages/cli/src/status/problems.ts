@@ -11,7 +11,7 @@ export interface Problem {
   readonly remedy: string;
 }
 
-type Judge = (state: ClusterState, nowMs: number) => readonly Problem[];
+type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
 
 /** The most urgent first. */
 export const judges = {
@@ -30,11 +30,11 @@ export const judges = {
   withoutSuccessor,
   unreachableMembers,
   membersBehind,
-} satisfies Readonly<Record<string, Judge>>;
+} satisfies Readonly<Record<string, ClusterCheck>>;
 
 /** @param nowMs Time of day, for jobs. */
 export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): readonly Problem[] {
-  return Object.values<Judge>(judges).flatMap((judge) => judge(state, nowMs));
+  return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(state, nowMs));
 }
 
 /** What is not wrong, and worth to know. */
@@ -47,19 +47,19 @@ export function notesOf(state: ClusterState): readonly string[] {
   ];
 }
 
-interface Standing extends CandidacyState {
+interface ElectorCandidacy extends CandidacyState {
   readonly elector: ElectorState;
 }
 
-function standingsIn({ electors }: ClusterState, election?: string): readonly Standing[] {
+function standingsIn({ electors }: ClusterState, election?: string): readonly ElectorCandidacy[] {
   return electors.flatMap((elector) =>
     elector.elections
       .filter((each) => election === undefined || each.election === election)
-      .map((each): Standing => ({ ...each, elector })),
+      .map((each): ElectorCandidacy => ({ ...each, elector })),
   );
 }
 
-function idsOf(standings: readonly Standing[]): string {
+function idsOf(standings: readonly ElectorCandidacy[]): string {
   return listNames([...new Set(standings.map(({ elector }) => elector.electorId))]);
 }
 
@@ -115,7 +115,7 @@ function describeVacancy(
 
 function remedyOfVacancy(
   { election: name, unknownHolder }: ElectionState,
-  standings: readonly Standing[],
+  standings: readonly ElectorCandidacy[],
   election = name,
 ): string {
   if (unknownHolder) {
@@ -225,7 +225,7 @@ function kindOf(trouble: string): (typeof kinds)[number][0] | 'etcd' {
   return kinds.find(([, words]) => trouble.includes(words))?.[0] ?? 'etcd';
 }
 
-function troubledBy(state: ClusterState, kind: ReturnType<typeof kindOf>): readonly Standing[] {
+function troubledBy(state: ClusterState, kind: ReturnType<typeof kindOf>): readonly ElectorCandidacy[] {
   return standingsIn(state).filter(
     ({ state: standing, trouble }) =>
       trouble !== '' && standing !== 'refusing' && kindOf(trouble) === kind,
@@ -274,7 +274,7 @@ function troubledEtcd(state: ClusterState): readonly Problem[] {
 }
 
 /** A candidate of another make also stands in line, and so does an elector that this command cannot reach. */
-function hasSuccessor({ candidates = 0, state }: Standing): boolean {
+function hasSuccessor({ candidates = 0, state }: ElectorCandidacy): boolean {
   return state === 'waiting' || (state === 'leading' && candidates > 1);
 }
 

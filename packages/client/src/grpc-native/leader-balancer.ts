@@ -15,7 +15,7 @@ import type { ChannelOptions } from '@grpc/grpc-js';
 import { omitAddressAsName } from '@herald/wire';
 import { withProbes } from './connection-probe.ts';
 
-type Endpoint = experimental.Endpoint;
+type GrpcEndpoint = experimental.Endpoint;
 type Helper = experimental.ChannelControlHelper;
 type StatusOr<T> = experimental.StatusOr<T>;
 type Subchannel = ReturnType<Helper['createSubchannel']>;
@@ -61,7 +61,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
   }
 
   updateAddressList(
-    endpoints: StatusOr<Endpoint[]>,
+    endpoints: StatusOr<GrpcEndpoint[]>,
     config: experimental.TypedLoadBalancingConfig,
     options: ChannelOptions,
     resolutionNote: string,
@@ -95,7 +95,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     return policyName;
   }
 
-  #follow(endpoint: Endpoint, options: ChannelOptions, resolutionNote: string): void {
+  #follow(endpoint: GrpcEndpoint, options: ChannelOptions, resolutionNote: string): void {
     const key = experimental.endpointToString(endpoint);
     const version: unknown = options[versionAttribute];
     const current = this.#following;

@@ -37,7 +37,7 @@ const reconsiderMs = 1000;
 const lostPerSecond = 0.5;
 const lostEveryMs = 4000;
 
-interface Candidate {
+interface DialTarget {
   readonly address: Address;
   readonly contact: Contact | undefined;
   readonly role: Role | undefined;
@@ -170,7 +170,7 @@ export class Dialling {
   }
 
   /** Every elector links to every other one that it knows, under a bound. */
-  #chooseElectors(taken: ReadonlySet<string>, nowMs: number): Candidate[] {
+  #chooseElectors(taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { links, own } = this.#context;
     if (own.contact.role !== 'elector') return [];
     const room = limits.electorLinksMax - this.#electorPairs(links.outbound());
@@ -199,7 +199,7 @@ export class Dialling {
   }
 
   /** Up to `count` live members by chance, of this role if one is given; and others, where there are too few. */
-  #chooseLive(count: number, taken: ReadonlySet<string>, nowMs: number, role?: Role): Candidate[] {
+  #chooseLive(count: number, taken: ReadonlySet<string>, nowMs: number, role?: Role): DialTarget[] {
     if (count === 0) return []; // at most wakes: all members are looked through below
     const { members, random } = this.#context;
     const fits = ({ state: { contact, status } }: MemberRecord): boolean =>
@@ -217,9 +217,9 @@ export class Dialling {
   }
 
   /** Without a link every known member may be gone: a seed comes first, then members that may have come back. */
-  #chooseAnybody(count: number, taken: ReadonlySet<string>, nowMs: number): Candidate[] {
+  #chooseAnybody(count: number, taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { random } = this.#context;
-    const isReady = ({ address }: Candidate): boolean =>
+    const isReady = ({ address }: DialTarget): boolean =>
       !taken.has(address) && this.#addresses.isReady(address, nowMs);
     const seeds = [...this.#addresses.known()].filter((entry) => entry.seed && isReady(entry));
     const live = this.#chooseLive(count, taken, nowMs);
@@ -230,7 +230,7 @@ export class Dialling {
   }
 
   /** Seeds, and members that others named, behind which no live member is known. */
-  #otherAddresses(taken: ReadonlySet<string>, nowMs: number): Candidate[] {
+  #otherAddresses(taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { members } = this.#context;
     return [...this.#addresses.known()].filter(({ address, contact, notBeforeMs }) => {
       if (notBeforeMs > nowMs || taken.has(address)) return false;
@@ -241,7 +241,7 @@ export class Dialling {
   }
 
   /** Members that are unreachable or left. One that left may be back under another name: nobody is expected there. */
-  #absentMembers(fits: (record: MemberRecord) => boolean): Candidate[] {
+  #absentMembers(fits: (record: MemberRecord) => boolean): DialTarget[] {
     const { members } = this.#context;
     return [...members.absent()].flatMap(([nodeId, { reason }]) => {
       const record = members.get(nodeId);
@@ -283,11 +283,11 @@ export class Dialling {
   }
 }
 
-function asCandidate({ state }: MemberRecord): Candidate {
+function asCandidate({ state }: MemberRecord): DialTarget {
   const { contact } = state;
   return { address: contact.address, contact, role: contact.role };
 }
 
-function dialTo({ address, contact }: Candidate, purpose: Dialled['purpose']): Dialled {
+function dialTo({ address, contact }: DialTarget, purpose: Dialled['purpose']): Dialled {
   return { address, target: contact, purpose };
 }

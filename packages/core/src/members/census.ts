@@ -23,7 +23,7 @@ const requestRate = { perSecond: 10, burst: 10 };
 const rememberedMs = 10_000;
 
 /** A census that this member takes part in. */
-interface Count {
+interface OpenCensus {
   readonly request: CensusRequestFrame;
   /** The link that the request came by; undefined if this member began. */
   readonly from: LinkId | undefined;
@@ -45,7 +45,7 @@ export interface CensusParts extends Pick<MemberContext, 'outbox' | 'random'> {
 export class CensusTaker {
   readonly #parts: CensusParts;
   readonly #leaders: Pick<LeaderPlane, 'trace' | 'treeLinks'>;
-  readonly #counts = new Map<number, Count>();
+  readonly #counts = new Map<number, OpenCensus>();
   readonly #rate = new TokenBucket(requestRate, 0);
 
   constructor(parts: CensusParts, leaders: Pick<LeaderPlane, 'trace' | 'treeLinks'>) {
@@ -123,7 +123,7 @@ export class CensusTaker {
     const entry: CensusEntry = { nodeId, version, hops, ageMs, parent };
     const asked = request.version;
     const hasIt = version !== undefined && (asked === undefined || !isNewer(asked, version));
-    const count: Count = {
+    const count: OpenCensus = {
       request,
       from,
       pending: new Set(links),
@@ -141,11 +141,11 @@ export class CensusTaker {
     if (links.length === 0) this.#finish(count, nowMs);
   }
 
-  #answered(count: Count, link: LinkId, nowMs: number): void {
+  #answered(count: OpenCensus, link: LinkId, nowMs: number): void {
     if (count.pending.delete(link) && count.pending.size === 0) this.#finish(count, nowMs);
   }
 
-  #finish(count: Count, nowMs: number): void {
+  #finish(count: OpenCensus, nowMs: number): void {
     if (count.isOver) return;
     count.isOver = true;
     count.pending.clear();

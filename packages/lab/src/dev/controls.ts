@@ -19,7 +19,7 @@ export const actionNames = [
 export type ActionName = (typeof actionNames)[number];
 
 export const conditions = ['running', 'stopped', 'cut-off', 'dead'] as const;
-type Condition = (typeof conditions)[number];
+type ProcessCondition = (typeof conditions)[number];
 
 /** As the page is shown it. */
 export interface Target {
@@ -29,11 +29,11 @@ export interface Target {
   readonly name: string;
   /** The nodes of a process. */
   readonly members?: readonly string[];
-  readonly state: Condition;
+  readonly state: ProcessCondition;
   readonly actions: readonly ActionName[];
 }
 
-const possible: Readonly<Record<Condition, readonly ActionName[]>> = {
+const possible: Readonly<Record<ProcessCondition, readonly ActionName[]>> = {
   running: ['kill', 'stop', 'cut-off'],
   stopped: ['kill', 'continue'],
   'cut-off': ['kill', 'heal'],
@@ -41,7 +41,7 @@ const possible: Readonly<Record<Condition, readonly ActionName[]>> = {
 };
 
 /** What an elector and a process of nodes have in common. */
-interface Subject extends Pick<Target, 'id' | 'role' | 'name' | 'members'> {
+interface ControlledProcess extends Pick<Target, 'id' | 'role' | 'name' | 'members'> {
   readonly isRunning: boolean;
   readonly process: Pick<Program, 'pause' | 'resume'> & { readonly kill: () => Promise<unknown> };
   readonly cutOff: (isCutOff: boolean) => void | Promise<void>;
@@ -51,7 +51,7 @@ interface Subject extends Pick<Target, 'id' | 'role' | 'name' | 'members'> {
 export class Controls {
   readonly #lab: Lab;
   /** What a button did to a process; the others run, or come back by themselves. */
-  readonly #conditions = new Map<string, Exclude<Condition, 'running'>>();
+  readonly #conditions = new Map<string, Exclude<ProcessCondition, 'running'>>();
 
   constructor(lab: Lab) {
     this.#lab = lab;
@@ -91,7 +91,7 @@ export class Controls {
     return `${name} ${await this.#do(action, subject)}`;
   }
 
-  async #do(action: ActionName, { id, process, cutOff, start }: Subject): Promise<string> {
+  async #do(action: ActionName, { id, process, cutOff, start }: ControlledProcess): Promise<string> {
     switch (action) {
       case 'kill':
         this.#conditions.set(id, 'dead');
@@ -123,7 +123,7 @@ export class Controls {
     }
   }
 
-  #targetOf({ id, role, name, members, isRunning }: Subject): Target {
+  #targetOf({ id, role, name, members, isRunning }: ControlledProcess): Target {
     const state = isRunning ? (this.#conditions.get(id) ?? 'running') : 'dead';
     const leads = state === 'running' && this.#lab.electors.leading?.id === id;
     const actions = [...possible[state], ...(leads ? (['step-down'] as const) : [])];
@@ -135,10 +135,10 @@ export class Controls {
     if (!this.staysDead(id)) this.#conditions.delete(id);
   }
 
-  #subjects(): readonly Subject[] {
+  #subjects(): readonly ControlledProcess[] {
     const { electors, nodes } = this.#lab;
     return [
-      ...electors.all.map((elector): Subject => ({
+      ...electors.all.map((elector): ControlledProcess => ({
         id: elector.id,
         role: 'elector',
         name: elector.id,
@@ -149,7 +149,7 @@ export class Controls {
         },
         start: () => elector.start(),
       })),
-      ...nodes.groups.map((group): Subject => {
+      ...nodes.groups.map((group): ControlledProcess => {
         const { worker } = group;
         const members = group.nodes.map(({ nodeId }) => nodeId);
         const name = `${worker.name} (${counted(members.length, 'node')})`;

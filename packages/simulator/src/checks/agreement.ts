@@ -30,7 +30,7 @@ interface Conditions {
 }
 
 /** One member, as it is and as others see it. */
-interface Subject {
+interface ObservedMember {
   member: SimulatedMember;
   /** The life that it claims now: a higher one than any that was claimed in its name, even by a garbled frame. */
   generation: number;
@@ -45,7 +45,7 @@ interface Subject {
 }
 
 export class Agreement implements SimulationObserver {
-  readonly #subjects: Subject[] = [];
+  readonly #subjects: ObservedMember[] = [];
   readonly #indexOf = new Map<NodeId, number>();
   readonly #conditions: Conditions;
   #alive = 0;
@@ -157,14 +157,14 @@ export class Agreement implements SimulationObserver {
   }
 
   /** It claims a later life than before, without having died. */
-  #outbid(subject: Subject): void {
+  #outbid(subject: ObservedMember): void {
     this.#right -= subject.listedRight;
     subject.generation = subject.member.engine.self.generation;
     subject.listedRight = this.#countRight(subject);
     this.#right += subject.listedRight;
   }
 
-  #countRight({ member, generation }: Subject): number {
+  #countRight({ member, generation }: ObservedMember): number {
     let count = 0;
     for (const { member: observer, row } of this.#subjects) {
       if (observer !== member && isListed(row[member.index] ?? 0, generation)) count++;
@@ -187,7 +187,7 @@ export class Agreement implements SimulationObserver {
       this.#noteDeclared(this.#subject(index), view);
   }
 
-  #believe(observer: Subject, index: number, belief: number): void {
+  #believe(observer: ObservedMember, index: number, belief: number): void {
     const { member } = observer;
     if (index >= observer.row.length) observer.row = widened(observer.row, this.#subjects.length);
     const before = observer.row[index] ?? 0;
@@ -215,7 +215,7 @@ export class Agreement implements SimulationObserver {
     throw new BrokenPromise('P2', `${nameOf(member)} ${about}`);
   }
 
-  #noteDeclared(subject: Subject, { state }: MemberView): void {
+  #noteDeclared(subject: ObservedMember, { state }: MemberView): void {
     const { member } = subject;
     const { nowMs, network } = this.#conditions;
     const excused =
@@ -228,7 +228,7 @@ export class Agreement implements SimulationObserver {
     subject.declaredAtMs = nowMs;
   }
 
-  #subject(index: number): Subject {
+  #subject(index: number): ObservedMember {
     const subject = this.#subjects[index];
     if (subject === undefined) throw new RangeError(`no member ${index}`);
     return subject;
@@ -262,7 +262,7 @@ function isListed(belief: number, generation?: number): boolean {
   return belief % kinds === beliefs.reachable;
 }
 
-function isRight(belief: number, { member, generation }: Subject): boolean {
+function isRight(belief: number, { member, generation }: ObservedMember): boolean {
   return member.alive ? isListed(belief, generation) : !isListed(belief);
 }
 

@@ -87,7 +87,7 @@ async function findPrograms(
   throw new TestbedError('bad-input', `ETCD_PROGRAMS: no etcd runs from ${folder ?? ''}`);
 }
 
-interface Place {
+interface MemberLayout {
   readonly name: string;
   readonly clientUrl: string;
   readonly peerUrl: string;
@@ -98,7 +98,7 @@ interface Place {
 interface Layout {
   readonly env: NodeJS.ProcessEnv;
   readonly folder: string;
-  readonly places: readonly Place[];
+  readonly places: readonly MemberLayout[];
   /** Changed when it becomes another cluster, or asks who calls. */
   readonly state: { token: string; access: EtcdCredentials };
   /** Members that came to a cluster that was there: etcd wants to be told so at their first start. */
@@ -304,7 +304,7 @@ export class EtcdServer extends EtcdCluster {
     return (await countConnectionsFrom(pid, this.clientPort)) ?? 0;
   }
 
-  #placeOf({ name }: EtcdMember): Place {
+  #placeOf({ name }: EtcdMember): MemberLayout {
     const place = this.#layout.places.find((each) => each.name === name);
     if (place === undefined) throw new TestbedError('bad-input', `${name} is no member`);
     return place;
@@ -344,7 +344,7 @@ export class EtcdServer extends EtcdCluster {
 
   async #replaceData(
     state: Layout['state'],
-    fill: (place: Place) => Promise<unknown>,
+    fill: (place: MemberLayout) => Promise<unknown>,
   ): Promise<void> {
     await this.stop('SIGKILL');
     for (const place of this.#layout.places) {
@@ -359,8 +359,8 @@ export class EtcdServer extends EtcdCluster {
 
 /** What makes it the same member of the same cluster each time. */
 function memberFlags(
-  { name, peerUrl }: Place,
-  places: readonly Place[],
+  { name, peerUrl }: MemberLayout,
+  places: readonly MemberLayout[],
   token: string,
 ): readonly string[] {
   const cluster = places.map((place) => `${place.name}=${place.peerUrl}`).join(',');

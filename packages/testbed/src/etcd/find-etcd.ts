@@ -24,10 +24,10 @@ export interface FindEtcdOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-type Search = FindEtcdOptions & { readonly env: NodeJS.ProcessEnv };
+type FinderOptions = FindEtcdOptions & { readonly env: NodeJS.ProcessEnv };
 
 /** Resolves with an etcd, or with why there is none. */
-type Place = (search: Search) => Promise<EtcdSource | string>;
+type EtcdFinder = (search: FinderOptions) => Promise<EtcdSource | string>;
 
 /** @throws TestbedError `unavailable` that says what was tried and how to get an etcd; `bad-input`. */
 export async function findEtcd(
@@ -37,7 +37,7 @@ export async function findEtcd(
   const search = { ...options, env };
   const isNamed = options.programs !== true && (env['HERALD_ETCD'] ?? '').trim() !== '';
   if (isNamed) return useEndpoints(search);
-  const places: readonly Place[] = options.programs
+  const places: readonly EtcdFinder[] = options.programs
     ? [findProgram, installPackage]
     : [findProgram, installPackage, findImage];
   const reasons: string[] = [];
@@ -63,7 +63,7 @@ const ways = [
   'To use one that runs already (not for tests): HERALD_ETCD=http://HOST:2379',
 ];
 
-async function useEndpoints({ env }: Search): Promise<EtcdSource> {
+async function useEndpoints({ env }: FinderOptions): Promise<EtcdSource> {
   const endpoints = (env['HERALD_ETCD'] ?? '').split(',').map((url) => url.trim());
   const bad = endpoints.find((url) => !/^https?:\/\//.test(url) || !URL.canParse(url));
   if (bad !== undefined) {
@@ -85,7 +85,7 @@ async function useEndpoints({ env }: Search): Promise<EtcdSource> {
   }
 }
 
-async function findProgram(search: Search): Promise<EtcdSource | string> {
+async function findProgram(search: FinderOptions): Promise<EtcdSource | string> {
   try {
     const version = /^etcd Version: (\S+)/m.exec(await run(search, 'etcd', '--version'))?.[1] ?? '';
     if (!isSupported(version)) return `the etcd on the PATH is ${version || 'something else'}`;
@@ -110,7 +110,7 @@ fi
 exit 0
 `;
 
-async function installPackage(search: Search): Promise<EtcdSource | string> {
+async function installPackage(search: FinderOptions): Promise<EtcdSource | string> {
   if (process.getuid?.() !== 0) return 'apt-get: only root can install packages';
   try {
     await run(search, 'apt-get', '--version');
@@ -123,7 +123,7 @@ async function installPackage(search: Search): Promise<EtcdSource | string> {
   return findProgram(search);
 }
 
-async function findImage(search: Search): Promise<EtcdSource | string> {
+async function findImage(search: FinderOptions): Promise<EtcdSource | string> {
   const { ETCD_IMAGE: wanted = '' } = search.env;
   const image = wanted === '' ? defaultImage : wanted;
   try {

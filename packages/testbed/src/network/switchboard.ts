@@ -21,7 +21,7 @@ export type NetworkRule = (dialer: string, dialed: string) => NetworkCondition;
 
 const clear: NetworkRule = () => ({ kind: 'clear' });
 
-interface Call {
+interface SwitchedConnection {
   readonly dialer: string;
   readonly dialed: string;
   readonly connection: ProxiedConnection;
@@ -30,7 +30,7 @@ interface Call {
 export class Switchboard implements AsyncDisposable {
   readonly #lines = new Map<string, Server>();
   readonly #owners = new Map<string, string>();
-  readonly #calls = new Set<Call>();
+  readonly #calls = new Set<SwitchedConnection>();
   readonly #detours = new Map<number, number>();
   /** Who ever dialed whom, as `dialer > dialed`. */
   readonly dialed = new Set<string>();
@@ -122,7 +122,7 @@ export class Switchboard implements AsyncDisposable {
     const connection = new ProxiedConnection(near, far, () => {
       this.#calls.delete(call);
     });
-    const call: Call = { dialer, dialed, connection };
+    const call: SwitchedConnection = { dialer, dialed, connection };
     this.#calls.add(call);
     connection.set(condition);
     near.resume();

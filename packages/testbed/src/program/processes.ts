@@ -33,7 +33,7 @@ export async function bytesWritten(): Promise<number | undefined> {
   return written === undefined ? undefined : Number(written);
 }
 
-interface Connection {
+interface TcpConnection {
   readonly localPort: number;
   readonly remotePort: number;
   /** Whether the process holds it; others are seen, too, that are on the same network. */
@@ -60,7 +60,7 @@ export async function countConnectionsFrom(pid: number, port: number): Promise<n
 }
 
 /** All that are established on the network of this process. */
-async function readConnections(pid: number): Promise<readonly Connection[] | undefined> {
+async function readConnections(pid: number): Promise<readonly TcpConnection[] | undefined> {
   const tables = await Promise.all(['tcp', 'tcp6'].map((name) => read(`/proc/${pid}/net/${name}`)));
   const sockets = await socketsOf(pid);
   if (tables[0] === undefined || sockets === undefined) return undefined;

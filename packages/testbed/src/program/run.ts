@@ -6,7 +6,7 @@ const execute = promisify(execFile);
 /** For a question that a program answers at once, on a busy machine. */
 const timeoutMsDefault = 30_000;
 
-export interface RunOptions {
+export interface ExecOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
@@ -14,7 +14,7 @@ export interface RunOptions {
 
 /** What the command printed. Throws an error with the last line that it printed when it fails. */
 export async function run(
-  { env, signal, timeoutMs = timeoutMsDefault }: RunOptions,
+  { env, signal, timeoutMs = timeoutMsDefault }: ExecOptions,
   command: string,
   ...args: readonly string[]
 ): Promise<string> {

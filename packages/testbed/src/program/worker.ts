@@ -20,13 +20,13 @@ const nodeFlags = ['--max-semi-space-size=32'];
 
 type Functions<Worker> = { readonly [Name in keyof Worker]: (...args: never[]) => unknown };
 
-interface Call {
+interface WorkerRequest {
   readonly id: number;
   readonly name: string;
   readonly args: readonly never[];
 }
 
-type Reply =
+type WorkerResponse =
   | { readonly id: number; readonly value: unknown }
   | { readonly id: number; readonly error: unknown };
 
@@ -54,7 +54,7 @@ export class Worker<Offered extends Functions<Offered>> extends Program {
       keptLinesMax,
       ...options,
       onMessage: (message) => {
-        const { id } = message as Partial<Reply>;
+        const { id } = message as Partial<WorkerResponse>;
         if (id === undefined) onMessage?.(message);
         else this.#replies.emit(String(id), message);
       },
@@ -71,8 +71,8 @@ export class Worker<Offered extends Functions<Offered>> extends Program {
   ): Promise<Awaited<ReturnType<Offered[Name]>>> {
     const id = ++this.#lastId;
     const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(patienceMs)]);
-    const replied = once(this.#replies, String(id), { signal }) as Promise<[Reply]>;
-    this.send({ id, name, args } satisfies Call);
+    const replied = once(this.#replies, String(id), { signal }) as Promise<[WorkerResponse]>;
+    this.send({ id, name, args } satisfies WorkerRequest);
     const [reply] = await replied.catch((cause: unknown) => {
       if (!this.isRunning) throw new TestbedError('failed', this.describeEnd(), { cause });
       throw new TestbedError('timeout', `${this.name}: no reply to "${name}"`, { cause });
@@ -96,8 +96,8 @@ export function serveWorker<Offered extends Functions<Offered>>(
   });
   process.on('disconnect', () => process.exit(0));
   process.on('message', (message) => {
-    const { id, name, args } = message as Call;
-    const send = (reply: Reply): void => {
+    const { id, name, args } = message as WorkerRequest;
+    const send = (reply: WorkerResponse): void => {
       process.send?.(reply, undefined, undefined, () => undefined);
     };
     Promise.resolve()

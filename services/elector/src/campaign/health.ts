@@ -64,15 +64,15 @@ export async function* healthOf(
   }
 }
 
-interface Finding {
+interface FailedCheck {
   readonly problem: ElectorError;
   readonly isSilence: boolean;
 }
 
-async function ask(check: HealthCheck, service: CheckedService): Promise<Finding | undefined> {
+async function ask(check: HealthCheck, service: CheckedService): Promise<FailedCheck | undefined> {
   const { timeoutMs } = pace.health;
   const signal = AbortSignal.timeout(timeoutMs);
-  const finding = (detail: string, isSilence: boolean): Finding => {
+  const finding = (detail: string, isSilence: boolean): FailedCheck => {
     return { problem: new ElectorError('UNHEALTHY', detail), isSilence };
   };
   try {

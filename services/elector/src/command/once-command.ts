@@ -59,7 +59,7 @@ const onceOptions = defineOptions({
   trustedKeys,
 });
 
-type Context = CommandContext<typeof onceOptions>;
+type OnceContext = CommandContext<typeof onceOptions>;
 
 export const onceCommand = defineCommand({
   name: 'once',
@@ -138,7 +138,7 @@ export const onceCommand = defineCommand({
 });
 
 function settingsOf(
-  { logger, options, own, signal }: Context,
+  { logger, options, own, signal }: OnceContext,
   election: ElectionName,
 ): ElectorSettings {
   const keys = own('keys', openEtcdKeys(options));

@@ -89,7 +89,7 @@ interface EtcdHost {
 }
 
 /** etcd3 makes its credentials itself. */
-class Client extends Etcd3 {
+class EtcdClientWithoutSni extends Etcd3 {
   constructor(options: IOptions) {
     super(options);
     const { hosts } = this.pool as unknown as { readonly hosts: readonly EtcdHost[] };
@@ -115,7 +115,7 @@ export class EtcdConnection {
     this.endpoint = endpoint;
     this.#tls = tls;
     this.#signIn = signIn;
-    this.#etcd = new Client({
+    this.#etcd = new EtcdClientWithoutSni({
       hosts: hostOf(endpoint),
       faultHandling: { global: noPolicy, host: () => noPolicy },
       ...credentialsOf(tls),

@@ -78,7 +78,7 @@ export function LabButtons({ token, isLost }: LabButtonsProps): VNode {
 }
 
 /** Why the lab refused an action, for people. */
-class Refusal extends Error {
+class ActionError extends Error {
   override toString(): string {
     return this.message;
   }
@@ -90,6 +90,6 @@ async function ask<Answer>(token: string, path: string, body?: string): Promise<
     ...(body && { method: 'POST', body }),
   });
   const answer = (await response.json()) as Answer & { readonly detail?: string };
-  if (!response.ok) throw new Refusal(answer.detail ?? response.statusText);
+  if (!response.ok) throw new ActionError(answer.detail ?? response.statusText);
   return answer;
 }

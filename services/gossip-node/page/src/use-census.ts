@@ -13,7 +13,7 @@ const afterMembersMs = 1_500;
 /** Interval while an answer is missing. It doubles each time. */
 const againMs = { min: 2_000, max: 32_000 } as const;
 
-interface Answer {
+interface ElectionCensus {
   readonly election: string;
   readonly census?: Census;
   /** Earlier answers about this change. */
@@ -21,7 +21,7 @@ interface Answer {
   readonly problem?: string;
 }
 
-export interface CensusQuery extends Omit<Answer, 'election'> {
+export interface CensusQuery extends Omit<ElectionCensus, 'election'> {
   readonly ask: () => void;
 }
 
@@ -31,7 +31,7 @@ export function useCensus(
   members: readonly MemberSummary[],
 ): CensusQuery {
   const { election, version } = facts ?? {};
-  const [answer, setAnswer] = useState<Answer>();
+  const [answer, setAnswer] = useState<ElectionCensus>();
   const waitMs = useRef<number>(againMs.min);
   const ask = (): void => {
     if (election === undefined) return;
@@ -62,7 +62,7 @@ export function useCensus(
 }
 
 /** Keeps what was known if the new answer has no census. */
-function mergeAnswers(last: Answer | undefined, next: Answer): Answer {
+function mergeAnswers(last: ElectionCensus | undefined, next: ElectionCensus): ElectionCensus {
   if (last?.census === undefined || last.election !== next.election) return next;
   const { census, earlier = [] } = last;
   if (next.census === undefined) return { ...last, ...next };
@@ -72,7 +72,7 @@ function mergeAnswers(last: Answer | undefined, next: Answer): Answer {
   return { ...next, earlier: [...latest.values()] };
 }
 
-async function askAll(election: string): Promise<Answer> {
+async function askAll(election: string): Promise<ElectionCensus> {
   try {
     const path = `v1/elections/${encodeURIComponent(election)}/convergence?details`;
     const response = await fetch(path);

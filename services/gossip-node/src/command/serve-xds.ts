@@ -37,7 +37,7 @@ export function countXdsAnswers(registry: Registry): () => void {
 
 /** Serves xDS at the address of `--xds-listen` until the process ends. */
 export async function servePlainXds(
-  { logger, options, own }: Context,
+  { logger, options, own }: XdsContext,
   member: Member,
   discovery: Omit<DiscoveryOptions, 'closing'>,
 ): Promise<void> {
@@ -51,7 +51,7 @@ export async function servePlainXds(
   logger.info({ address: server.address }, 'xDS server ready');
 }
 
-type Context = Pick<
+type XdsContext = Pick<
   CommandContext<{ readonly xdsListen: typeof xdsListenOption }>,
   'logger' | 'options' | 'own'
 >;

@@ -36,7 +36,7 @@ export interface TimelineEvent {
   readonly withoutLeaderMs?: number;
 }
 
-interface Entry {
+interface TimelineEntry {
   readonly atMs: number;
   /** When the last member was added. */
   lastMs: number;
@@ -57,7 +57,7 @@ interface LastLeader {
 }
 
 export class Timeline {
-  readonly #entries: Entry[] = [];
+  readonly #entries: TimelineEntry[] = [];
   readonly #leaderships = new Map<ElectionName, LastLeader>();
   /** How each lost member was lost. */
   readonly #causesByMember = new Map<string, string>();

@@ -18,7 +18,7 @@ const lookUpEveryMs = 1_000;
 /** How long a slow look-up may delay further news. */
 const lookUpTimeoutMs = 1_000;
 
-interface FollowedElection {
+interface ElectionSubscription {
   readonly ended: AbortController;
   readonly followers: Set<() => void>;
   /** The leader's address as published, maybe with a host name. */
@@ -29,7 +29,7 @@ interface FollowedElection {
 /** Watches each election once, however many streams follow it. */
 export class LeaderEndpoints {
   readonly #member: Pick<Member, 'watch'>;
-  readonly #followed = new Map<string, FollowedElection>();
+  readonly #followed = new Map<string, ElectionSubscription>();
 
   constructor(member: Pick<Member, 'watch'>) {
     this.#member = member;
@@ -53,8 +53,8 @@ export class LeaderEndpoints {
     return this.#followed.get(name)?.endpoint;
   }
 
-  #begin(name: string): FollowedElection {
-    const followed: FollowedElection = {
+  #begin(name: string): ElectionSubscription {
+    const followed: ElectionSubscription = {
       ended: new AbortController(),
       followers: new Set(),
       address: undefined,
@@ -67,7 +67,7 @@ export class LeaderEndpoints {
     return followed;
   }
 
-  async #watch(election: ElectionName, followed: FollowedElection): Promise<void> {
+  async #watch(election: ElectionName, followed: ElectionSubscription): Promise<void> {
     const options = { signal: followed.ended.signal, repeatMs: lookUpEveryMs };
     for await (const answer of this.#member.watch(election, options)) {
       const { address: addressBefore, endpoint: before } = followed;
