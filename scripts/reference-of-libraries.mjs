@@ -43,10 +43,10 @@ const textOf = ({ declarations: [declaration] }) =>
 
 /** For each library: functions, and members of types, with what is said of them. A type is told of once. */
 export function describeLibraries() {
-  const told = new Set();
+  const described = new Set();
   return Object.entries(libraries).map(([library, file]) => {
-    const symbols = exportsOf(file).filter((each) => !told.has(each) && !isErrorCode(each));
-    for (const symbol of symbols) told.add(symbol);
+    const symbols = exportsOf(file).filter((each) => !described.has(each) && !isErrorCode(each));
+    for (const symbol of symbols) described.add(symbol);
     const rows = symbols.flatMap((symbol) => {
       const { Constructor, Function, TypeAlias } = ts.SymbolFlags;
       if (symbol.flags & (Function | TypeAlias)) return [[textOf(symbol), aboutOf(symbol)]];

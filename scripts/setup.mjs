@@ -83,14 +83,14 @@ async function step(what, command, ...args) {
  */
 async function takeTurn() {
   const port = 61_000 + (statSync('.').ino % 4_000);
-  for (let hasSaid = false; ; hasSaid = true) {
+  for (let isLogged = false; ; isLogged = true) {
     const server = createServer().unref().listen(port, '127.0.0.1');
     try {
       return await once(server, 'listening');
     } catch (error) {
       if (error.code !== 'EADDRINUSE') throw error;
     }
-    if (!hasSaid) console.error(`setup: waiting for another set-up (it holds port ${port})`);
+    if (!isLogged) console.error(`setup: waiting for another set-up (it holds port ${port})`);
     await delay(500);
   }
 }

@@ -32,7 +32,11 @@ interface Contender {
 }
 
 /** Starts a contender, and resolves when the next one may start. */
-type ContenderStarter = (id: string, etcd: string, elections: number) => Promise<Contender> | Contender;
+type ContenderStarter = (
+  id: string,
+  etcd: string,
+  elections: number,
+) => Promise<Contender> | Contender;
 
 export const elections = defineBenchmark({
   name: 'elections',

@@ -30,25 +30,25 @@ export async function watchKeys(target: EtcdTarget, isCareful: boolean, tell: Te
   const candidates = new Map(kvs.map((each) => [each.key.toString(), each]));
   const next = String(BigInt(header.revision) + 1n);
   const watcher = await client.watch().prefix(prefix).startRevision(next).create();
-  const tellOldest = (): void => {
+  const reportOldest = (): void => {
     const byAge = [...candidates.values()].sort((a, b) => ageOrder(a) - ageOrder(b));
     tell(byAge[0] && leaderIn(byAge[0].value.toString()));
   };
   watcher.on('put', (each) => {
     candidates.set(each.key.toString(), each);
-    tellOldest();
+    reportOldest();
   });
   watcher.on('delete', ({ key }) => {
     candidates.delete(key.toString());
-    tellOldest();
+    reportOldest();
   });
   // It goes on by itself, from the revision that it had reached.
   watcher.on('error', () => undefined);
   if (isCareful) {
     watcher.on('disconnected', () => tell());
-    watcher.on('connected', tellOldest);
+    watcher.on('connected', reportOldest);
   }
-  tellOldest();
+  reportOldest();
 }
 
 export async function observeElection(target: EtcdTarget, tell: Tell): Promise<void> {
@@ -57,13 +57,13 @@ export async function observeElection(target: EtcdTarget, tell: Tell): Promise<v
   const election = connect(target, {}).election(target.election);
   const observe = async (): Promise<void> => {
     const observer = await election.observe();
-    const tellLeader = (): void => {
+    const reportLeader = (): void => {
       const value = observer.leader();
       tell(value === undefined ? undefined : leaderIn(value));
     };
-    observer.on('change', tellLeader);
+    observer.on('change', reportLeader);
     observer.on('error', observeLater);
-    tellLeader();
+    reportLeader();
   };
   const observeLater = (): void => {
     setTimeout(() => void observe().catch(observeLater), observeAgainMs);

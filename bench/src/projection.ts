@@ -58,7 +58,7 @@ function describeEtcd({ members, cores }: (typeof etcds)[number]): string {
 
 /** The core itself, on simulated machines: half of a member's time goes into receiving, half into each sending. */
 function projectHerald(machines: number): readonly number[] {
-  let heardMs: number[] = [];
+  let appliedAtMs: number[] = [];
   const simulation = new Simulation({
     nodes: machines,
     electors,
@@ -72,22 +72,23 @@ function projectHerald(machines: number): readonly number[] {
   simulation.observers.push({
     stepped: (_member, _input, effects) => {
       const isNews = effects.some((effect) => effect.kind === 'applied' && effect.isChange);
-      if (isNews) heardMs.push(simulation.nowMs);
+      if (isNews) appliedAtMs.push(simulation.nowMs);
     },
   });
   simulation.run(startMs);
   const times: number[] = [];
   for (let epoch = 1; epoch <= firstChanges + countedChanges; epoch++) {
-    heardMs = [];
+    appliedAtMs = [];
     const writtenMs = simulation.nowMs;
     for (let elector = 0; elector < electors; elector++) {
-      const toldMs = writtenMs + (elector + 1) * watcherMs + lan.streamMs(seededRandom(elector));
-      simulation.at(toldMs, () => {
+      const notifiedAtMs =
+        writtenMs + (elector + 1) * watcherMs + lan.streamMs(seededRandom(elector));
+      simulation.at(notifiedAtMs, () => {
         simulation.publish(elector, simulatedRecord(epoch, { issuer: `elector-${elector}` }));
       });
     }
     simulation.run(writtenMs + changeEveryMs);
-    if (epoch > firstChanges) times.push(...heardMs.map((atMs) => atMs - writtenMs));
+    if (epoch > firstChanges) times.push(...appliedAtMs.map((atMs) => atMs - writtenMs));
   }
   return times;
 }

@@ -13,7 +13,7 @@ const execute = promisify(execFile);
 const election = parseElectionName('payments');
 const watchers = 1_000;
 /** Node writes the most memory that it had, when it ends. */
-const tellMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
+const printMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
 
 export const start = defineBenchmark({
   name: 'start',
@@ -100,7 +100,7 @@ async function memoryOf(
   signal: AbortSignal,
 ): Promise<string> {
   if (program !== process.execPath) return unknown;
-  const { stderr } = await execute(program, ['--import', tellMemory, ...rest], { signal });
+  const { stderr } = await execute(program, ['--import', printMemory, ...rest], { signal });
   const kib = Number(/\nmemory (\d+)/.exec(stderr)?.[1]);
   return withUnit(kib / 1_024, 0, 'MiB');
 }

@@ -24,20 +24,20 @@ export function judge(
 ): Pick<StalenessVerdict, 'wrongMs' | 'unknownMs'> {
   const verdict = { wrongMs: 0, unknownMs: 0 };
   for (const [index, { atMs, leaderId }] of statements.entries()) {
-    const saidFromMs = Math.max(fromMs, atMs);
-    const saidToMs = Math.min(toMs, statements[index + 1]?.atMs ?? Infinity);
-    const saidMs = Math.max(0, saidToMs - saidFromMs);
+    const statedFromMs = Math.max(fromMs, atMs);
+    const statedToMs = Math.min(toMs, statements[index + 1]?.atMs ?? Infinity);
+    const statedMs = Math.max(0, statedToMs - statedFromMs);
     if (leaderId === undefined) {
-      verdict.unknownMs += saidMs;
+      verdict.unknownMs += statedMs;
       continue;
     }
     const ledMs = leaderships
       .filter(({ electorId }) => electorId === leaderId)
       .map(({ startMs, endMs = Infinity }) => {
-        const ledFromMs = Math.max(saidFromMs, startMs - electedBeforeMs);
-        return Math.max(0, Math.min(saidToMs, endMs) - ledFromMs);
+        const ledFromMs = Math.max(statedFromMs, startMs - electedBeforeMs);
+        return Math.max(0, Math.min(statedToMs, endMs) - ledFromMs);
       });
-    verdict.wrongMs += Math.max(0, saidMs - ledMs.reduce((sum, each) => sum + each, 0));
+    verdict.wrongMs += Math.max(0, statedMs - ledMs.reduce((sum, each) => sum + each, 0));
   }
   return verdict;
 }

@@ -207,7 +207,10 @@ class Fleet implements AsyncDisposable {
 }
 
 /** Undefined where it does not answer, or knows nothing. */
-async function ask({ url }: ElectorSlot, election: SharedElection): Promise<HttpLeader | undefined> {
+async function ask(
+  { url }: ElectorSlot,
+  election: SharedElection,
+): Promise<HttpLeader | undefined> {
   const asked = fetch(`${url}/v1/elections/${election}/leader`);
   return asked.then((response) => response.json() as Promise<HttpLeader>).catch(() => undefined);
 }

@@ -183,7 +183,7 @@ export class Cluster implements AsyncDisposable {
     if (before !== undefined) this.#buried.push(before);
     const life = lifeOf(id);
     const elector = await TestProcess.start('elector', plan, (report) => {
-      this.witness.hear(life, report, id);
+      this.witness.receive(life, report, id);
     });
     this.#electors.set(id, elector);
   }
@@ -193,10 +193,10 @@ export class Cluster implements AsyncDisposable {
     const place = known(this.#nodePlaces, id);
     const plan = { id, cluster: this.#name, election, ...this.#joining, ...place };
     const life = lifeOf(id);
-    const hear = (report: Report): void => {
-      this.witness.hear(life, report, id);
+    const onReport = (report: Report): void => {
+      this.witness.receive(life, report, id);
     };
-    this.#nodes.set(id, await TestProcess.start('node', plan, hear, descriptorsMax));
+    this.#nodes.set(id, await TestProcess.start('node', plan, onReport, descriptorsMax));
   }
 
   /** All that any elector ever saw of its own leadership. */
@@ -293,10 +293,10 @@ export class Cluster implements AsyncDisposable {
   /** Waits until nobody leads, and every node says that what it knows is not to be believed. */
   async leaderless(): Promise<void> {
     await this.until('nobody to lead, and all nodes to say so', () => {
-      const isDoubted = this.#awakeNodes().every(
+      const isKnownToAll = this.#awakeNodes().every(
         ({ lastAnswer }) => lastAnswer?.status !== 'current',
       );
-      return this.leading().length === 0 && isDoubted;
+      return this.leading().length === 0 && isKnownToAll;
     });
   }
 
@@ -366,7 +366,7 @@ export class Cluster implements AsyncDisposable {
     const linePort = await this.network.line('client');
     const plan = { id: 'client', election, seeds: this.seeds, linePort, host: this.#host };
     this.#client = await TestProcess.start('client', plan, (report) => {
-      this.witness.hear('client', report);
+      this.witness.receive('client', report);
     });
   }
 

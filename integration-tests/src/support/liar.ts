@@ -33,7 +33,7 @@ export class Liar implements Disposable {
     const liar = new Liar(address, tls);
     const { cluster, role } = tls.identity;
     const self = { nodeId: parseNodeId(name), generation: 1, address: parseAddress('127.0.0.1:1') };
-    liar.#say({
+    liar.#send({
       kind: 'hello',
       cluster: parseClusterName(cluster),
       probe: false,
@@ -51,7 +51,7 @@ export class Liar implements Disposable {
   }
 
   push(sealed: SealedRecord): void {
-    this.#say({ kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: now() });
+    this.#send({ kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: now() });
   }
 
   /** The first record of that election that it is pushed. */
@@ -71,7 +71,7 @@ export class Liar implements Disposable {
     return eventually('the end of its link', () => this.#ended, { timeoutMs: patienceMs });
   }
 
-  #say(frame: Frame): void {
+  #send(frame: Frame): void {
     this.#stream.write(frame);
   }
 

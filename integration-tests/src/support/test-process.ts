@@ -39,7 +39,7 @@ export class TestProcess extends Worker<ProcessOrders> {
   static async start<Kind extends keyof Plans>(
     kind: Kind,
     plan: Plans[Kind],
-    hear: (report: Report) => void,
+    onReport: (report: Report) => void,
     descriptorsMax?: number,
   ): Promise<TestProcess> {
     const limits = descriptorsMax === undefined ? '' : `ulimit -n ${descriptorsMax} && `;
@@ -49,7 +49,7 @@ export class TestProcess extends Worker<ProcessOrders> {
       nodeFlags: [`--max-old-space-size=${heapMiBMax}`],
       onMessage: (message) => {
         started.#take(message as Report);
-        hear(message as Report);
+        onReport(message as Report);
       },
     });
     try {

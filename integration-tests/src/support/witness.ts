@@ -79,7 +79,7 @@ export class Witness {
    * @param who Has one memory: a process that starts anew knows nothing, and is somebody else.
    * @param memberId Stays the same when it does.
    */
-  hear(who: string, report: Report, memberId = who): void {
+  receive(who: string, report: Report, memberId = who): void {
     switch (report.kind) {
       case 'applied':
         this.#judge.note(who, report.record);
@@ -91,7 +91,7 @@ export class Witness {
         return;
       case 'wrote':
         if (report.write.askedMs >= this.#ledgerBeganMs) this.#writes.push(report.write);
-        this.#noteGap(report.write.answeredMs);
+        this.#recordGap(report.write.answeredMs);
         this.#lastWriteMs = report.write.answeredMs;
         return;
       case 'verified':
@@ -158,7 +158,7 @@ export class Witness {
       await this.#takeLedger(),
       this.#judged.latest,
     );
-    this.#noteGap(monotonicNowMs());
+    this.#recordGap(monotonicNowMs());
     this.#judged = {
       leaderships: this.#judged.leaderships + dual.length,
       versions: this.#judged.versions + backwards.length,
@@ -178,7 +178,7 @@ export class Witness {
     };
   }
 
-  #noteGap(untilMs: number): void {
+  #recordGap(untilMs: number): void {
     this.#longestGapMs = Math.max(this.#longestGapMs, untilMs - this.#lastWriteMs);
   }
 

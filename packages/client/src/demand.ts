@@ -45,7 +45,7 @@ export class Demand {
   }
 
   /**
-   * Lets `call` wait until `settle` has what it requires.
+   * Lets `call` wait until `answerCalls` has what it requires.
    *
    * @param onLeave Called when the waiting ends, however it does.
    * @returns `undefined` when the call ended first.

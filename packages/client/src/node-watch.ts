@@ -42,7 +42,7 @@ export class NodeWatch {
     return Math.min(this.#silentAtMs, this.#leaderDueAtMs);
   }
 
-  /** Nodes repeat their answer after a second without news: from then on this one is doubted. */
+  /** Nodes repeat their answer after a second without news: from then on this one counts as silent. */
   get #silentAtMs(): number {
     return this.#answeredAtMs + this.#patienceMs;
   }

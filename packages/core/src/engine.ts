@@ -100,7 +100,7 @@ export class Engine {
   handle(input: Input, nowMs: number): readonly Effect[] {
     const { lateness, outbox } = this.#context;
     outbox.nowMs = nowMs;
-    this.#detector.noteLateness(lateness.inputArrived(input.kind === 'wake', nowMs), nowMs);
+    this.#detector.recordLateness(lateness.inputArrived(input.kind === 'wake', nowMs), nowMs);
     this.#take(input, nowMs);
     this.#passOnEvents(nowMs);
     this.#nextWakeMs = this.#soonestMs();

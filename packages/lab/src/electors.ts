@@ -111,7 +111,7 @@ export class Electors extends EventEmitter<ElectorEvents> implements AsyncDispos
       case 'leader record published': {
         if (line.kind !== 'leader') break;
         const { version, leaderId, monotonicMs } = line;
-        this.#notePublished({
+        this.#recordPublished({
           id: version.slice(0, version.lastIndexOf('.')),
           epoch: BigInt(line.epoch),
           leaderId,
@@ -125,7 +125,7 @@ export class Electors extends EventEmitter<ElectorEvents> implements AsyncDispos
   }
 
   /** Every elector publishes each change. Their logs arrive in any order, and the earliest time counts. */
-  #notePublished(change: PublishedChange): void {
+  #recordPublished(change: PublishedChange): void {
     const known = this.#changes.get(change.id);
     if (known === undefined || change.publishedMs < known.publishedMs) {
       this.#changes.set(change.id, change);

@@ -11,7 +11,7 @@ const headStartMsMax = 1_000_000;
 export class MemberClock {
   readonly #rate: number;
   readonly #startedAtMs: number;
-  #shownMs = 0;
+  #lastReadMs = 0;
 
   /** @param skew how far the rate may be from 1, e.g. 0.0001 for 100 ppm */
   constructor(skew: number, random: Random) {
@@ -22,8 +22,8 @@ export class MemberClock {
   /** The reading at a moment of virtual time; never less than an earlier reading. */
   readMs(virtualMs: number): number {
     const ms = (virtualMs - this.#startedAtMs) * this.#rate;
-    if (ms > this.#shownMs) this.#shownMs = ms;
-    return this.#shownMs;
+    if (ms > this.#lastReadMs) this.#lastReadMs = ms;
+    return this.#lastReadMs;
   }
 
   /** When, in virtual time, the clock will show this reading or just more. */

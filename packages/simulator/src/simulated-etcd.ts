@@ -68,7 +68,7 @@ export class SimulatedEtcd {
 
   renew(leader: number): void {
     this.#renewal++;
-    this.#noteIssued();
+    this.#recordIssued();
     this.#publish(leader);
   }
 
@@ -105,11 +105,11 @@ export class SimulatedEtcd {
     this.#leader = leader;
     this.#epoch++;
     this.#renewal = 0;
-    this.#noteIssued();
+    this.#recordIssued();
     this.#changedAtMs = this.#simulation.nowMs;
   }
 
-  #noteIssued(): void {
+  #recordIssued(): void {
     this.#renewedAtMs = this.#simulation.nowMs;
     this.#issuedAtMs.set(formatVersion(this.version), this.#renewedAtMs);
   }

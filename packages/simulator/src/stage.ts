@@ -238,7 +238,7 @@ export class Stage {
     this.simulation.observers.pop();
     const { counted: found = 0, applied = 0 } = answers[0] ?? {};
     const live = this.simulation.alive().length;
-    this.#noteMax('countMs', this.nowMs - startMs);
+    this.#recordMax('countMs', this.nowMs - startMs);
     const after = duration(this.nowMs - startMs);
     this.log(`${applied} of ${found} members counted have it, known after ${after}`);
     const complaint = `a census found ${applied} of ${found}, and ${live} live`;
@@ -258,10 +258,10 @@ export class Stage {
     const slowestMs = Math.max(0, ...times);
     const hopsP99 = quantile(hops, 0.99);
     const hopsMax = hops.at(-1) ?? 0;
-    this.#noteMax('hopsP99', hopsP99);
-    this.#noteMax('hopsMax', hopsMax);
-    this.#noteMax('pushesPerNode', pushes);
-    this.#noteMax('spreadMs', slowestMs);
+    this.#recordMax('hopsP99', hopsP99);
+    this.#recordMax('hopsMax', hopsMax);
+    this.#recordMax('pushesPerNode', pushes);
+    this.#recordMax('spreadMs', slowestMs);
     const all = missing === 0 ? 'all' : `all but ${missing}`;
     this.log(
       `epoch ${this.etcd.version.epoch} reached ${all} of ${counted(living.length, 'connected member')} in ` +
@@ -306,7 +306,7 @@ export class Stage {
     const all = this.simulation.run(startMs + withinMs, gone);
     const unlistedMs = members.map((member) => agreement.unlistedAtMs(member) - startMs);
     const afterMs = Math.max(0, ...unlistedMs);
-    this.#noteMax('detectionMs', afterMs);
+    this.#recordMax('detectionMs', afterMs);
     this.#expect('DISAGREE', all, () => `${who}: still listed after ${duration(withinMs)}`);
     this.log(`${who}: unlisted everywhere after ${duration(afterMs)}`);
   }
@@ -314,7 +314,7 @@ export class Stage {
   /** All faults are over: within this time all agree. */
   recover(withinMs: number): void {
     const afterMs = this.#agreed(withinMs, 'members still disagree');
-    this.#noteMax('convergedMs', afterMs);
+    this.#recordMax('convergedMs', afterMs);
     this.log(`all agree again about each other and the leader after ${duration(afterMs)}`);
   }
 
@@ -347,7 +347,7 @@ export class Stage {
     return this.nowMs - startMs;
   }
 
-  #noteMax(figure: keyof Figures, value: number): void {
+  #recordMax(figure: keyof Figures, value: number): void {
     this.figures[figure] = Math.max(this.figures[figure] ?? 0, value);
   }
 

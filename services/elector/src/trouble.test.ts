@@ -16,21 +16,21 @@ test('an etcd that is away is one line for each kind of error, however many retr
   let nowMs = 0;
   const trouble = new TroubleLog('campaigning', logger, () => nowMs);
   for (let retry = 0; retry < 10; retry++) {
-    trouble.note(new ElectorError('ETCD_UNREACHABLE', `refused ${retry}`));
-    trouble.note(new ElectorError('ETCD_TIMEOUT', `late ${retry}`));
+    trouble.report(new ElectorError('ETCD_UNREACHABLE', `refused ${retry}`));
+    trouble.report(new ElectorError('ETCD_TIMEOUT', `late ${retry}`));
   }
   assert.equal(trouble.text, 'late 9');
   trouble.clear();
   assert.equal(trouble.text, '');
   // A watch that breaks again and again, while all else works.
   for (let time = 0; time < 10; time++) {
-    trouble.note(new ElectorError('ETCD_TIMEOUT', 'late'));
+    trouble.report(new ElectorError('ETCD_TIMEOUT', 'late'));
     trouble.clear();
   }
   assert.equal(lines.length, 3, 'that was told just before');
-  trouble.note(new ElectorError('ETCD_TIMEOUT', 'late'));
+  trouble.report(new ElectorError('ETCD_TIMEOUT', 'late'));
   nowMs += 10_000;
-  trouble.note(new ElectorError('ETCD_TIMEOUT', 'late'));
+  trouble.report(new ElectorError('ETCD_TIMEOUT', 'late'));
   assert.deepEqual(lines, [
     'warn trouble while campaigning ETCD_UNREACHABLE',
     'warn trouble while campaigning ETCD_TIMEOUT',

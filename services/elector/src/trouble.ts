@@ -26,7 +26,7 @@ export class TroubleLog {
     return this.#text;
   }
 
-  note(error: unknown): void {
+  report(error: unknown): void {
     const code = isElectorError(error) ? error.code : 'INTERNAL';
     this.#text = describeTrouble(error);
     const wasLogged = this.#present.get(code) === true;

@@ -69,7 +69,7 @@ export const tierRows: readonly FaultRow[] = [
       await cluster.startNode(id, descriptorsMax);
       await cluster.settled();
       await cluster.node(id).call('useUpDescriptors');
-      const { descriptors } = await cluster.node(id).call('tellUsage');
+      const { descriptors } = await cluster.node(id).call('readUsage');
       assert.equal(descriptors, null, 'it cannot even open a folder to count them');
       const after = await cluster.stepDown();
       return cluster.recovered({ after });

@@ -60,7 +60,7 @@ if (broken.length > 0) process.exitCode = 1;
 async function readAll(): Promise<void> {
   const backgroundDelayMs = ownUsage.read().loopDelayMs.p99;
   for (const each of cluster.processes) {
-    const usage = await each.call('tellUsage');
+    const usage = await each.call('readUsage');
     const readings = lives.get(each) ?? [];
     readings.push({ atMs: monotonicNowMs(), usage, backgroundDelayMs });
     lives.set(each, readings);

@@ -89,7 +89,11 @@ export const runsCommand = (asking: Asking) =>
     },
   });
 
-async function jobOf(election: ElectionName, asking: Asking, context: RunsContext): Promise<JobInfo> {
+async function jobOf(
+  election: ElectionName,
+  asking: Asking,
+  context: RunsContext,
+): Promise<JobInfo> {
   const { etcd } = context.options;
   if (etcd.length > 0) return askEtcd(election, context, etcd);
   try {

@@ -225,7 +225,10 @@ function kindOf(trouble: string): (typeof kinds)[number][0] | 'etcd' {
   return kinds.find(([, words]) => trouble.includes(words))?.[0] ?? 'etcd';
 }
 
-function troubledBy(state: ClusterState, kind: ReturnType<typeof kindOf>): readonly ElectorCandidacy[] {
+function troubledBy(
+  state: ClusterState,
+  kind: ReturnType<typeof kindOf>,
+): readonly ElectorCandidacy[] {
   return standingsIn(state).filter(
     ({ state: standing, trouble }) =>
       trouble !== '' && standing !== 'refusing' && kindOf(trouble) === kind,

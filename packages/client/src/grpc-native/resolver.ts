@@ -158,16 +158,16 @@ class LeaderResolver implements experimental.Resolver {
       // The certificate to expect is that of the leader's host, not of the election.
       'grpc.ssl_target_name_override': this.#options['grpc.ssl_target_name_override'] ?? host,
     };
-    this.#tell({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);
+    this.#notifyListener({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);
   }
 
   #reportNobody({ code: reason, message: details }: HeraldClientError): void {
     const metadata = new Metadata();
     metadata.set(reasonKey, reason);
-    this.#tell({ ok: false, error: { code: status.UNAVAILABLE, details, metadata } }, {});
+    this.#notifyListener({ ok: false, error: { code: status.UNAVAILABLE, details, metadata } }, {});
   }
 
-  #tell(
+  #notifyListener(
     endpoints: experimental.StatusOr<experimental.Endpoint[]>,
     attributes: Record<string, unknown>,
   ): void {

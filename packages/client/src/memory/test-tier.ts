@@ -89,7 +89,7 @@ export class TestTier {
     const leader = { id: name, address, metadata, electorAddress: elector };
     const { election } = this;
     const version = this.#version;
-    this.#tell({ kind: 'leader', election, version, issuer: name, leader, validityMs });
+    this.#publish({ kind: 'leader', election, version, issuer: name, leader, validityMs });
     this.network.at(elector).leadsUntilMs = this.#clock.nowMs() + validityMs;
     return epoch;
   }
@@ -100,7 +100,7 @@ export class TestTier {
     this.#version = { ...this.#version, sequence: this.#version.sequence + 1n, renewal: 0 };
     const { election } = this;
     const issuer = parseNodeId('elector');
-    this.#tell({ kind: 'vacancy', election, version: this.#version, issuer });
+    this.#publish({ kind: 'vacancy', election, version: this.#version, issuer });
   }
 
   /** The elector beside the leader no longer confirms it; the nodes do not know that yet. */
@@ -108,7 +108,7 @@ export class TestTier {
     if (this.#elector !== undefined) this.network.at(this.#elector).leadsUntilMs = 0;
   }
 
-  #tell(record: LeaderRecord): void {
+  #publish(record: LeaderRecord): void {
     const elector = this.#elector === undefined ? [] : [this.#elector];
     for (const address of [...this.seeds, ...elector]) this.network.at(address).hold(record);
   }

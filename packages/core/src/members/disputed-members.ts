@@ -26,7 +26,7 @@ export class DisputedMembers {
   readonly #claims = new Map<NodeId, Claims>();
 
   /** A newer record came in this member's name. */
-  noteClaim(nodeId: NodeId, nowMs: number): void {
+  recordClaim(nodeId: NodeId, nowMs: number): void {
     const known = this.#claims.get(nodeId);
     if (known === undefined || nowMs - known.lastMs > gapMs) {
       this.#claims.set(nodeId, { lastMs: nowMs, count: 1, attempts: 0 });
@@ -41,7 +41,7 @@ export class DisputedMembers {
   }
 
   /** An indirect probe failed. Returns whether that is enough to consider the member dead, whatever is claimed. */
-  noteFailure(nodeId: NodeId): boolean {
+  recordFailure(nodeId: NodeId): boolean {
     const claims = this.#claims.get(nodeId);
     return claims !== undefined && this.has(nodeId) && ++claims.attempts >= attemptsMin;
   }

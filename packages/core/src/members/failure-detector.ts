@@ -96,7 +96,7 @@ export class FailureDetector {
   }
 
   /** An input came this late. If that is long, frames of others wait as well, and their silence does not count. */
-  noteLateness(lateMs: number, nowMs: number): void {
+  recordLateness(lateMs: number, nowMs: number): void {
     if (lateMs < this.#context.tuning.beatMs / 3) return;
     for (const { phi } of this.#links.values()) phi.ignoreSilence(nowMs);
   }
@@ -143,7 +143,7 @@ export class FailureDetector {
     const isLinked = links.upTo(nodeId) !== undefined;
     if (isReached) this.#reached(nodeId, nowMs);
     else if (outcome === 'refused' && !isLinked) this.#suspect(record, true, nowMs);
-    else if (this.#probes.has(nodeId)) this.#noteUnreached(nodeId, 'self', isUnsure, nowMs);
+    else if (this.#probes.has(nodeId)) this.#recordUnreached(nodeId, 'self', isUnsure, nowMs);
     else if (membership.isFoundDead(nodeId)) this.#suspect(record, false, nowMs);
     else if (!wasAsked || this.#isDisputed(nodeId)) this.#probeIndirectly(record, nowMs);
   }
@@ -172,7 +172,7 @@ export class FailureDetector {
       if (outcome === 'reached') {
         this.#probes.delete(nodeId);
         this.#assumedAlive.set(nodeId, nowMs + reachedByOthersMs);
-      } else this.#noteUnreached(nodeId, link, outcome === 'unsure', nowMs);
+      } else this.#recordUnreached(nodeId, link, outcome === 'unsure', nowMs);
     }
   }
 
@@ -181,7 +181,7 @@ export class FailureDetector {
     const { links, random } = this.#context;
     if (links.upTo(nodeId) !== undefined) return;
     if ((this.#assumedAlive.get(nodeId) ?? 0) > nowMs + claimedMs) return;
-    this.#disputed.noteClaim(nodeId, nowMs);
+    this.#disputed.recordClaim(nodeId, nowMs);
     if (this.#isDisputed(nodeId)) {
       if (!this.#probes.has(nodeId)) this.#checkAt(nodeId, nowMs + disputedCheckMs * random());
       return;
@@ -289,7 +289,7 @@ export class FailureDetector {
   }
 
   /** One of those that tried did not reach the member, or cannot tell. */
-  #noteUnreached(nodeId: NodeId, by: LinkId | 'self', isUnsure: boolean, nowMs: number): void {
+  #recordUnreached(nodeId: NodeId, by: LinkId | 'self', isUnsure: boolean, nowMs: number): void {
     const probe = this.#probes.get(nodeId);
     if (probe?.pending.delete(by) !== true) return;
     probe.unreached ||= !isUnsure;
@@ -320,7 +320,7 @@ export class FailureDetector {
     const link = this.#context.links.upTo(nodeId);
     if (link !== undefined) overlay.close(link, 'nobody reaches the other end', nowMs);
     this.#suspectedByUs.add(nodeId);
-    const isSure = isProof ? this.#disputed.has(nodeId) : this.#disputed.noteFailure(nodeId);
+    const isSure = isProof ? this.#disputed.has(nodeId) : this.#disputed.recordFailure(nodeId);
     if (isSure) membership.foundDead(record, nowMs);
     membership.suspect(nodeId, nowMs);
   }

@@ -91,7 +91,10 @@ export class Controls {
     return `${name} ${await this.#do(action, subject)}`;
   }
 
-  async #do(action: ActionName, { id, process, cutOff, start }: ControlledProcess): Promise<string> {
+  async #do(
+    action: ActionName,
+    { id, process, cutOff, start }: ControlledProcess,
+  ): Promise<string> {
     switch (action) {
       case 'kill':
         this.#conditions.set(id, 'dead');

@@ -184,7 +184,7 @@ export class Agreement implements SimulationObserver {
     this.#checkForward(member, view, previous);
     this.#believe(this.#subject(member.index), index, beliefOf(view));
     if (view?.reachability === 'unreachable' && view.state.status !== 'left')
-      this.#noteDeclared(this.#subject(index), view);
+      this.#recordDeclared(this.#subject(index), view);
   }
 
   #believe(observer: ObservedMember, index: number, belief: number): void {
@@ -215,7 +215,7 @@ export class Agreement implements SimulationObserver {
     throw new BrokenPromise('P2', `${nameOf(member)} ${about}`);
   }
 
-  #noteDeclared(subject: ObservedMember, { state }: MemberView): void {
+  #recordDeclared(subject: ObservedMember, { state }: MemberView): void {
     const { member } = subject;
     const { nowMs, network } = this.#conditions;
     const excused =

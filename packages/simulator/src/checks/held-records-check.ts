@@ -64,10 +64,10 @@ export class HeldRecordsCheck implements SimulationObserver {
     const issuedAtMs = this.#etcd.issuedAtMs(held.sealed.record);
     if (issuedAtMs === undefined) return;
     const trueMs = this.#simulation.nowMs - issuedAtMs;
-    const saidMs = ageMs(held, held.appliedAtMs);
+    const statedMs = ageMs(held, held.appliedAtMs);
     const drift = clockSkewMax * trueMs + driftMsPerHop * held.hops;
-    if (trueMs - saidMs <= ageToleranceMs + drift) return;
-    const about = `a record of ${Math.round(trueMs)} ms for ${Math.round(saidMs)} ms old`;
+    if (trueMs - statedMs <= ageToleranceMs + drift) return;
+    const about = `a record of ${Math.round(trueMs)} ms for ${Math.round(statedMs)} ms old`;
     throw new BrokenPromise('P4', `${nameOf(member)} takes ${about}`);
   }
 }

@@ -74,10 +74,10 @@ export class MemberStatesCheck implements SimulationObserver {
       }
       held?.set(nodeId, now);
     }
-    this.#noteClaim(member, input.frame);
+    this.#recordClaim(member, input.frame);
   }
 
-  #noteClaim(
+  #recordClaim(
     { contact, engine, index }: SimulatedMember,
     { liveness, states }: MembersFrame,
   ): void {

@@ -110,7 +110,7 @@ export class CampaignLoop implements CampaignDriver {
   inBackground(work: Promise<void>): void {
     const done = work
       .catch((error: unknown) => {
-        this.#noteFailure(error);
+        this.#recordFailure(error);
       })
       .finally(() => this.#background.delete(done));
     this.#background.add(done);
@@ -132,7 +132,7 @@ export class CampaignLoop implements CampaignDriver {
         const { releaseInMs } = this.#keeper;
         if (releaseInMs !== undefined) this.#passSoon(releaseInMs);
       } catch (error) {
-        this.#noteFailure(error);
+        this.#recordFailure(error);
         const { lease } = this.#keeper;
         // While a lease is held, its deadline is running.
         const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : Infinity;
@@ -166,7 +166,7 @@ export class CampaignLoop implements CampaignDriver {
       await this.#keeper.release();
       return true;
     } catch (error) {
-      this.#noteFailure(error);
+      this.#recordFailure(error);
       this.#keeper.giveUpIfStuck();
       return false;
     }
@@ -188,7 +188,7 @@ export class CampaignLoop implements CampaignDriver {
       this.#measure(isDone ? 'ok' : 'failed', clock.nowMs() - startMs);
     }
     // A lease that is lost must not come to lead with what was read just before.
-    if (renewal.status === 'rejected') this.#noteFailure(renewal.reason);
+    if (renewal.status === 'rejected') this.#recordFailure(renewal.reason);
     if (reading.status === 'rejected') throw reading.reason;
 
     const { due, read } = reading.value;
@@ -289,16 +289,16 @@ export class CampaignLoop implements CampaignDriver {
           }
         }
       } catch (error) {
-        this.#noteFailure(error);
+        this.#recordFailure(error);
         await sleep(backoff.nextMs(), signal);
       }
     }
   }
 
   /** Some failures end the lease at once; with the others its deadline goes on running. */
-  #noteFailure(error: unknown): void {
+  #recordFailure(error: unknown): void {
     if (isElectorError(error, 'CLOSED')) return;
-    this.#trouble.note(error);
+    this.#trouble.report(error);
     if (isElectorError(error, 'LEASE_LOST')) this.#keeper.lease?.end('lease-lost');
     if (isElectorError(error, 'HISTORY_LOST')) {
       this.#keeper.lease?.end('history-lost');

@@ -57,7 +57,7 @@ export async function* healthOf(
       answersNeeded = answersToReturn;
       trouble.clear();
     } else if (problem !== undefined) {
-      trouble.note(problem);
+      trouble.report(problem);
     }
     yield isFit ? undefined : problem;
     await next;

@@ -104,7 +104,7 @@ export class EtcdSession implements Disposable {
         if (token === undefined || this.#signIn?.dropIfSpent(token, error) !== true) throw error;
         return attempt();
       });
-      this.#noteAnswer(connection);
+      this.#recordAnswer(connection);
       if (!anyCluster) this.#checkCluster(response.header, connection);
       this.#options.onCall?.('ok');
       return response;
@@ -153,7 +153,7 @@ export class EtcdSession implements Disposable {
 
   /** Checks the header of an answer that came on a stream. */
   checkHeader(connection: EtcdConnection, header: RawHeader): void {
-    this.#noteAnswer(connection);
+    this.#recordAnswer(connection);
     this.#checkCluster(header, connection);
   }
 
@@ -171,7 +171,7 @@ export class EtcdSession implements Disposable {
     );
   }
 
-  #noteAnswer(connection: EtcdConnection): void {
+  #recordAnswer(connection: EtcdConnection): void {
     if (this.#connection !== connection) return;
     this.#openingSinceMs = undefined;
     this.#unansweredCount = 0;

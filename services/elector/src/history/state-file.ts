@@ -64,7 +64,7 @@ export class StateFile {
       }
     } catch (error) {
       // The first write makes the folder.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#note(error);
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#logFailure(error);
     }
     return newest;
   }
@@ -82,7 +82,8 @@ export class StateFile {
       // One that is under way may have begun with less.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
       const isWritten = await untilAborted(this.#writing, late);
-      if (isWritten === undefined) this.#note(new Error(`no write within ${pace.stateWaitMs} ms`));
+      if (isWritten === undefined)
+        this.#logFailure(new Error(`no write within ${pace.stateWaitMs} ms`));
       if (isWritten !== true) return;
     }
   }
@@ -96,7 +97,7 @@ export class StateFile {
       await mkdir(folder, { recursive: true });
       await replaceFile(folder, `${id}${this.#suffix}`, `${JSON.stringify(content)}\n`);
     } catch (error) {
-      this.#note(error);
+      this.#logFailure(error);
       return false;
     }
     this.#written = next;
@@ -121,7 +122,7 @@ export class StateFile {
     }
   }
 
-  #note(error: unknown): void {
+  #logFailure(error: unknown): void {
     if (this.#isTroubled) return;
     this.#isTroubled = true;
     const fields = { folder: this.#options.folder, reason: describeTrouble(error) };

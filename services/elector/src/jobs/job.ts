@@ -160,7 +160,7 @@ export class Job {
         await this.#untilDue(untilMs, over);
       } catch (error) {
         if (!leadership.isLeader()) break;
-        this.#trouble.note(error);
+        this.#trouble.report(error);
         await clock.sleep(backoff.nextMs(), over);
       }
     }
@@ -179,7 +179,7 @@ export class Job {
     const { clock, election, logger, interlock, store } = this.#options;
     let held = await store.read();
     while (leadership.isLeader()) {
-      this.#note(held.record);
+      this.#update(held.record);
       const nowMs = clock.nowMs();
       const step = decideRun(held.record, this.#self(leadership), nowMs);
       switch (step.do) {
@@ -252,8 +252,8 @@ export class Job {
     if (end !== undefined && leadership.isLeader()) this.#end = { ...end, atMs: clock.nowMs() };
   }
 
-  /** Reports each run that has ended since the last look. */
-  #note(record: JobRecord | undefined): void {
+  /** Keeps the record, and reports each run that has ended since the last one. */
+  #update(record: JobRecord | undefined): void {
     const { onEnd } = this.#options;
     const runs = record?.runs ?? [];
     for (const { result, ...run } of runs) {

@@ -109,7 +109,7 @@ class EtcdSketch {
     const epoch = ++this.#revision;
     this.#line.set(epoch, { owner, untilMs: this.#world.nowMs + ttlMs });
     this.#endInTime(epoch);
-    this.#tellLeader();
+    this.#notifyLeader();
     return epoch;
   }
 
@@ -120,7 +120,7 @@ class EtcdSketch {
   }
 
   leave(epoch: bigint): void {
-    if (this.#line.delete(epoch)) this.#tellLeader();
+    if (this.#line.delete(epoch)) this.#notifyLeader();
   }
 
   read(): HeldJob {
@@ -150,7 +150,7 @@ class EtcdSketch {
       });
   }
 
-  #tellLeader(): void {
+  #notifyLeader(): void {
     const [first] = this.#line;
     if (first !== undefined) first[1].owner.onElected(first[0]);
   }
