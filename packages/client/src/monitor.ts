@@ -1,28 +1,25 @@
 /**
- * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Decides when nodes
- * are asked, and when the watched one is left for another. However many calls wait, there is one search at a time, and
- * one back-off between two, which calls that arrive later have to wait for as well.
+ * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Decides which
+ * nodes are asked, and when the watched one is left for another. However many calls wait, there is one search at a time,
+ * and one pause between two (`search-pace.ts`), which calls that arrive later have to wait for as well.
  *
  *   nothing to watch ──search──► watching ──silent: search beside it─────────► the first that answers
  *       ▲    ▲                    │    │
  *       │    └──ended, lied───────┘    └──no leader, or no renewals: ask others─► left, if others know more
  *       └──nobody asked for a while
  */
-import { Backoff, jittered } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { afterSearch } from './after-search.ts';
 import { shortfall } from './belief.ts';
 import type { Belief, KnownRecord } from './belief.ts';
 import type { AttemptLog } from './attempts.ts';
 import type { PendingCall } from './call.ts';
-import { sleep } from './clock.ts';
 import { Demand } from './demand.ts';
 import { NodeWatch } from './node-watch.ts';
-import { abort } from './on-abort.ts';
 import type { ClientParts } from './parts.ts';
 import { endStream, Search } from './search.ts';
 import type { OpenWatch, SearchOutcome } from './search.ts';
-import { monitorTuning as tuning } from './tuning.ts';
+import { SearchPace } from './search-pace.ts';
 
 /** One election that a client follows. */
 export interface Followed {
@@ -37,17 +34,13 @@ export class Monitor {
   readonly #parts: ClientParts;
   readonly #belief: Belief;
   readonly #demand = new Demand();
-  readonly #backoff: Backoff;
+  readonly #pace: SearchPace;
   #watch: NodeWatch | undefined;
   #search: Search | undefined;
   /** What the last search did; calls that arrive during the back-off after it have that in common. */
   #lastLog: AttemptLog | undefined;
   #isRunning = false;
   #running: Promise<void> | undefined;
-  /** Ends the pause of the loop. */
-  #pause: AbortController | undefined;
-  /** Nobody is asked before this. */
-  #pausedUntilMs = 0;
   #avoid: ReadonlySet<string> = new Set();
   /** Nobody could be watched: the next search asks for a single answer, which a node with too many watches gives. */
   #hasFailedToWatch = false;
@@ -57,8 +50,7 @@ export class Monitor {
     this.#election = election;
     this.#parts = parts;
     this.#belief = belief;
-    const { backoffBaseMs: baseMs, backoffCapMs: capMs } = parts.delays;
-    this.#backoff = new Backoff({ baseMs, capMs, random: parts.random });
+    this.#pace = new SearchPace(parts);
     belief.onChange(() => {
       this.#answerCalls();
     });
@@ -90,7 +82,7 @@ export class Monitor {
     this.#start();
     return () => {
       release();
-      this.#wake();
+      this.#pace.wake();
     };
   }
 
@@ -104,7 +96,7 @@ export class Monitor {
   wait(call: PendingCall): Promise<KnownRecord | undefined> {
     const nowMs = this.#parts.clock.nowMs();
     if (call.endReason !== undefined) return Promise.resolve(undefined);
-    if (nowMs < this.#pausedUntilMs) {
+    if (nowMs < this.#pace.pausedUntilMs) {
       const { known } = this.#belief;
       if (shortfall(known, call.requirement, nowMs) === undefined) return Promise.resolve(known);
       // What the last search found is what this call has to wait for: it counts as asked with it.
@@ -116,7 +108,7 @@ export class Monitor {
       if (this.#search !== undefined) call.log.append(this.#search.log);
     });
     this.keepFresh(nowMs);
-    this.#wake();
+    this.#pace.wake();
     return found;
   }
 
@@ -128,7 +120,7 @@ export class Monitor {
   /** Resolves when nothing is asked any longer, after the client's closing signal has ended all calls and readers. */
   async stopped(): Promise<void> {
     this.#search?.abort();
-    this.#wake();
+    this.#pace.wake();
     await this.#running;
   }
 
@@ -146,26 +138,16 @@ export class Monitor {
       if (leftMs <= 0) break;
       const pauseMs = Math.min(leftMs, this.#nextSearchAtMs() - nowMs);
       if (pauseMs <= 0) await this.#searchNodes();
-      else await this.#sleep(pauseMs);
+      else await this.#pace.sleep(pauseMs);
     }
     this.#isRunning = false;
     this.#leaveNode();
   }
 
-  async #sleep(pauseMs: number): Promise<void> {
-    this.#pause = new AbortController();
-    await sleep(this.#parts.clock, pauseMs, this.#pause.signal);
-    this.#pause = undefined;
-  }
-
-  #wake(): void {
-    if (this.#pause !== undefined) abort(this.#pause);
-  }
-
   #nextSearchAtMs(): number {
     const watch = this.#watch;
     const isDue = watch === undefined || this.#demand.waiting > 0;
-    return Math.max(isDue ? 0 : watch.healthyUntilMs, this.#pausedUntilMs);
+    return Math.max(isDue ? 0 : watch.healthyUntilMs, this.#pace.pausedUntilMs);
   }
 
   async #searchNodes(): Promise<void> {
@@ -200,15 +182,15 @@ export class Monitor {
 
   /** Decides when nodes are asked again, and which of them rather not. */
   #schedule({ asked }: Search, outcome: SearchOutcome): void {
-    const { clock, endpoints, random } = this.#parts;
+    const { clock, endpoints } = this.#parts;
     const nowMs = clock.nowMs();
     const hasSucceeded = outcome === 'leader' && this.#demand.waiting === 0;
     const known = this.#belief.known?.sealed.record.version;
-    this.#pausedUntilMs = nowMs;
+    this.#pace.resume(nowMs);
     this.#avoid = asked;
     switch (afterSearch(this.#watch?.stateAt(nowMs), known, hasSucceeded)) {
       case 'back-off':
-        this.#pausedUntilMs += Math.max(this.#backoff.nextMs(), endpoints.pushbackMs(nowMs));
+        this.#pace.backOff(nowMs, endpoints.pushbackMs(nowMs));
         break;
       case 'leave-node':
         this.#leaveNode('others know more');
@@ -217,7 +199,7 @@ export class Monitor {
         this.#avoid = new Set();
         break;
       case 'ask-seldom':
-        this.#pausedUntilMs += jittered(tuning.askBesideMs, 0.5, random);
+        this.#pace.slowDown(nowMs);
     }
   }
 
@@ -239,16 +221,16 @@ export class Monitor {
 
   async #read(watch: NodeWatch): Promise<void> {
     const trouble = await watch.read(() => {
-      if (watch.isStable) this.#backoff.reset();
+      if (watch.isStable) this.#pace.resetBackoff();
       // It may have lost its leader: sooner than the loop expects.
-      this.#wake();
+      this.#pace.wake();
     });
     if (this.#watch !== watch) return;
     const nowMs = this.#parts.clock.nowMs();
     this.#parts.endpoints.failed(watch.endpoint, nowMs);
     this.#leaveNode(trouble);
-    this.#pausedUntilMs = nowMs + this.#backoff.nextMs();
-    this.#wake();
+    this.#pace.backOff(nowMs);
+    this.#pace.wake();
   }
 
   /** @param trouble Why the node is left; `undefined`: nobody asks any longer. */
