@@ -16,6 +16,10 @@ export const ownBuild: Build = {
   folder: fileURLToPath(new URL('../../..', import.meta.url)),
 };
 
+export function programOf({ folder }: Build): string {
+  return join(folder, 'packages/cli/bin/herald.js');
+}
+
 /** The build that is in use, with which this one has to get along. To be raised with each release. */
 export const previousCommit = 'ccbb35d';
 

@@ -6,10 +6,10 @@
  * as it is there, and leads only when it is gone. So the election stands still until one elector of this build is there, which
  * deletes the stray. It must not lead past it before: that would be a lost history to the other.
  */
-import { join } from 'node:path';
 import { Leaderships } from '@herald/lab';
 import { eventually, startEtcd, startHerald, takeFreePorts } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
+import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
 
 const elections = ['payments', 'mail', 'nightly'] as const;
@@ -28,15 +28,6 @@ interface HttpLeader {
   readonly status: string;
   readonly leader?: { readonly id: string };
   readonly version?: { readonly lineage: number; readonly epoch: string };
-}
-
-/** A leadership that began or ended, as its elector logged it. */
-interface Turn {
-  readonly id: string;
-  readonly epoch: bigint;
-  readonly atMs: number;
-  /** It led no longer than that, however late it says so. */
-  readonly untilMs: number;
 }
 
 export interface MixedFleetOutcome {
@@ -185,19 +176,10 @@ class Fleet implements AsyncDisposable {
 
   #leadershipsOf(election: SharedElection): Leaderships {
     const leaderships = new Leaderships();
-    const logged = (text: string): readonly Turn[] =>
-      this.#programs.flatMap(({ id, program }) =>
-        program.lines
-          .filter((line) => line.msg === text && line['election'] === election)
-          .map(({ epoch, leaderUntilMs, monotonicMs = NaN }) => {
-            const untilMs = Math.min(monotonicMs, Number(leaderUntilMs));
-            return { id, epoch: BigInt(String(epoch)), atMs: monotonicMs, untilMs };
-          }),
-      );
-    for (const { id, epoch, atMs } of logged('leadership started'))
-      leaderships.started(id, epoch, atMs);
-    for (const { id, epoch, untilMs } of logged('leadership ended'))
-      leaderships.ended(id, untilMs, epoch);
+    for (const { id, program } of this.#programs) {
+      for (const line of program.lines)
+        if (line['election'] === election) leaderships.read(id, line);
+    }
     return leaderships;
   }
 
@@ -217,8 +199,4 @@ async function ask(
 
 function strayKeyOf(election: SharedElection): string {
   return `herald/default/${election}/1a2b3c`;
-}
-
-function programOf({ folder }: Build): string {
-  return join(folder, 'packages/cli/bin/herald.js');
 }

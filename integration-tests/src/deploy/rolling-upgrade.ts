@@ -20,6 +20,7 @@ import {
 } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import type { CallerReport } from './caller.ts';
+import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
 import { isOk, startService } from './service.ts';
 import type { Service } from './service.ts';
@@ -196,16 +197,8 @@ class UpgradedCluster implements AsyncDisposable {
 
   judge(): UpgradeOutcome {
     const leaderships = new Leaderships();
-    const programs = [...this.#programs].flatMap(([{ id }, all]) =>
-      all.map((program) => ({ id, program })),
-    );
-    for (const { id, program } of programs) {
-      for (const { epoch, monotonicMs } of program.loggedSoFar('leadership started'))
-        leaderships.started(id, BigInt(String(epoch)), Number(monotonicMs));
-    }
-    for (const { id, program } of programs) {
-      for (const { epoch, monotonicMs } of program.loggedSoFar('leadership ended'))
-        leaderships.ended(id, Number(monotonicMs), BigInt(String(epoch)));
+    for (const [{ id }, programs] of this.#programs) {
+      for (const line of programs.flatMap(({ lines }) => lines)) leaderships.read(id, line);
     }
     const broken = leaderships
       .overlaps()
@@ -237,8 +230,4 @@ class UpgradedCluster implements AsyncDisposable {
     for (const programs of this.#programs.values()) await programs.at(-1)?.[Symbol.asyncDispose]();
     for (const service of this.#services) service[Symbol.dispose]();
   }
-}
-
-function programOf({ folder }: Build): string {
-  return join(folder, 'packages/cli/bin/herald.js');
 }

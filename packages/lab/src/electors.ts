@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, heraldProgram, startProgram, TestbedError } from '@herald/testbed';
-import type { CutOffOrder, Program, ProgramExit } from '@herald/testbed';
+import type { CutOffOrder, LogLine, Program, ProgramExit } from '@herald/testbed';
 import { Leaderships } from './leaderships.ts';
 
 /** Of an elector's log, for the message that says why it ended. */
@@ -30,26 +30,6 @@ export interface ElectorsOptions {
   /** Flags of the elector with that id, except for its id and address. */
   readonly flagsOf: (id: string) => readonly string[];
 }
-
-/** Lines of an elector's log that the lab reads. Numbers beyond 2^53 come as text. */
-type LogLine =
-  | { readonly msg: 'elector ready' }
-  | { readonly msg: 'leadership started'; readonly epoch: string; readonly monotonicMs: number }
-  | {
-      readonly msg: 'leadership ended';
-      readonly epoch: string;
-      readonly monotonicMs: number;
-      /** An elector that was paused notices late, but it led no longer than this. */
-      readonly leaderUntilMs: number;
-    }
-  | {
-      readonly msg: 'leader record published';
-      readonly kind: 'leader' | 'vacancy';
-      readonly version: string;
-      readonly epoch: string;
-      readonly leaderId: string;
-      readonly monotonicMs: number;
-    };
 
 export class Electors extends EventEmitter<ElectorEvents> implements AsyncDisposable {
   readonly all: readonly ElectorProcess[];
@@ -99,29 +79,16 @@ export class Electors extends EventEmitter<ElectorEvents> implements AsyncDispos
   }
 
   #read(electorId: string, line: LogLine): void {
-    switch (line.msg) {
-      case 'leadership started':
-        this.leaderships.started(electorId, BigInt(line.epoch), line.monotonicMs);
-        break;
-      case 'leadership ended': {
-        const endMs = Math.min(line.monotonicMs, line.leaderUntilMs);
-        this.leaderships.ended(electorId, endMs, BigInt(line.epoch));
-        break;
-      }
-      case 'leader record published': {
-        if (line.kind !== 'leader') break;
-        const { version, leaderId, monotonicMs } = line;
-        this.#recordPublished({
-          id: version.slice(0, version.lastIndexOf('.')),
-          epoch: BigInt(line.epoch),
-          leaderId,
-          publishedMs: monotonicMs,
-        });
-        break;
-      }
-      case 'elector ready':
-        break;
-    }
+    this.leaderships.read(electorId, line);
+    const { epoch, kind, leaderId, monotonicMs = NaN, msg, version } = line;
+    if (msg !== 'leader record published' || kind !== 'leader') return;
+    this.#recordPublished({
+      id: String(version).replace(/\.\d+$/, ''),
+      // Numbers beyond 2^53 are logged as text.
+      epoch: BigInt(String(epoch)),
+      leaderId: String(leaderId),
+      publishedMs: monotonicMs,
+    });
   }
 
   /** Every elector publishes each change. Their logs arrive in any order, and the earliest time counts. */
@@ -181,9 +148,7 @@ export class ElectorProcess {
       onMessage: () => undefined,
       env: withoutHeraldSettings(process.env),
       keptLinesMax,
-      onLine: (text) => {
-        const line = parseLine(text);
-        if (line === undefined) return;
+      onLog: (line) => {
         isReady ||= line.msg === 'elector ready';
         this.#listener.onLog(line);
       },
@@ -221,15 +186,6 @@ export class ElectorProcess {
   /** It steps down and gives back its lease. */
   async stop(): Promise<void> {
     await this.#program?.stop();
-  }
-}
-
-function parseLine(text: string): LogLine | undefined {
-  if (!text.startsWith('{')) return undefined;
-  try {
-    return JSON.parse(text) as LogLine;
-  } catch {
-    return undefined; // cut short by the death of its writer
   }
 }
 

@@ -33,3 +33,19 @@ test('a killed leader led until it died, and under its own epoch', () => {
   assert.equal(leaderships.led('a', 6n, 250, 260), false);
   assert.equal(leaderships.led('b', 5n, 250, 260), false);
 });
+
+test('a paused elector that logs its end late has led until its deadline only', () => {
+  const leaderships = new Leaderships();
+  const started = { msg: 'leadership started', epoch: '9007199254740993', monotonicMs: 100 };
+  leaderships.read('a', started);
+  leaderships.read('a', { msg: 'elector ready' });
+  leaderships.read('a', {
+    ...started,
+    msg: 'leadership ended',
+    monotonicMs: 900,
+    leaderUntilMs: 400,
+  });
+  assert.deepEqual(leaderships.all, [
+    { electorId: 'a', epoch: 9_007_199_254_740_993n, startMs: 100, endMs: 400 },
+  ]);
+});

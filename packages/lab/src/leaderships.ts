@@ -1,4 +1,5 @@
 /** Who led when, by the electors' logs: what "one leader at a time" and a client's answers are held against. */
+import type { LogLine } from '@herald/testbed';
 
 /** One elector's time as leader, on the machine's monotonic clock. */
 export interface ObservedLeadership {
@@ -27,6 +28,14 @@ export class Leaderships {
       undefined,
     );
     return newest?.endMs === undefined ? newest : undefined;
+  }
+
+  /** Takes a line of that elector's log. Each elector's lines come in order. */
+  read(electorId: string, { epoch, leaderUntilMs, monotonicMs = NaN, msg }: LogLine): void {
+    if (msg === 'leadership started') this.started(electorId, BigInt(String(epoch)), monotonicMs);
+    if (msg !== 'leadership ended') return;
+    // An elector that was paused notices late, but it led no longer than its lease.
+    this.ended(electorId, Math.min(monotonicMs, Number(leaderUntilMs)), BigInt(String(epoch)));
   }
 
   started(electorId: string, epoch: bigint, startMs: number): void {

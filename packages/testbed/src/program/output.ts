@@ -41,11 +41,12 @@ export class Output {
     return exit;
   }
 
-  /** A line that it has printed. */
-  protected take(stream: OutputName, text: string): void {
+  /** Keeps a line that it has printed, and returns it as a line of its log if it is one. */
+  protected take(stream: OutputName, text: string): LogLine | undefined {
     const line = parseLine(text) ?? (stream === 'stdout' ? { msg: text } : undefined);
     if (line !== undefined) keep(this.#lines, line, this.#keptLinesMax);
     keep(this.#printed, { stream, text }, this.#keptLinesMax);
+    return line;
   }
 
   /** Without the end of its last line, as `$(…)` has it in a shell. */

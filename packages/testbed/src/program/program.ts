@@ -10,7 +10,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { TestbedError } from '../testbed-error.ts';
 import { Output } from './output.ts';
-import type { ProgramExit, OutputName } from './output.ts';
+import type { LogLine, ProgramExit, OutputName } from './output.ts';
 import { watchOver } from './watchdog.ts';
 
 /** Becomes the program once it reads its line; at end of file it just ends. */
@@ -28,6 +28,8 @@ export interface ProgramOptions {
   readonly on?: { readonly enter: readonly string[] } | undefined;
   /** Called with each line that it prints. */
   readonly onLine?: ((line: string, stream: OutputName) => void) | undefined;
+  /** Called with each line of its log. */
+  readonly onLog?: ((line: LogLine) => void) | undefined;
   /** Called with each message of a Node program; opens the channel that `send` needs. */
   readonly onMessage?: (message: unknown) => void;
   /** How many of its last lines can be read later. */
@@ -41,7 +43,7 @@ export class Program extends Output implements AsyncDisposable {
   #isPaused = false;
 
   constructor(words: readonly string[], options: ProgramOptions = {}) {
-    const { name = words[0] ?? '', env, cwd, keptLinesMax, onLine, onMessage } = options;
+    const { name = words[0] ?? '', env, cwd, keptLinesMax, onLine, onLog, onMessage } = options;
     super(name, keptLinesMax);
     const command = [...(options.on?.enter ?? []), ...words];
     const child = spawn('sh', ['-c', gateScript, 'gate', ...command], {
@@ -63,7 +65,8 @@ export class Program extends Output implements AsyncDisposable {
       const input = child[stream];
       if (input === null) continue;
       createInterface({ input, crlfDelay: Infinity }).on('line', (text) => {
-        this.take(stream, text);
+        const line = this.take(stream, text);
+        if (line !== undefined) onLog?.(line);
         onLine?.(text, stream);
       });
     }
