@@ -1,16 +1,12 @@
 /** A gossip tier of one, in memory: it keeps the newest record, as every member does. */
 import {
-  ageMs,
-  compareVersions,
   formatVersion,
+  isBehind,
   isNewer,
   isSameChange,
   parseAddress,
   parseClusterName,
   parseNodeId,
-  recordStatus,
-  timestamp,
-  validForMs,
 } from '@herald/core';
 import type {
   Address,
@@ -22,7 +18,7 @@ import type {
 } from '@herald/core';
 import type { MemberObserver } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
-import { encodeRecord } from '@herald/wire';
+import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
 import type { Tier } from '../tier.ts';
 
@@ -76,20 +72,8 @@ export class MemoryTier implements Tier {
 
   answer(election: ElectionName, minVersion?: Version): LeaderAnswer {
     const held = this.leader(election);
-    const { nodeId, nowMs } = { nodeId: this.#nodeId, nowMs: this.nowMs() };
-    const base = { behind: minVersion !== undefined, ask: [], nodeId, sentAtMs: timestamp(nowMs) };
-    if (held === undefined)
-      return { ...base, status: 'unknown', carried: undefined, validForMs: 0 };
-    const { version } = held.sealed.record;
-    return {
-      ...base,
-      behind:
-        minVersion !== undefined &&
-        compareVersions({ ...minVersion, renewal: 0 }, { ...version, renewal: 0 }) > 0,
-      status: recordStatus(held, nowMs),
-      carried: { sealed: held.sealed, ageMs: ageMs(held, nowMs), hops: 0 },
-      validForMs: validForMs(held, nowMs),
-    };
+    const behind = isBehind(held?.sealed.record.version, minVersion);
+    return { ...answerFieldsOf(held, this.nowMs()), behind, ask: [], nodeId: this.#nodeId };
   }
 
   members(): MemberList {
