@@ -12,11 +12,10 @@
 import { spawnSync } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
-import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
 import { assemblePackage } from './pack.mjs';
 
@@ -81,15 +80,15 @@ function entriesOf(paths) {
   });
   const shared = [...new Set(fast.map(dirname))].map((folder) => {
     const entry = join('dist/tests', `${folder}.mjs`);
-    // A suite for each file keeps its hooks to itself.
-    const suites = fast
-      .filter((path) => dirname(path) === folder)
-      .map((path) =>
-        [path, pathToFileURL(resolve(built(path)))].map((each) => JSON.stringify(each)),
-      )
-      .map(([name, url]) => `describe(${name}, () => import(${url}));\n`);
+    const inFolder = fast.filter((path) => dirname(path) === folder);
+    const named = Object.fromEntries(
+      inFolder.map((path) => [basename(path), resolve(built(path))]),
+    );
+    const [from, ...args] = [import.meta.resolve('./test-folder.mjs'), folder, named].map((each) =>
+      JSON.stringify(each),
+    );
     mkdirSync(dirname(entry), { recursive: true });
-    writeFileSync(entry, `import { describe } from 'node:test';\n${suites.join('')}`);
+    writeFileSync(entry, `import { testFolder } from ${from};\ntestFolder(${args.join(', ')});\n`);
     return entry;
   });
   return [...slow.map(built), ...shared];
