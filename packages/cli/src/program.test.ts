@@ -133,7 +133,7 @@ const never = { signal: new AbortController().signal };
 
 test('leader: who leads, for people', async () => {
   const c = cluster();
-  c.network.at('a:1').hold(leader(17), 0, 3);
+  c.network.at('a:1').hold(leader(17), 2_000, 3);
   const { code, stdout, stderr } = await run(c, ['leader', ...ask]);
   assert.equal(code, exitCodes.ok);
   assert.equal(stderr, '');
@@ -141,7 +141,7 @@ test('leader: who leads, for people', async () => {
   assert.match(stdout, /^ {2}address {3}10\.0\.0\.1:9000$/m);
   assert.match(stdout, /^ {2}elector {3}elector-a:7400$/m);
   assert.match(stdout, /^ {2}epoch {5}17 \(version 0\.17\.17\.2\)$/m);
-  assert.match(stdout, /^ {2}age {7}\S+ ms, valid for another \S+ s$/m);
+  assert.match(stdout, /^ {2}age {7}\S+ s, valid for another \S+ s$/m);
   assert.doesNotMatch(stdout, /verified/);
   assert.match(stdout, /^ {2}told by {3}node-a-1 at a:1, 3 hops from the elector/m);
   assert.match(stdout, /^ {2}metadata {2}zone=north$/m);

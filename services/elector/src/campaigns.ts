@@ -169,6 +169,7 @@ export async function startCampaigns(
     id,
     logger,
     stateFolder: settings.state,
+    stateWaitMs: extras.stateWaitMs,
     tier,
   });
   const pauseKey = new PauseKey({ clusterPath, id, etcd, history, logger });

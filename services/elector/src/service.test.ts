@@ -5,7 +5,7 @@ import { credentials, makeClientConstructor, status } from '@grpc/grpc-js';
 import type { Client, ServiceError } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { channelOptions, ElectorClient, NodeClient } from '@herald/wire';
 import type {
@@ -42,7 +42,7 @@ function start(id: string, prefix: string, more: Partial<ElectorOptions> = {}): 
     cluster: 'test',
     insecure: true,
     handleSignals: false,
-    etcd: etcd.endpoint,
+    etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
     listen: '127.0.0.1:0',
     elections: { [election]: `10.0.0.1:${id.charCodeAt(0)}` },
     // Longer than any test waits: no successor comes by the end of a lease.

@@ -82,6 +82,8 @@ export interface ElectorExtras {
   readonly checksPortOnly?: boolean;
   /** See `Profile.isMember`. */
   readonly isMember?: boolean;
+  /** See `StateFileOptions.waitMs`. */
+  readonly stateWaitMs?: number | undefined;
   readonly meter?: Meter;
   readonly clock?: LeaseClock;
   readonly random?: Random;

@@ -5,7 +5,7 @@ import { createElector } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
 import { runHere } from '@herald/program/testing';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EndedProgram, EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 
@@ -17,11 +17,11 @@ after(() => etcd[Symbol.asyncDispose]());
 
 const start = (id: string, options: Partial<ElectorOptions> = {}): Promise<Elector> =>
   createElector({
-    ttlSeconds: 1,
+    ttlSeconds: 60,
     id,
     insecure: true,
     listen: '127.0.0.1:0',
-    etcd: etcd.endpoint,
+    etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
     handleSignals: false,
     elections: ['payments'],
     ...options,
@@ -36,14 +36,16 @@ async function untilStatus(asked: Elector, code: number, pattern: RegExp): Promi
     return last.exit === code && pattern.test(last.stdout);
   };
   await eventually(String(pattern), isSo, { pollMs: 500 }).catch((error: unknown) => {
-    throw new Error(JSON.stringify(last), { cause: error });
+    throw new Error(`${last?.stdout ?? ''}${last?.stderr ?? ''}`, { cause: error });
   });
 }
 
 test('an elector with the --advertise of another one is noticed', async () => {
-  await using one = await start('one', { cluster: 'copied' });
+  // The other one counts only after it has outlived a lease.
+  const copied = { cluster: 'copied', ttlSeconds: 2 };
+  await using one = await start('one', copied);
   const { address } = one;
-  await using two = await start('two', { cluster: 'copied', advertise: address, join: [address] });
+  await using two = await start('two', { ...copied, advertise: address, join: [address] });
   assert.equal(two.address, address);
   await untilStatus(
     one,

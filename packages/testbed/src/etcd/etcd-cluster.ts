@@ -1,6 +1,6 @@
 /** An etcd that answers: one of our own, one in a container, or somebody else's. */
 import { countConnections } from '../program/processes.ts';
-import { readKeys, readStatus } from './ask-etcd.ts';
+import { ask, readKeys, readStatus } from './ask-etcd.ts';
 import type { EtcdCredentials, EtcdKey } from './ask-etcd.ts';
 import type { EtcdMember } from './etcd-member.ts';
 import type { EtcdSource } from './find-etcd.ts';
@@ -40,6 +40,14 @@ export class EtcdCluster implements AsyncDisposable {
   /** All keys that begin so, in the order of their creation. */
   keys(prefix: string): Promise<readonly EtcdKey[]> {
     return anyOf(this.endpoints, (endpoint) => readKeys(endpoint, prefix, this.access));
+  }
+
+  /** Raises its revision by `count`, with writes to a key of no election. */
+  async advance(count: number): Promise<void> {
+    const [endpoint = ''] = this.endpoints;
+    for (let index = 0; index < count; index++) {
+      await ask(endpoint, '/v3/kv/put', { key: btoa('x') }, this.access);
+    }
   }
 
   /** The member that leads the Raft group; undefined while none does. */

@@ -90,13 +90,11 @@ describe('succession', { concurrency: 4 }, () => {
     for (let round = 0; round < 8; round++) {
       const leader = await waitForLeader(five);
       epochs.push(leader.candidacy.epoch);
-      const startMs = monotonicNowMs();
       const ended = await leader.candidacy.stepDown('test');
       assert.equal(ended?.epoch, epochs.at(-1));
       assert.equal(leader.candidacy.isLeader(), false);
       const next = await waitForLeader(five);
       assert.notEqual(next.name, leader.name);
-      watch.note(`hand-over in ${(monotonicNowMs() - startMs).toFixed(1)} ms`);
     }
     const grows = epochs.every((epoch, index) => index === 0 || epoch > (epochs[index - 1] ?? 0n));
     assert.ok(grows, `epochs strictly grow: ${epochs.join(', ')}`);
@@ -289,10 +287,8 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForAllInLine([b]);
     await using watch = checkOneLeader([a, b]);
     const { epoch } = a.candidacy;
-    const startMs = monotonicNowMs();
     proxy.set({ kind: 'hold' });
     await waitForLeader([b]);
-    watch.note(`successor after ${(monotonicNowMs() - startMs).toFixed(0)} ms`);
     const gapMs = await eventually(
       'b was asked',
       () => !Number.isNaN(watch.gapMs('a', 'b')) && watch.gapMs('a', 'b'),
@@ -365,9 +361,7 @@ describe('faults', { concurrency: 4 }, () => {
       three.every(({ candidacy }) => candidacy.state === 'joining'),
     );
     await server.resume();
-    const startMs = monotonicNowMs();
     const leader = await waitForLeader(three);
-    watch.note(`a leader ${(monotonicNowMs() - startMs).toFixed(0)} ms after etcd came back`);
     assert.ok(leader.candidacy.epoch > before);
     await waitForAllInLine(three);
     await eventually('no trouble is left', () =>

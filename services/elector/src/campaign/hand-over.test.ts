@@ -90,17 +90,22 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
   test('if the one that is named fails just then, the next in line leads, and the caller is told', async () => {
     const [tier, prefix] = [newTier(), 'failing'];
     tier.reachable = ['ghost'];
-    await using a = await joinLine('a', tier, prefix);
-    // Nobody renews this lease: its elector has just died.
-    const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '2');
+    const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');
     const lease = /lease ([0-9a-f]+) /.exec(granted)?.[1] ?? '';
+    // The lease ends after the leader has found the named one fit, and before it steps down.
+    const beforeStepDown = async (): Promise<void> => {
+      await etcdctl(etcd.endpoint, 'lease', 'revoke', lease);
+    };
+    const { endpoint } = etcd;
+    await using a = await newContestant({ name: 'a', tier, prefix, endpoint, beforeStepDown });
+    await eventually('a leads', () => a.candidacy.isLeader());
     const ghost = JSON.stringify({
       herald: 1,
       id: 'ghost',
       address: '10.0.0.9:1',
       electorAddress: '10.0.0.9:7400',
       metadata: {},
-      ttlSeconds: 2,
+      ttlSeconds: 600,
     });
     const key = `${prefix}/${cluster}/${election}/${lease}`;
     await etcdctl(etcd.endpoint, 'put', key, ghost, `--lease=${lease}`);

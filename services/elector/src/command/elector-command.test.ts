@@ -13,10 +13,6 @@ import { ElectorClient } from '@herald/wire';
 import type { StatusResponse } from '@herald/wire';
 import { electorCommand } from './elector-command.ts';
 
-const note = (text: string): void => {
-  if (process.env['HERALD_TEST_NOTES'] !== undefined) console.log(text);
-};
-
 const herald = heraldWith(electorCommand);
 
 describe('bad input', () => {
@@ -118,7 +114,6 @@ describe('the process', { concurrency: 3 }, () => {
     a.signal('SIGKILL');
     const first = await Promise.race([b, c].map((each) => each.logged('leadership started')));
     const tookMs = Number(first.monotonicMs) - killedAtMs;
-    note(`take-over after SIGKILL at TTL 5 s: ${tookMs.toFixed(0)} ms`);
     assert.ok(tookMs > 1_000, 'not at once: its lease has to end');
 
     const [leader, other] = b.lines.includes(first) ? [b, c] : [c, b];
@@ -128,7 +123,6 @@ describe('the process', { concurrency: 3 }, () => {
     assert.equal(await leader.ended(), 0);
     const second = await other.logged('leadership started');
     const handOverMs = Number(second.monotonicMs) - Number(ended.monotonicMs);
-    note(`take-over after SIGTERM: ${handOverMs.toFixed(1)} ms`);
     assert.ok(handOverMs > 0 && handOverMs < 30_000, 'long before its lease can have ended');
     assert.ok(BigInt(String(second['epoch'])) > BigInt(String(first['epoch'])));
     const published = await eventually('it is published, by whoever was first', () =>

@@ -235,11 +235,11 @@ describe('connections', () => {
 
   test('a call that is not answered ends at its deadline, and the next endpoint is used', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
-    using client = open([proxy.endpoint, etcd.endpoint], 300);
+    using client = open([proxy.endpoint, etcd.endpoint]);
     await client.readHistory('s2/a');
     proxy.set({ kind: 'hold' });
     const isTimeout = (error: unknown) => isElectorError(error, 'ETCD_TIMEOUT');
-    await assert.rejects(client.readHistory('s2/a'), isTimeout);
+    await assert.rejects(client.readHistory('s2/a', { timeoutMs: 300 }), isTimeout);
     assert.equal((await client.readHistory('s2/a')).markKey, undefined);
   });
 

@@ -31,8 +31,9 @@ describe('P2: history lost', { concurrency: 3 }, () => {
       await using watch = checkOneLeader(scene.all);
       await scene.leader();
       const snapshot = await scene.etcd.snapshot();
-      await scene.grow(20);
-      await scene.stepDownPast(scene.version.epoch + 20n);
+      // Far more revisions than electors use up after the restore, even if they lose leases.
+      await scene.etcd.advance(100);
+      await scene.stepDownPast(scene.version.epoch + 100n);
       const before = scene.version;
       await scene.etcd.restore(snapshot, token);
       await scene.untilAllRefuse(
@@ -67,7 +68,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await eventually('the tier knows', () => scene.tier.leader(election) !== undefined);
     await scene.etcd.wipe();
     // It is past what the tier knows by the time that the next one looks at it.
-    await scene.grow(40);
+    await scene.etcd.advance(40);
     await scene.untilAllRefuse(/its mark is gone|revision went back|no mark/);
     const late = await scene.join('late');
     await scene.untilAllRefuse(/mark|revision/);
@@ -108,7 +109,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     const { revision } = await a.campaigns.raiseLineage({ ...order, dryRun: true });
     scene.tier.publish(claimOf(0, revision + 10n));
     await scene.untilAllRefuse(/the tier knows of revision/);
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     const look = await a.campaigns.raiseLineage({ ...order, dryRun: true });
     assert.ok(look.revision > revision + 10n);
     assert.match(look.trouble, /the tier knows of revision/);

@@ -26,6 +26,7 @@ export interface HistoryOptions {
   readonly id: NodeId;
   /** Folder that keeps for the next start how far etcd had come. Undefined: a restart forgets. */
   readonly stateFolder: string | undefined;
+  readonly stateWaitMs?: number | undefined;
   readonly logger: Logger;
 }
 
@@ -49,9 +50,11 @@ export class History {
   #isMarking = false;
 
   constructor(options: HistoryOptions) {
-    const { clusterPath, id, logger, stateFolder: folder } = options;
+    const { clusterPath, id, logger, stateFolder: folder, stateWaitMs: waitMs } = options;
     this.#options = options;
-    if (folder !== undefined) this.#stateFile = new StateFile({ folder, clusterPath, id, logger });
+    if (folder !== undefined) {
+      this.#stateFile = new StateFile({ folder, clusterPath, id, logger, waitMs });
+    }
     this.markKey = markKey(options.clusterPath);
     this.elections = options.elections;
   }

@@ -39,7 +39,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     }
 
     const held = revisionIn(state);
-    await scene.grow(5);
+    await scene.etcd.advance(5);
     const { renewal } = scene.version;
     await eventually('renewals that show the new revisions', () => {
       return scene.version.renewal > renewal + 1;
@@ -70,7 +70,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     const pipe = join(state, `${name}.part`);
     execFileSync('mkfifo', [pipe]);
     try {
-      await scene.join('a', { state });
+      await scene.join('a', { state, stateWaitMs: undefined });
       await scene.leader();
     } finally {
       // Lets all threads go on that wait there, or this process would not end; and none comes to wait later.

@@ -38,7 +38,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     const snapshot = await scene.etcd.snapshot();
     await scene.stepDownPast(scene.version.epoch + 20n);
     const last = tokenOf(await scene.leader());
@@ -61,7 +61,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.join('b', { state });
     await scene.leader();
     const disk = await scene.etcd.copyDisks();
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     await scene.stepDownPast(scene.version.epoch + 20n);
     const last = tokenOf(await scene.leader());
     await scene.endAll();
@@ -79,7 +79,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.join('a');
     await scene.leader();
     const disk = await scene.etcd.copyDisks();
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     await scene.stepDownPast(scene.version.epoch + 20n);
     const last = tokenOf(await scene.leader());
     await scene.endAll({ keepTier: true });
@@ -94,7 +94,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.join('a');
     await scene.leader();
     const disk = await scene.etcd.copyDisks();
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     await scene.stepDownPast(scene.version.epoch + 20n);
     const last = tokenOf(await scene.leader());
     await scene.endAll();
@@ -112,7 +112,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
   test('a refusal outlives all that refused: a restart is no way around it', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
-    await scene.grow(20);
+    await scene.etcd.advance(20);
     const last = tokenOf(await scene.leader());
     await scene.etcd.wipe();
     await scene.untilAllRefuse(/its mark is gone/);

@@ -31,6 +31,8 @@ export interface StateFileOptions {
   readonly clusterPath: string;
   readonly id: NodeId;
   readonly logger: Logger;
+  /** How long a write is waited for. Default: `pace.stateWaitMs`. */
+  readonly waitMs?: number | undefined;
 }
 
 /** Raised when a field changes its meaning; fields may be added without. */
@@ -77,13 +79,13 @@ export class StateFile {
   /** Resolves when that is on the disk, or cannot be written; never rejects. */
   async write(known: KnownHistory): Promise<void> {
     if (!covers(this.#next, known)) this.#next = known;
-    const late = AbortSignal.timeout(pace.stateWaitMs);
+    const { waitMs = pace.stateWaitMs } = this.#options;
+    const late = AbortSignal.timeout(waitMs);
     while (!this.has(known.lineage, known.revision)) {
       // One that is under way may have begun with less.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
       const isWritten = await untilAborted(this.#writing, late);
-      if (isWritten === undefined)
-        this.#logFailure(new Error(`no write within ${pace.stateWaitMs} ms`));
+      if (isWritten === undefined) this.#logFailure(new Error(`no write within ${waitMs} ms`));
       if (isWritten !== true) return;
     }
   }

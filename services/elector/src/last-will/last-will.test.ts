@@ -6,7 +6,7 @@ import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import { monotonicNowMs } from '@herald/program/clock';
-import { childrenOf, eventually, startEtcd, startProgram } from '@herald/testbed';
+import { childrenOf, eventually, patienceMs, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
@@ -59,7 +59,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
       insecure: true,
       lastWill,
       listen: '127.0.0.1:0',
-      etcd: etcd.endpoint,
+      etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
       ttlSeconds: 60,
       handleSignals: false,
     });

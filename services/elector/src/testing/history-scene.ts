@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { Version } from '@herald/core';
-import { etcdctl, eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { RaiseAnswer } from '../history/index.ts';
 import { election, newContestant } from './contest.ts';
@@ -34,17 +34,11 @@ export class Scene implements AsyncDisposable {
       endpoint: etcd.endpoint,
       // A command waits for the last leader's lease to end, and a call to etcd may take a fifth of it.
       ttlSeconds: 6,
+      stateWaitMs: patienceMs,
       ...options,
     });
     this.all.push(contestant);
     return contestant;
-  }
-
-  /** Revisions that have nothing to do with elections. */
-  async grow(count: number): Promise<void> {
-    for (let index = 0; index < count; index++) {
-      await etcdctl(this.etcd.endpoint, 'put', 'x', `${index}`);
-    }
   }
 
   /** Until there is a leader whose key is newer than that, and the tier knows it. */

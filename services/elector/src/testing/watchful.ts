@@ -13,8 +13,6 @@ export interface LeaderCheck extends AsyncDisposable {
   gapMs(earlier: string, later: string): number;
   /** How often one that said yes said no afterwards. */
   interruptions(name: string): number;
-  /** Says what was measured, where somebody wants to know. */
-  note(text: string): void;
 }
 
 export function checkOneLeader(contestants: readonly Contestant[]): LeaderCheck {
@@ -43,9 +41,6 @@ export function checkOneLeader(contestants: readonly Contestant[]): LeaderCheck 
     },
     gapMs: (earlier, later) => (first.get(later) ?? NaN) - (last.get(earlier) ?? NaN),
     interruptions: (name) => stops.get(name) ?? 0,
-    note: (text) => {
-      if (process.env['HERALD_TEST_NOTES'] !== undefined) console.log(text);
-    },
     [Symbol.asyncDispose]: () => {
       clearInterval(timer);
       return Promise.resolve();
