@@ -1,10 +1,10 @@
 /**
- * Bundles the program of an assembled package: one file for each command instead of some 700 modules, which halves the
- * time that it takes to start. What is imported as a library stays as it is, so that a program which uses gRPC itself does
- * not load it twice.
+ * Bundles assembled packages, because Node takes longer to find and link a module than to run it. The program gets one
+ * file for each command instead of some 700 modules. No library has its dependencies inside, so that a program which
+ * uses gRPC itself does not load it twice.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, isAbsolute, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
 
 /** What is started by its path, as a process or a worker: the name in the bundle, and the file in the package. */
@@ -56,6 +56,30 @@ export async function bundleProgram(folder) {
     if (name === undefined && !existsSync(path)) throw new Error(`the program names ${path}`);
     if (name !== undefined) return `./${name}.js`;
     return `${relative(out, path)}${path.endsWith('/') ? '/' : ''}`;
+  }
+}
+
+/** Replaces the modules of an assembled library by one file for each of its `exports`, and the files that these share. */
+export async function bundleLibrary(folder, exports) {
+  const files = Object.values(exports).map((entry) => join(entry.default));
+  const bundle = await rolldown({
+    input: Object.fromEntries(files.map((file) => [file, join(folder, file)])),
+    platform: 'node',
+    external: (id) => !id.startsWith('.') && !isAbsolute(id),
+  });
+  const { output } = await bundle.generate({
+    entryFileNames: '[name]',
+    chunkFileNames: 'dist/[name]-[hash].js',
+    // Users see the names of classes in logs and in the debugger.
+    keepNames: true,
+    minifyInternalExports: false,
+  });
+  for (const name of readdirSync(folder, { recursive: true })) {
+    if (name.endsWith('.js')) rmSync(join(folder, name));
+  }
+  for (const { code, fileName } of output) {
+    if (code.includes('import.meta')) throw new Error(`${fileName} names a file that has moved`);
+    writeFileSync(join(folder, fileName), code);
   }
 }
 

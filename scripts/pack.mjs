@@ -3,13 +3,13 @@
  * The other packages of this repository that one imports go inside, as `lib/NAME/`; imports of them become relative
  * paths, and what they depend on becomes a dependency of the package.
  *
- * With `--folder` it only writes `dist/herald/`, which is what this repository is when npm installs it from git.
+ * With `--folder` it only writes their folders to `dist/`. `dist/herald/` is what this repository is when npm installs it from git.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { urlOf } from '../site/pages.mjs';
-import { bundleProgram } from './bundle.mjs';
+import { bundleLibrary, bundleProgram } from './bundle.mjs';
 
 const OUT = 'dist-packages';
 
@@ -32,7 +32,7 @@ const packages = new Map(
   }),
 );
 
-/** Writes a package as it is published, with the program in few files, and returns its folder in `out`. */
+/** Writes a package as it is published, with the program or the client in few files, and returns its folder in `out`. */
 export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
   const folder = resolve(out, basename(manifest.name));
@@ -43,12 +43,14 @@ export async function assemblePackage(source, out = OUT, name = published[source
   if (existsSync(join(source, 'README.md'))) {
     writeFileSync(join(folder, 'README.md'), publishedReadme(source, name));
   }
-  if (manifest.bin !== undefined) await bundleProgram(folder);
+  await (manifest.bin === undefined
+    ? bundleLibrary(folder, manifest.exports)
+    : bundleProgram(folder));
   return folder;
 }
 
 if (import.meta.filename === process.argv[1] && process.argv.includes('--folder')) {
-  await assemblePackage('packages/cli', 'dist');
+  for (const source of Object.keys(published)) await assemblePackage(source, 'dist');
 } else if (import.meta.filename === process.argv[1]) {
   rmSync(OUT, { recursive: true, force: true });
   for (const source of Object.keys(published)) {

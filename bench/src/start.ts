@@ -23,7 +23,7 @@ export const start = defineBenchmark({
     runs: countOption('runs', 15, 'How often each command is started'),
   },
   run: async ({ options: { runs }, signal, log }) => {
-    const program = await publishedProgram();
+    const { client, program } = await publishedFiles();
     await using etcd = await startEtcd({ signal });
     const listen = ['--listen', '127.0.0.1:0', '--insecure'];
     // A service that listens is all that an elector asks for, and etcd does.
@@ -46,8 +46,12 @@ export const start = defineBenchmark({
     ]);
     for (const words of [['--version'], ['--help'], asks])
       commands.set(`\`herald ${words[0] ?? ''}\``, [node, program, ...words]);
-    for (const name of ['@herald/client', '@grpc/grpc-js']) {
-      const script = `import ${JSON.stringify(import.meta.resolve(name))}`;
+    const libraries = {
+      '@herald/client': client,
+      '@grpc/grpc-js': import.meta.resolve('@grpc/grpc-js'),
+    };
+    for (const [name, url] of Object.entries(libraries)) {
+      const script = `import ${JSON.stringify(url)}`;
       commands.set(`\`import '${name}'\``, [node, '--input-type=module', '-e', script]);
     }
     log('starts');
@@ -63,11 +67,15 @@ export const start = defineBenchmark({
   },
 });
 
-/** The program as it is published, which is what users start. */
-async function publishedProgram(): Promise<string> {
-  const cwd = fileURLToPath(new URL('../../', import.meta.url));
+/** The path of the program and the URL of the client as they are published, which is what users load. */
+async function publishedFiles(): Promise<{ readonly client: string; readonly program: string }> {
+  const root = new URL('../../', import.meta.url);
+  const cwd = fileURLToPath(root);
   await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd });
-  return `${cwd}dist/herald/bin/herald.js`;
+  return {
+    client: `${root.href}dist/client/dist/index.js`,
+    program: `${cwd}dist/herald/bin/herald.js`,
+  };
 }
 
 /** A row for each command. The commands take turns, so that a machine that changes its speed treats all alike. */
