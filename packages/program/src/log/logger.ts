@@ -37,9 +37,11 @@ export function createLogger(options: LoggerOptions): Logger {
     options.destination ?? openLogDestination(1),
   );
   // Pino formats the fields of a line, but not the bindings of a child. Children inherit this method.
-  const { child } = Object.getPrototypeOf(logger) as Logger;
-  logger.child = function (this: Logger, bindings, childOptions): unknown {
-    return Reflect.apply(child, this, [loggableFields(bindings), childOptions]);
+  const prototype = Object.getPrototypeOf(logger) as {
+    child(bindings: object, options?: object): unknown;
+  };
+  logger.child = function (this: Logger, bindings, childOptions) {
+    return prototype.child.call(this, loggableFields(bindings), childOptions);
   } as Logger['child'];
   return logger;
 }
