@@ -122,6 +122,8 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
   test('the lease decides when leader and guardian are killed together', async (context) => {
     await using pair = await startPair(context, '--ttl', '5');
     const killedAtMs = monotonicNowMs();
+    // Otherwise it could start another guardian between the two kills.
+    pair.leader.signal('SIGSTOP');
     process.kill(pair.guardian, 'SIGKILL');
     pair.leader.signal('SIGKILL');
     assert.ok((await pair.successionMs(killedAtMs)) > leaseMsMin);

@@ -60,7 +60,12 @@ export class Scene implements AsyncDisposable {
   leader(): Promise<Contestant> {
     return eventually('somebody leads', () =>
       this.all.find(({ candidacy }) => candidacy.isLeader()),
-    );
+    ).catch((cause: unknown) => {
+      const states = this.all.map(
+        ({ name, candidacy }) => `${name} is ${candidacy.state}: ${candidacy.trouble}`,
+      );
+      throw new Error(['nobody leads', ...states].join('\n'), { cause });
+    });
   }
 
   async untilAllRefuse(says: RegExp): Promise<void> {
