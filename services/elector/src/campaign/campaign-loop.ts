@@ -71,7 +71,10 @@ export class CampaignLoop implements CampaignDriver {
     );
     this.#keeper = new LeaseKeeper(this.#all, cache, options);
     history.onChange(() => {
-      if (history.refusal !== undefined) this.#keeper.lease?.end('history-lost');
+      // No lease and no revision lasts from one history into the next.
+      const isAccepted = history.refusal === undefined;
+      this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');
+      if (isAccepted) cache.forgetRevisions();
       for (const campaign of this.#all) campaign.reconsider();
     });
     tier.observers.add({

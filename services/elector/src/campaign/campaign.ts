@@ -68,7 +68,8 @@ export class Campaign {
   #writtenValue = '';
   /** Stays after its end until its key was given back, or etcd did not answer. */
   #bid: Bid | undefined;
-  #lastEpoch = 0n;
+  /** The last key that a bid had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
+  #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
   /** A bid whose epoch is on its way to the state folder: it must not lead with one that a crash could make it forget. */
   #unsavedBid: Bid | undefined;
   /** Not before this time it stands again. */
@@ -196,8 +197,8 @@ export class Campaign {
    */
   isOfBid({ createRevision }: EtcdKey): boolean {
     const { bid } = this;
-    if (bid?.phase === 'entering') return createRevision > this.#lastEpoch;
-    return bid?.epoch === createRevision;
+    if (bid?.phase !== 'entering') return bid?.epoch === createRevision;
+    return this.#lastKey?.lease !== bid.lease || createRevision > this.#lastKey.epoch;
   }
 
   /** The first read that shows its key gives its bid an epoch. */
@@ -209,7 +210,7 @@ export class Campaign {
     const key = candidates.find((each) => each.leaseId === bid.lease.id && this.isOfBid(each));
     if (key === undefined) return;
     bid.enter(lineage, key);
-    this.#lastEpoch = key.createRevision;
+    this.#lastKey = { lease: bid.lease, epoch: key.createRevision };
     this.#writtenValue = key.value;
     this.#changes.notify();
     const saving = history.remember(bid.epoch);

@@ -144,6 +144,17 @@ describe('the lines of all elections', () => {
     }
   });
 
+  test('P2: a deletion in a lost history hides no key of the restored one', () => {
+    const [cache, lost, restored] = [newLines(), new Store(), new Store()];
+    for (const store of [lost, restored]) store.put('p/a/1');
+    look(cache, lost);
+    cache.applyChange({ key: 'p/a/1', revision: 50n, isDeleted: true });
+    cache.forgetRevisions();
+    assert.deepEqual(look(cache, restored), ['a']);
+    assert.equal(described(cache, a), restored.line('a'));
+    assert.deepEqual([cache.of(a).deletedAt, cache.isUpToDate], [0n, true]);
+  });
+
   test('a key without a lease is no candidate, and one below another prefix is not ours', () => {
     const [lines, store] = [newLines(), new Store()];
     store.put('p/a/dead', 0n);

@@ -78,6 +78,16 @@ export class ElectionCache {
     this.#proof = undefined;
   }
 
+  /** For another history of etcd, in which these revisions are yet to come. The next read asks for everything. */
+  forgetRevisions(): void {
+    this.invalidate();
+    this.#keepOnly(new Set());
+    this.#deletions.clear();
+    this.#deletedAt.clear();
+    this.#byElection.clear();
+    this.#reportedRevision = 0n;
+  }
+
   /**
    * Takes a read that asked for what was changed from `since` on.
    *

@@ -61,6 +61,27 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     });
   }
 
+  test('after the lineage was raised, no revision of the lost history counts for an elector that ran through it', async () => {
+    await using scene = await Scene.start();
+    const a = await scene.join('a');
+    await scene.leader();
+    const snapshot = await scene.etcd.snapshot();
+    await scene.etcd.advance(100);
+    // Its last epoch, and the last deletion that it has seen, are far ahead of the snapshot.
+    await scene.stepDownPast(100n);
+    await scene.etcd.restore(snapshot);
+    await scene.untilAllRefuse(/it belongs to cluster|marked by/);
+    await scene.raise(a);
+    await scene.leader();
+    const { epoch } = a.candidacy;
+    assert.ok(epoch < 100n, `it waited for etcd to reach its former epoch, and has ${epoch}`);
+
+    await scene.stepDownPast(epoch);
+    const raised = scene.tier.published.filter(({ version }) => version.lineage === 1);
+    assert.ok(raised.some(({ kind }) => kind === 'vacancy'));
+    assert.ok(raised.every(({ version }) => version.sequence < 100n));
+  });
+
   test('an etcd that was wiped is refused by those that run, and by those that start then', async () => {
     await using scene = await Scene.start();
     await scene.join('a');

@@ -34,6 +34,7 @@ export class Scene implements AsyncDisposable {
       endpoint: etcd.endpoint,
       // A command waits for the last leader's lease to end, and a call to etcd may take a fifth of it.
       ttlSeconds: 6,
+      callTimeoutMs: patienceMs,
       stateWaitMs: patienceMs,
       ...options,
     });
