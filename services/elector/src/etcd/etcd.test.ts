@@ -142,11 +142,12 @@ describe('keys', () => {
 describe('leases', () => {
   test('a lease is granted, renewed, asked about and revoked', async () => {
     using client = open();
-    const { leaseId, ttlMs } = await client.grant(1);
-    assert.equal(ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
-    assert.equal(await client.renew(leaseId), 2_000);
+    const shortest = await client.grant(1);
+    assert.equal(shortest.ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
+    const { leaseId } = await client.grant(600);
+    assert.equal(await client.renew(leaseId), 600_000);
     const life = await client.life(leaseId);
-    assert.ok(life.ttlMs === 2_000 && life.remainingMs <= 2_000);
+    assert.ok(life.ttlMs === 600_000 && life.remainingMs > 0 && life.remainingMs <= 600_000);
     const listed = await etcdctl(etcd.endpoint, 'lease', 'list');
     assert.ok(listed.includes(formatLeaseId(leaseId)));
     await client.revoke(leaseId);
