@@ -1,6 +1,7 @@
 /** What ends here ends at etcd as well, while the connection lives: etcd's own counts of streams say so. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Client } from '@grpc/grpc-js';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { Etcd } from './etcd.ts';
@@ -35,11 +36,12 @@ async function streamsOf(method: 'Watch' | 'LeaseKeepAlive') {
 }
 
 describe('P6.1: streams at etcd', () => {
-  test('a watch ends there when it is left, or told to stop', async () => {
+  test('a watch ends there when it is left, or told to stop, and its connection stays', async (t) => {
     using client = open();
     const { leaseId } = await client.grant(600);
     const noMark = { key: 'no-mark', modRevision: 0n };
     await client.create({ key: 'watched/a', value: '', leaseId }, noMark);
+    const closed = t.mock.method(Client.prototype, 'close');
     for (let count = 0; count < repeats; count++) {
       const stop = new AbortController();
       for await (const changes of client.watch(['watched/'], 1n, stop.signal)) {
@@ -51,6 +53,7 @@ describe('P6.1: streams at etcd', () => {
     await client.readHistory('watched/a'); // on the same connection, which stands
     await eventually('no watch is left', async () => (await streamsOf('Watch')).open === 0);
     assert.equal((await streamsOf('Watch')).started, repeats);
+    assert.equal(closed.mock.callCount(), 0);
   });
 
   test('a renewal ends there with its answer', async () => {

@@ -42,6 +42,8 @@ export async function* watchPrefixes(
     const stream = connection.hold(await connection.watches.watch());
     end = () => {
       connection.release(stream);
+      // etcd3 closes all channels of the connection if a stream fails that is still writable (`watch` in its `rpc.ts`).
+      stream.end();
       stream.cancel();
     };
     // Stays for good: a stream that is cancelled emits an error after the other listeners are gone.
