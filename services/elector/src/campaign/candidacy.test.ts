@@ -505,7 +505,7 @@ describe('faults', { concurrency: 4 }, () => {
   test('etcd that does not answer at the start is an error that names it', async () => {
     await using ground = newGround();
     await assert.rejects(
-      ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 5_000 }),
+      ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 5_000, callTimeoutMs: 60_000 }),
       /no etcd at http:\/\/127.0.0.1:1 within 5 s \(connection refused\)/,
     );
   });

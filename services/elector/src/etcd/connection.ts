@@ -142,7 +142,7 @@ export class EtcdConnection {
   async signIn(timeoutMs: number): Promise<string> {
     if (this.#signIn === undefined) return '';
     this.#signingIn ??= this.#signIn
-      .fetch((user) => this.#authenticate(user))
+      .fetch((user) => this.#authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)))
       .finally(() => {
         this.#signingIn = undefined;
       });
@@ -224,9 +224,9 @@ export class EtcdConnection {
     this.#streams.delete(stream);
   }
 
-  async #authenticate({ username: name, password }: EtcdUser): Promise<string> {
+  async #authenticate({ username: name, password }: EtcdUser, timeoutMs: number): Promise<string> {
     // eslint-disable-next-line no-restricted-properties -- gRPC takes a point in time, and makes a timer of it
-    const options = { deadline: Date.now() + defaults.etcdCallTimeoutMs };
+    const options = { deadline: Date.now() + timeoutMs };
     return (await this.#etcd.auth.authenticate({ name, password }, options)).token;
   }
 
