@@ -198,7 +198,10 @@ class UpgradedCluster implements AsyncDisposable {
   judge(): UpgradeOutcome {
     const leaderships = new Leaderships();
     for (const [{ id }, programs] of this.#programs) {
-      for (const line of programs.flatMap(({ lines }) => lines)) leaderships.read(id, line);
+      for (const line of programs.flatMap(({ lines }) => lines)) {
+        // No elector is paused here, so a leadership counts until its end is logged, even past its deadline.
+        leaderships.read(id, { ...line, leaderUntilMs: Infinity });
+      }
     }
     const broken = leaderships
       .overlaps()
