@@ -4,7 +4,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
-import { ownBuild } from './earlier-build.ts';
+import { ownBuild, programOf } from './earlier-build.ts';
 import { deployFolder, runTool, whyMissing } from './tools.ts';
 
 /** Of 100, which is no protection at all. */
@@ -26,7 +26,7 @@ test('systemd finds no fault in the units, and little that they may do', async (
     const unit = join(folder.path, name);
     const text = await readFile(join(deployFolder, 'systemd', name), 'utf8');
     // It has to be an installed program.
-    const program = join(ownBuild.folder, 'packages/cli/bin/herald.js');
+    const program = programOf(ownBuild);
     await writeFile(unit, text.replace('ExecStart=herald ', `ExecStart=${program} `));
     await runTool('systemd-analyze', ['--man=no', '--recursive-errors=no', 'verify', unit]);
     const look = ['security', '--offline=yes', `--threshold=${exposureMax}`, unit];

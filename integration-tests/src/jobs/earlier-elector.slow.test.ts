@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
-import { buildCommit, hasCommit } from '../deploy/earlier-build.ts';
+import { buildCommit, hasCommit, programOf } from '../deploy/earlier-build.ts';
 
 const commit = 'ccbb35d';
 
@@ -15,7 +15,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
     return;
   }
   await using folder = await temporaryFolder('herald-earlier');
-  const { folder: build } = await buildCommit(commit, folder.path);
+  const build = await buildCommit(commit, folder.path);
   await using etcd = await startEtcd();
   const elector = (id: string): Program =>
     startHerald(
@@ -24,7 +24,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
         ...['--etcd', etcd.endpoint, '--election', 'nightly'],
       ],
       {},
-      { program: join(build, 'packages/cli/bin/herald.js') },
+      { program: programOf(build) },
     );
   /** Runs until there is a file called so. */
   const once = (id: string, schedule: string): Program =>

@@ -68,6 +68,15 @@ export async function readKeys(
   }));
 }
 
+/** Writes the key with an empty value. */
+export async function touchKey(
+  endpoint: string,
+  key: string,
+  access?: EtcdCredentials,
+): Promise<void> {
+  await ask(endpoint, '/v3/kv/put', { key: toBase64(key) }, access);
+}
+
 /** Whether the member serves clients, and follows a leader with a quorum. */
 export async function isHealthy(endpoint: string, { tls }: EtcdCredentials = {}): Promise<boolean> {
   // etcd's gateway takes no questions of users who show a certificate with a common name. This needs no user.

@@ -1,6 +1,6 @@
 /** An etcd that answers: one of our own, one in a container, or somebody else's. */
 import { countConnections } from '../program/processes.ts';
-import { ask, readKeys, readStatus } from './ask-etcd.ts';
+import { readKeys, readStatus, touchKey } from './ask-etcd.ts';
 import type { EtcdCredentials, EtcdKey } from './ask-etcd.ts';
 import type { EtcdMember } from './etcd-member.ts';
 import type { EtcdSource } from './find-etcd.ts';
@@ -46,7 +46,7 @@ export class EtcdCluster implements AsyncDisposable {
   async advance(count: number): Promise<void> {
     const [endpoint = ''] = this.endpoints;
     for (let index = 0; index < count; index++) {
-      await ask(endpoint, '/v3/kv/put', { key: btoa('x') }, this.access);
+      await touchKey(endpoint, 'x', this.access);
     }
   }
 
