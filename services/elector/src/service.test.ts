@@ -141,7 +141,8 @@ test('orders of operators are logged with who gave them', async () => {
 
 test('Status tells of another elector with the same id, and not of what a former life left behind', async () => {
   const prefix = newPrefix();
-  const short = { ttlSeconds: 1 };
+  // The test waits for a lease to pass. A call to etcd may take a fifth of it, and is trouble if it takes longer.
+  const short = { ttlSeconds: 10 };
   await using first = await start('a', prefix, short);
   await eventually('it leads', () => first.election(election).isLeader());
   await using second = await start('a', prefix, short);

@@ -34,7 +34,7 @@ test('P1: an elector that every member refuses does not stand until one lets it 
     name: 'outsider',
     endpoint: etcd.endpoint,
     tier,
-    ttlSeconds: 2,
+    ttlSeconds: 10,
   });
   const { candidacy } = outsider;
   await using insider = await newContestant({
