@@ -127,6 +127,7 @@ export class CampaignLoop implements CampaignDriver {
       // Whatever happens during a pass can make the next one due earlier.
       this.#passAtMs = Infinity;
       let nextAtMs: number;
+      let hasFailed = false;
       try {
         await this.#pass();
         backoff.reset();
@@ -135,6 +136,7 @@ export class CampaignLoop implements CampaignDriver {
         const { releaseInMs } = this.#keeper;
         if (releaseInMs !== undefined) this.#passSoon(releaseInMs);
       } catch (error) {
+        hasFailed = true;
         this.#recordFailure(error);
         const { lease } = this.#keeper;
         // While a lease is held, its deadline is running.
@@ -142,7 +144,7 @@ export class CampaignLoop implements CampaignDriver {
         nextAtMs = clock.nowMs() + Math.min(backoff.nextMs(), delayMsMax);
       }
       this.#passAtMs = Math.min(this.#passAtMs, nextAtMs);
-      if (!isLast) await this.#untilDue();
+      if (!isLast) await this.#untilDue(hasFailed);
     }
     await Promise.all(this.#background);
   }
@@ -252,11 +254,12 @@ export class CampaignLoop implements CampaignDriver {
     return this.#all.reduce((soonestMs, each) => Math.min(soonestMs, each.nextBidAtMs), lookAtMs);
   }
 
-  async #untilDue(): Promise<void> {
+  /** @param hasFailed Then a silent leader begins no pass: it stays silent until a read succeeds, and the back-off would be lost. */
+  async #untilDue(hasFailed: boolean): Promise<void> {
     while (!this.#closing.signal.aborted) {
       // A leader whose records arrive costs no pass, however often this looks.
       let silentInMs = Infinity;
-      for (const each of this.#reconcilers.values()) {
+      for (const each of hasFailed ? [] : this.#reconcilers.values()) {
         silentInMs = Math.min(silentInMs, each.silentInMs);
       }
       const waitMs = Math.min(silentInMs, this.#passAtMs - this.#options.clock.nowMs());
