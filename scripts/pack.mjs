@@ -15,7 +15,7 @@ const OUT = 'dist-packages';
 
 /** What of a package's folder is run, and what of that is not. */
 const run = ['bin', 'dist', 'generated'];
-const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|testing|fixtures|stamp)$/;
+const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|testing|simulation|fixtures|stamp)$/;
 
 /** A package of this repository and its entry, where code names them. Inside a tarball no such name is known. */
 const ownImports =

@@ -1,7 +1,7 @@
 /** Authentication with simple tokens, for one user of any name who may use all keys but is not root. */
 import { refusal } from './refusals.ts';
 
-/** While authentication is off, everybody is root. */
+/** While authentication is off, a caller without a token is root, and etcd 3.4.23 refuses every token. */
 export type Caller = 'root' | 'user' | 'anonymous' | 'invalid';
 
 export class Auth {
@@ -36,8 +36,8 @@ export class Auth {
 
   /** Prolongs the token. A call for which etcd does not look at the token therefore does not keep it alive. */
   identify(token: string): Caller {
-    if (this.#password === undefined || this.#isRootActing) return 'root';
-    if (token === '') return 'anonymous';
+    if (this.#isRootActing) return 'root';
+    if (token === '') return this.#password === undefined ? 'root' : 'anonymous';
     const nowMs = this.#nowMs();
     if ((this.#endsAtMsByToken.get(token) ?? nowMs) <= nowMs) return 'invalid';
     this.#endsAtMsByToken.set(token, nowMs + this.#tokenTtlMs);

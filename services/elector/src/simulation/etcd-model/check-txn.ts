@@ -55,12 +55,12 @@ interface Writes {
 
 /**
  * Refuses a key that is put twice, or put and deleted. The order is that of etcd's `checkIntervals`, which overlooks an
- * inner put that a later inner transaction deletes.
+ * inner put that a later inner transaction deletes. It also overlooks a deletion of all keys from one key on.
  */
 function collectWrites(operations: readonly IRequestOp[] = []): Writes {
   const puts = new Set<string>();
   const deletions = operations.flatMap(({ request_delete_range: each }) =>
-    each ? rangeOf(each) : [],
+    each === undefined || nameOf(each.range_end) === '\0' ? [] : rangeOf(each),
   );
   const addPut = (name: string): void => {
     const isDeleted = deletions.some((range) => contains(range, name));

@@ -1,0 +1,194 @@
+/** A real etcd and the model, side by side. Each call goes to both, and fails unless answers and logs agree. */
+import assert from 'node:assert/strict';
+import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import { messageOf } from '@herald/core';
+import { eventually, startEtcd } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import { EtcdModel } from '../index.ts';
+import { RealEtcd } from './real-etcd.ts';
+
+type Method =
+  | 'txn'
+  | 'leaseGrant'
+  | 'leaseKeepAlive'
+  | 'leaseRevoke'
+  | 'leaseTimeToLive'
+  | 'status'
+  | 'memberList'
+  | 'authenticate';
+
+export type Call = {
+  [Name in Method]: [Name, NonNullable<Parameters<EtcdModel[Name]>[0]>];
+}[Method];
+
+/** Each side makes its own. */
+export interface Token {
+  readonly real: string;
+  readonly model: string;
+}
+
+export const noToken: Token = { real: '', model: '' };
+
+export interface TwinWatch {
+  /** Waits until etcd has sent as much as the model, and compares it. */
+  compare(): Promise<void>;
+  cancel(): void;
+}
+
+export interface TwinOptions {
+  readonly tokenTtlSeconds?: number;
+}
+
+export class Twins implements AsyncDisposable {
+  /** The model's clock stands still unless a test moves it. */
+  nowMs = 0;
+  /** The text of each refusal, and `METHOD` for each answer, so that a test can show what it has covered. */
+  readonly outcomes = new Set<string>();
+  readonly server: EtcdServer;
+  readonly model: EtcdModel;
+  #real: RealEtcd;
+
+  private constructor(server: EtcdServer, real: RealEtcd, clusterId: string, tokenTtlMs: number) {
+    this.server = server;
+    this.#real = real;
+    this.model = new EtcdModel({ nowMs: () => this.nowMs, clusterId, tokenTtlMs });
+  }
+
+  static async start({ tokenTtlSeconds = 300 }: TwinOptions = {}): Promise<Twins> {
+    const server = await startEtcd({ flags: [`--auth-token-ttl=${tokenTtlSeconds}`] });
+    const real = new RealEtcd(server.endpoint);
+    const { header } = (await real.call('status', {})) as IStatusResponse;
+    const twins = new Twins(server, real, header.cluster_id, tokenTtlSeconds * 1_000);
+    await twins.alignLogs();
+    return twins;
+  }
+
+  get real(): RealEtcd {
+    return this.#real;
+  }
+
+  /** Resolves with the text of the refusal, or with `ok`. */
+  async call(call: Call, token = noToken): Promise<string> {
+    const { model } = await this.#callBoth(call, token);
+    return typeof model === 'string' ? model : 'ok';
+  }
+
+  async signIn(name: string, password: string): Promise<Token> {
+    const { real, model } = await this.#callBoth(['authenticate', { name, password }], noToken);
+    assert.equal(typeof model, 'object');
+    return { real: (real as { token: string }).token, model: (model as { token: string }).token };
+  }
+
+  async watch(request: IWatchCreateRequest, token = noToken): Promise<TwinWatch> {
+    const real: unknown[] = [];
+    const model: unknown[] = [];
+    const cancelReal = await this.#real.openWatch(request, collectInto(real), token.real);
+    const cancelModel = this.model.watch(request, collectInto(model), token.model);
+    await eventually('etcd to create the watch', () => real.length > 0, { pollMs: 1 });
+    return {
+      compare: async () => {
+        // After a time-out the comparison fails, and shows what is missing.
+        await eventually('events', () => real.length >= model.length).catch(() => undefined);
+        assert.deepEqual(model, real, `watch ${JSON.stringify(comparable(request))}`);
+      },
+      cancel: () => {
+        cancelReal();
+        cancelModel();
+      },
+    };
+  }
+
+  async compact(): Promise<void> {
+    const request = { revision: String(this.model.revision), physical: true };
+    // etcd refuses to compact a revision twice, which changes nothing either.
+    await this.#real.call('compact', request).catch((error: unknown) => {
+      assert.match(messageOf(error), /has been compacted/);
+    });
+    this.model.compact();
+  }
+
+  /** After etcd was started again. */
+  async reconnect(): Promise<void> {
+    this.#real.close();
+    this.#real = new RealEtcd(this.server.endpoint);
+    await this.alignLogs();
+  }
+
+  /** Adds the entries that the testbed has caused, with its health checks and its changes to users. */
+  async alignLogs(): Promise<void> {
+    const surplus = (await this.#realLogIndex()) - this.#modelLogIndex();
+    assert.ok(surplus >= 0, `the model's log is ${-surplus} entries longer than etcd's`);
+    this.model.addLogEntries(surplus);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#real.close();
+    await this.server[Symbol.asyncDispose]();
+  }
+
+  async #callBoth(
+    [method, request]: Call,
+    token: Token,
+  ): Promise<Record<keyof Token, object | string>> {
+    const real = await this.#real.call(method, request, token.real).catch(messageOf);
+    const model = await Promise.resolve()
+      .then(() => this.model[method](request as never, token.model))
+      .catch(messageOf);
+    const ignored =
+      method === 'leaseTimeToLive' ? hideTimeLeft : (answer: object | string) => answer;
+    const call = `${method} ${JSON.stringify(comparable(request))}`;
+    assert.deepEqual(
+      { call, answer: comparable(ignored(model)), logIndex: this.#modelLogIndex() },
+      { call, answer: comparable(ignored(real)), logIndex: await this.#realLogIndex() },
+    );
+    this.outcomes.add(typeof model === 'string' ? model : method);
+    return { real, model };
+  }
+
+  async #realLogIndex(): Promise<number> {
+    return Number(((await this.#real.call('status', {})) as IStatusResponse).raftIndex);
+  }
+
+  #modelLogIndex(): number {
+    return Number(this.model.status().raftIndex);
+  }
+}
+
+/** Fields that belong to one installation, and `response`, in which etcd3 names the field of an answer that is set. */
+const notCompared = new Set([
+  'member_id',
+  'leader',
+  'members',
+  'dbSize',
+  'dbSizeInUse',
+  'token',
+  'response',
+]);
+
+/** Plain data in which bytes are readable. */
+export function comparable(value: unknown): unknown {
+  if (Buffer.isBuffer(value)) return value.toString('latin1');
+  if (Array.isArray(value)) return value.map(comparable);
+  if (typeof value !== 'object' || value === null) return value;
+  // In a status, `version` is etcd's own.
+  const isStatus = 'raftIndex' in value;
+  const fields = Object.entries(value).filter(
+    ([name]) => !notCompared.has(name) && !(isStatus && name === 'version'),
+  );
+  return Object.fromEntries(fields.map(([name, field]) => [name, comparable(field)]));
+}
+
+/** The time that is left depends on how fast the test runs, and etcd lists a lease's keys in any order. */
+function hideTimeLeft(answer: object | string): object | string {
+  if (typeof answer === 'string') return answer;
+  const { TTL, keys } = answer as { TTL: string; keys: Buffer[] };
+  const sorted = keys.toSorted((one, other) => one.compare(other));
+  return { ...answer, TTL: TTL === '-1' ? TTL : 'some', keys: sorted };
+}
+
+/** Takes events out of their responses, because etcd may send several revisions in one. */
+function collectInto(list: unknown[]): (response: IWatchResponse) => void {
+  return (response) => {
+    list.push(...(response.events.length > 0 ? response.events : [response]).map(comparable));
+  };
+}
