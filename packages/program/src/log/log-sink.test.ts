@@ -1,8 +1,18 @@
 import assert from 'node:assert/strict';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  closeSync,
+  constants,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  readSync,
+  rmSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { processLimits } from '../limits.ts';
 import { openLogDestination } from './log-sink.ts';
 import type { LogDestination } from './log-sink.ts';
@@ -48,7 +58,7 @@ test('lines beyond the bound are dropped and counted', async () => {
   assert.equal(report['level'], 'warn');
 });
 
-test('a log that cannot be written ends without an error', async () => {
+test('a log that cannot be written throws no error', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
   const path = join(directory, 'log');
   const descriptor = openSync(path, 'w');
@@ -65,4 +75,48 @@ test('a log that cannot be written ends without an error', async () => {
     closeSync(readOnly);
     rmSync(directory, { recursive: true });
   }
+});
+
+test('after failed writes the log resumes on a new line, and reports how many lines were dropped', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
+  const path = join(directory, 'pipe');
+  execFileSync('mkfifo', [path]);
+  const openReader = () => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  let reader = openReader();
+  const writer = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
+  t.after(() => {
+    for (const descriptor of [reader, writer]) closeSync(descriptor);
+    rmSync(directory, { recursive: true });
+  });
+  const take = (bytesMax: number): string => {
+    const buffer = Buffer.alloc(bytesMax);
+    try {
+      return buffer.toString('utf8', 0, readSync(reader, buffer));
+    } catch (error) {
+      assert.equal((error as NodeJS.ErrnoException).code, 'EAGAIN');
+      return '';
+    }
+  };
+  const log = openLogDestination(writer);
+  // More than the pipe holds, so the reader leaves in the middle of this line.
+  const longBytes = processLimits.logBufferBytesMax / 2;
+  log.write(`${'x'.repeat(longBytes)}\n`);
+  log.write('lost\n');
+  while (take(1) === '') await setImmediate();
+  closeSync(reader);
+  await log.flush();
+  log.write('lost too\n');
+  await log.flush();
+
+  reader = openReader();
+  const cutOff = take(longBytes);
+  log.write('resumed\n');
+  await log.flush();
+  const [first = '', resumed, report = '', end] = (cutOff + take(1_000)).split('\n');
+  assert.match(first, /^x+$/);
+  assert.deepEqual([resumed, end], ['resumed', '']);
+  assert.match(
+    report,
+    /"droppedLines":3,"msg":"log lines dropped, because they could not be written"/,
+  );
 });

@@ -1,6 +1,7 @@
 /**
  * Writes log lines to a file descriptor, in order and without blocking the event loop. Lines wait for a slow reader
- * up to a bound, beyond which they are dropped and counted. If the reader is gone, the log ends, but not the process.
+ * up to a bound, beyond which they are dropped and counted. Lines whose write fails are dropped and counted too.
+ * No failure ends the log, because a full disk can get room again, and a named pipe another reader.
  * Pino's own destination is not used, because its exit hook writes to a broken or full pipe for ever.
  */
 import { write, writeSync } from 'node:fs';
@@ -25,14 +26,23 @@ export function openLogDestination(descriptor: number): LogDestination {
   return sink;
 }
 
+const lineBreak = 0x0a;
+
+const reports = {
+  slow: 'log lines dropped, because their reader is too slow',
+  failed: 'log lines dropped, because they could not be written',
+} as const;
+
 class LogSink implements LogDestination {
   readonly isTerminal: boolean;
   readonly #descriptor: number;
   #lines: string[] = [];
   /** Bytes of the waiting lines, and of the chunk that is being written. */
   #pendingBytes = 0;
-  #droppedLines = 0;
-  #isBroken = false;
+  readonly #droppedLines = { slow: 0, failed: 0 };
+  #isMidLine = false;
+  /** Whether a flush has timed out. */
+  #isAbandoned = false;
   #draining: Promise<void> | undefined;
 
   constructor(descriptor: number) {
@@ -41,10 +51,10 @@ class LogSink implements LogDestination {
   }
 
   write(line: string): void {
-    if (this.#isBroken) return;
+    if (this.#isAbandoned) return;
     const bytes = Buffer.byteLength(line);
     if (this.#pendingBytes + bytes > processLimits.logBufferBytesMax) {
-      this.#droppedLines++;
+      this.#droppedLines.slow++;
       return;
     }
     this.#lines.push(line);
@@ -57,7 +67,7 @@ class LogSink implements LogDestination {
     const timeout = new Promise<void>((resolve) => {
       timer = setTimeout(() => {
         // From now on the exit does not wait for this reader either.
-        this.#isBroken = true;
+        this.#isAbandoned = true;
         resolve();
       }, processLimits.logFlushTimeoutMs);
     });
@@ -68,7 +78,8 @@ class LogSink implements LogDestination {
   /** Called when the process exits. Writes what the reader takes at once. */
   writeRestNow(): void {
     try {
-      if (!this.#isBroken) writeSync(this.#descriptor, this.#lines.join(''));
+      const start = this.#isMidLine ? '\n' : '';
+      if (!this.#isAbandoned) writeSync(this.#descriptor, start + this.#lines.join(''));
     } catch {
       // The reader is gone or its pipe is full.
     }
@@ -86,43 +97,52 @@ class LogSink implements LogDestination {
     while (this.#lines.length > 0) {
       const chunk = Buffer.from(this.#lines.join(''));
       this.#lines = [];
-      await this.#writeChunk(chunk);
+      const rest = await this.#writeChunk(chunk);
       this.#pendingBytes -= chunk.length;
-      this.#reportDropped();
+      if (rest.length === 0) await this.#reportDropped();
+      else this.#droppedLines.failed += rest.filter((byte) => byte === lineBreak).length;
     }
     this.#draining = undefined;
   }
 
-  async #writeChunk(chunk: Buffer): Promise<void> {
-    let offset = 0;
-    while (offset < chunk.length && !this.#isBroken) {
-      const result = await writeOnce(this.#descriptor, chunk.subarray(offset));
-      if (typeof result === 'number') offset += result;
-      else if (result === 'full') await pause(processLimits.logRetryMs);
-      else this.#isBroken = true;
+  /** Returns the part that could not be written. */
+  async #writeChunk(chunk: Buffer): Promise<Buffer> {
+    // A line that was cut off must not spoil the next one.
+    const start = this.#isMidLine ? Buffer.of(lineBreak) : undefined;
+    let rest = start === undefined ? chunk : Buffer.concat([start, chunk]);
+    while (rest.length > 0 && !this.#isAbandoned) {
+      const result = await writeOnce(this.#descriptor, rest);
+      if (result === 'failed') break;
+      if (result === 'busy') {
+        await pause(processLimits.logRetryMs);
+      } else {
+        this.#isMidLine = rest[result - 1] !== lineBreak;
+        rest = rest.subarray(result);
+      }
     }
+    return rest.length < chunk.length ? rest : chunk;
   }
 
-  #reportDropped(): void {
-    if (this.#droppedLines === 0) return;
-    const line = {
-      level: 'warn',
-      time: new Date().toISOString(),
-      pid: process.pid,
-      droppedLines: this.#droppedLines,
-      msg: 'log lines dropped, because their reader is too slow',
-    };
-    this.#droppedLines = 0;
-    this.write(`${JSON.stringify(line)}\n`);
+  /** A count is kept until its report was written. */
+  async #reportDropped(): Promise<void> {
+    for (const cause of ['slow', 'failed'] as const) {
+      const droppedLines = this.#droppedLines[cause];
+      if (droppedLines === 0) continue;
+      const time = new Date().toISOString();
+      const line = { level: 'warn', time, pid: process.pid, droppedLines, msg: reports[cause] };
+      const rest = await this.#writeChunk(Buffer.from(`${JSON.stringify(line)}\n`));
+      if (rest.length === 0) this.#droppedLines[cause] -= droppedLines;
+    }
   }
 }
 
-/** Returns how many bytes the reader took, `full` if it takes none now, or `broken` if it is gone. */
-function writeOnce(descriptor: number, chunk: Buffer): Promise<number | 'full' | 'broken'> {
+/** Returns how many bytes the reader took, or `busy` if it takes none now. */
+function writeOnce(descriptor: number, chunk: Buffer): Promise<number | 'busy' | 'failed'> {
   return new Promise((resolve) => {
     write(descriptor, chunk, (error, written) => {
-      if (error === null) resolve(written);
-      else resolve(error.code === 'EAGAIN' || error.code === 'EBUSY' ? 'full' : 'broken');
+      if (error !== null)
+        resolve(error.code === 'EAGAIN' || error.code === 'EBUSY' ? 'busy' : 'failed');
+      else resolve(written === 0 ? 'busy' : written);
     });
   });
 }

@@ -40,7 +40,12 @@ const notBuilt =
 /** Adds `/` and `/assets/…`. Files are read once, at the first request. */
 export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
   let files: Promise<Files> | undefined;
-  const read = (): Promise<Files> => (files ??= readFiles(from));
+  const read = (): Promise<Files> =>
+    (files ??= readFiles(from).catch((error: unknown) => {
+      // The cause may pass, as a lack of file descriptors does, so the next request reads again.
+      files = undefined;
+      throw error;
+    }));
   addApiRoute(routes, {
     path: '/',
     summary: 'The page: who leads, who knows, how the news travelled',

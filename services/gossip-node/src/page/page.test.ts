@@ -1,6 +1,6 @@
 /** The page's routes over real sockets, of a real member. */
 import assert from 'node:assert/strict';
-import { mkdtemp, mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -183,6 +183,16 @@ describe('the files of the page', () => {
     } finally {
       await rm(folder, { recursive: true });
     }
+  });
+
+  test('are read again after a read has failed', async (t) => {
+    const folder = await mkdtemp(join(tmpdir(), 'herald-page-'));
+    t.after(() => rm(folder, { recursive: true }));
+    await symlink('target', join(folder, 'index.html'));
+    await using server = await serve((routes) => addPageFiles(routes, pathToFileURL(`${folder}/`)));
+    assert.equal((await get(server.url, '')).statusCode, 500);
+    await writeFile(join(folder, 'target'), '<!doctype html>');
+    assert.equal(await textOf(await get(server.url, '')), '<!doctype html>');
   });
 
   test('are replaced by instructions if they were not built', async () => {
