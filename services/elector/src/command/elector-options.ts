@@ -145,26 +145,51 @@ export const electorOptions = defineOptions({
 
 export type CampaignCommandOptions = ParsedOptions<typeof campaignOptions>;
 
+/** Options that `serveElector` reads itself, because they name files to load or servers to start. */
+type ServingOption =
+  | 'connectionsPerAddressMax'
+  | 'dnsListen'
+  | 'etcdCa'
+  | 'etcdCert'
+  | 'etcdKey'
+  | 'etcdPasswordFile'
+  | 'etcdUsername'
+  | 'httpListen'
+  | 'keys'
+  | 'signingKey'
+  | 'tlsCa'
+  | 'tlsCert'
+  | 'tlsKey'
+  | 'trustedKeys';
+
+/** Options that have another name or form in `createElector`. */
+type ConvertedOption = 'etcd' | 'etcdWaitMs' | 'listen' | 'metadata' | 'ttlMs';
+
+/** All others. A new flag lands here, so it does not compile until it is passed on or listed above. */
+type PassedOption = Exclude<keyof CampaignCommandOptions, ServingOption | ConvertedOption>;
+
 /** The options of the command as those of `createElector`. */
 export function toElectorOptions(
   options: CampaignCommandOptions,
   elections: readonly ElectionOptions[],
 ): GivenOptions {
-  const { advertise, allowForeign, cluster, id, insecure, join, listen, metadata } = options;
-  const { preemptDelayMs, prefix, priority, state, ttlMs } = options;
+  const { etcd: endpoints, etcdWaitMs: waitMs, listen, metadata, ttlMs } = options;
+  const passed: { readonly [Name in PassedOption]: GivenOptions[Name] } = {
+    advertise: options.advertise,
+    allowForeign: options.allowForeign,
+    cluster: options.cluster,
+    id: options.id,
+    insecure: options.insecure,
+    join: options.join,
+    preemptDelayMs: options.preemptDelayMs,
+    prefix: options.prefix,
+    priority: options.priority,
+    state: options.state,
+  };
   return {
-    advertise,
-    allowForeign,
-    cluster,
-    id,
-    insecure,
-    join,
-    preemptDelayMs,
-    prefix,
-    priority,
-    state,
+    ...passed,
     elections: elections.map((election) => ({ ...election, metadata })),
-    etcd: { endpoints: options.etcd, waitMs: options.etcdWaitMs },
+    etcd: { endpoints, waitMs },
     listen: listen && joinAddress(listen),
     ttlSeconds: ttlMs / 1_000,
     handleSignals: false,
