@@ -5,6 +5,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import type { TestContext } from 'node:test';
 import { checkEnd } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd, judgeEtcd } from './etcd.ts';
 import type { EtcdFacts } from './etcd.ts';
@@ -72,20 +73,58 @@ test('a port may be free, held by a member, or by somebody else', async () => {
   assert.deepEqual([free.found, free.remedy], ['free', undefined]);
 });
 
-test('etcd that tells its state to users only is skipped, and not taken for missing', async () => {
-  // What etcd 3.6 answers where authentication is on.
-  const refusal = { code: 3, message: 'etcdserver: user name is empty', details: [] };
+/** Answers as etcd does over HTTP, with one JSON document for each path. */
+async function serveEtcd(
+  t: TestContext,
+  answers: Readonly<Record<string, object>>,
+): Promise<string> {
   const server = createHttpServer((request, response) => {
-    const isStatus = request.url === '/v3/maintenance/status';
-    response.end(JSON.stringify(isStatus ? refusal : { health: 'true', reason: '' }));
+    response.end(JSON.stringify(answers[request.url ?? ''] ?? { health: 'true', reason: '' }));
   }).listen(0, '127.0.0.1');
+  t.after(() => server.close());
   await once(server, 'listening');
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const { signal } = new AbortController();
-  const findings = [await checkEtcd([url], {}, signal), await checkLocalEtcd(url, signal)];
-  for (const [found] of findings) {
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+/** What etcd 3.6 answers where authentication is on. */
+const refusing = (version: string) => ({
+  '/v3/maintenance/status': { code: 3, message: 'etcdserver: user name is empty', details: [] },
+  '/version': { etcdserver: version },
+});
+
+test('etcd that tells its state to users only is skipped, and not taken for missing', async (t) => {
+  const url = await serveEtcd(t, refusing('3.6.12'));
+  const findings = [await checkEtcd([url], {}, t.signal), await checkLocalEtcd(url, t.signal)];
+  for (const [found, ...more] of findings) {
     assert.equal(found?.state, 'skipped');
     assert.match(found.found, /tells its state to users only: etcdserver: user name is empty/);
+    assert.deepEqual(more, []);
   }
-  server.close();
+});
+
+test('P2.4: etcd that refuses Status to electors gets a warning about restores', async (t) => {
+  const warns = async (version: string): Promise<boolean> => {
+    const findings = await checkEtcd([await serveEtcd(t, refusing(version))], {}, t.signal);
+    return findings.some(({ found }) =>
+      found.includes('a restore under the same flags can go unnoticed'),
+    );
+  };
+  for (const version of ['3.4.42', '3.5.28', '3.5.31', '3.6.0', '3.6.11'])
+    assert.equal(await warns(version), true, version);
+  for (const version of ['3.5.32', '3.6.12', '3.7.0'])
+    assert.equal(await warns(version), false, version);
+});
+
+test("etcd's list of members is compared with --etcd", async (t) => {
+  const members = [1, 2].map((n) => ({
+    ID: `${n}`,
+    name: `m${n}`,
+    clientURLs: [`http://m${n}:2379`],
+  }));
+  const url = await serveEtcd(t, {
+    '/v3/maintenance/status': { header: { cluster_id: '7', member_id: '1' }, version: '3.6.12' },
+    '/v3/cluster/member/list': { members },
+  });
+  const [, missing] = await checkEtcd([url], {}, t.signal);
+  assert.equal(missing?.found, '--etcd leaves out member m2 (http://m2:2379)');
 });

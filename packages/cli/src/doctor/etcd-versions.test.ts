@@ -10,8 +10,9 @@ test('a release of etcd is judged by the faults that were mended after it in its
   };
   assert.deepEqual(
     ['3.4.20', '3.4.23', '3.4.37', '3.4.42', '3.5.0', '3.5.21', '3.6.0', '3.6.5'].map(faultsOf),
-    [8, 6, 4, 0, 8, 4, 4, 2],
+    [8, 6, 4, 0, 9, 4, 4, 2],
   );
+  assert.deepEqual(['3.4.19', '3.5.6', '3.5.7'].map(faultsOf), [9, 7, 6]);
   for (const version of ['3.5.28', '3.6.9', '3.6.15', '3.7.0', '3.10.0', '4.0.0-alpha.1'])
     assert.equal(judgeVersion(version), undefined, version);
 });

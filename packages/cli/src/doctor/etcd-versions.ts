@@ -51,6 +51,12 @@ export const etcdFaults: readonly EtcdFault[] = [
     source: '#14370',
   },
   {
+    // Electors read by transactions, which these releases refuse under the alarm NOSPACE.
+    does: 'refuse reads when it is full, ending all leaderships',
+    fixedIn: ['3.4.20', '3.5.7'],
+    source: '#13435, #14254, #14884',
+  },
+  {
     does: 'let users change keys without permission',
     fixedIn: ['3.4.42', '3.5.28', '3.6.9'],
     source: 'CVE-2026-33343',
@@ -81,6 +87,18 @@ export function judgeVersion(
     `version ${version} ${complaints.join(', and ')}`,
     `upgrade it to ${target} or later${way}`,
   ];
+}
+
+/** From the first to before the second of these releases, only root may call `Status` if authentication is on. */
+const statusForRootOnly = [
+  ['3.4.42', '3.5.0'],
+  ['3.5.28', '3.5.32'],
+  ['3.6.0', '3.6.12'],
+] as const;
+
+/** Whether this version refuses `Status` to the electors' user. They use its answer as a hint of a restore. */
+export function isStatusForRootOnly(version: string): boolean {
+  return statusForRootOnly.some(([from, to]) => !isBefore(version, from) && isBefore(version, to));
 }
 
 function firstWithoutFaults(minor: string): string {

@@ -5,7 +5,9 @@ import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { describeError } from '@herald/program';
-import { judgeVersion } from './etcd-versions.ts';
+import { checkMembersNamed } from './etcd-members.ts';
+import type { EtcdMember, MemberView } from './etcd-members.ts';
+import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -86,20 +88,22 @@ export async function checkEtcd(
   signal: AbortSignal,
 ): Promise<Finding[]> {
   const clusters = new Set<string>();
+  const views = new Map<string, MemberView>();
   const findings = await Promise.all(
     urls.map(async (url) => {
       try {
         const facts = await readFacts(url, tls, signal);
         clusters.add(facts.clusterId);
+        views.set(url, facts);
         return judgeEtcd(url, facts);
       } catch (error) {
-        if (!signal.aborted) return [explain(url, error)];
+        if (!signal.aborted) return explain(url, error);
         const remedy = 'check whether it hangs, or a firewall drops packets to it';
         return [finding('etcd', url, 'did not answer in time', remedy)];
       }
     }),
   );
-  if (clusters.size < 2) return findings.flat();
+  if (clusters.size < 2) return [...findings.flat(), ...checkMembersNamed(urls, views)];
   const found = `belong to ${clusters.size} different clusters`;
   const remedy = 'name only members of one: electors that ask different etcds elect two leaders';
   return [...findings.flat(), finding('etcd', urls.join(', '), found, remedy)];
@@ -110,7 +114,7 @@ export async function checkLocalEtcd(url: string, signal: AbortSignal): Promise<
   try {
     return judgeEtcd(url, await readFacts(url, {}, signal));
   } catch (error) {
-    if (error instanceof UserWanted) return [explain(url, error)];
+    if (error instanceof UserWanted) return explain(url, error);
     return [skipped('etcd', `none answers at ${url}; name yours with --etcd`)];
   }
 }
@@ -146,34 +150,57 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
   [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or see to DNS on this machine'],
 ];
 
-/** etcd 3.6 with authentication tells its state to users alone, and nobody gives a password to a check. */
-class UserWanted extends Error {}
+/** With authentication, recent releases tell their state to users alone, and nobody gives a password to a check. */
+class UserWanted extends Error {
+  /** Every release shows it to everybody. */
+  readonly version: string;
 
-function explain(url: string, error: unknown): Finding {
-  if (error instanceof UserWanted) {
-    return skipped('etcd', `${url} answers, and tells its state to users only: ${error.message}`);
+  constructor(message: string | undefined, version: string) {
+    super(message);
+    this.version = version;
   }
+}
+
+function judgeWithoutStatus(url: string, { message, version }: UserWanted): Finding[] {
+  const problem = judgeVersion(version);
+  const noHint =
+    `${url} has version ${version}, which refuses Status to all users but root, so a restore under the same flags ` +
+    'can go unnoticed. Always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md';
+  return [
+    skipped('etcd', `${url} answers, and tells its state to users only: ${message}`),
+    ...(isStatusForRootOnly(version) ? [skipped('etcd', noHint)] : []),
+    ...(problem === undefined ? [] : [finding('etcd', url, ...problem)]),
+  ];
+}
+
+function explain(url: string, error: unknown): Finding[] {
+  if (error instanceof UserWanted) return judgeWithoutStatus(url, error);
   const text = describeError(error);
   const [, found, remedy] = silences.find(([pattern]) => pattern.test(text)) ?? [];
-  return finding('etcd', url, found ?? text, remedy ?? 'see what its log says');
+  return [finding('etcd', url, found ?? text, remedy ?? 'see what its log says')];
 }
 
 interface StatusInJson {
   /** Of an error. */
   readonly message?: string;
-  readonly header?: { readonly cluster_id: string };
+  readonly header?: { readonly cluster_id: string; readonly member_id: string };
   readonly version: string;
   readonly dbSize?: string;
   readonly errors?: readonly string[];
 }
 
-async function readFacts(url: string, tls: EtcdTls, signal: AbortSignal): Promise<EtcdFacts> {
+async function readFacts(
+  url: string,
+  tls: EtcdTls,
+  signal: AbortSignal,
+): Promise<EtcdFacts & MemberView> {
   const ask = (path: string, body?: object): Promise<string> =>
     askHttp(url, path, tls, signal, body);
-  const [health, status, metrics] = await Promise.all([
+  const [health, status, metrics, memberList] = await Promise.all([
     ask('/health'),
     ask('/v3/maintenance/status', {}),
     ask('/metrics'),
+    ask('/v3/cluster/member/list', {}),
   ]);
   const { health: isHealthy, reason = '' } = JSON.parse(health) as {
     health: string;
@@ -186,13 +213,19 @@ async function readFacts(url: string, tls: EtcdTls, signal: AbortSignal): Promis
     message,
     version,
   } = JSON.parse(status) as StatusInJson;
-  if (header === undefined) throw new UserWanted(message);
+  if (header === undefined) {
+    const { etcdserver } = JSON.parse(await ask('/version')) as { etcdserver: string };
+    throw new UserWanted(message, etcdserver);
+  }
+  const { members = [] } = JSON.parse(memberList) as { members?: readonly EtcdMember[] };
   const quota = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1];
   return {
     isHealthy: isHealthy === 'true',
     reason,
     version,
     clusterId: header.cluster_id,
+    memberId: header.member_id,
+    members,
     alarms: ['NOSPACE', 'CORRUPT'].filter((alarm) => `${errors.join()} ${reason}`.includes(alarm)),
     sizeBytes: Number(dbSize),
     quotaBytes: quota === undefined ? undefined : Number(quota),

@@ -26,5 +26,5 @@ export function finding(
 
 /** For what could not be looked at. */
 export function skipped(check: Finding['check'], found: string): Finding {
-  return { check, subject: '-', state: 'skipped', found, remedy: undefined };
+  return { check, subject: '-', state: 'skipped', found: visibleText(found), remedy: undefined };
 }

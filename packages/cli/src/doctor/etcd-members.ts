@@ -1,0 +1,58 @@
+/** Whether `--etcd` names every member of etcd. Electors use no others, so they lose etcd if the named ones are replaced. */
+import { isLoopback } from '@herald/program';
+import { finding, skipped } from './finding.ts';
+import type { Finding } from './finding.ts';
+
+/** As etcd lists it in JSON. A member that was added but never started has no name and no client URLs. */
+export interface EtcdMember {
+  readonly ID: string;
+  readonly name?: string;
+  readonly clientURLs?: readonly string[];
+  readonly isLearner?: boolean;
+}
+
+/** The member that answered at a URL, and all members that it knows. */
+export interface MemberView {
+  readonly memberId: string;
+  readonly members: readonly EtcdMember[];
+}
+
+/** @param views By URL, for those that answered. */
+export function checkMembersNamed(
+  urls: readonly string[],
+  views: ReadonlyMap<string, MemberView>,
+): Finding[] {
+  const members = new Map(
+    [...views.values()].flatMap((view) => view.members).map((member) => [member.ID, member]),
+  );
+  // A member can have more names than it advertises, so its id counts too.
+  const reached = new Set([...views.values()].map(({ memberId }) => memberId));
+  const missing = [...members.values()].filter(
+    (member) =>
+      canServe(member) && !reached.has(member.ID) && !urls.some((url) => advertises(member, url)),
+  );
+  if (missing.length === 0) return [];
+  const names = missing.map(({ clientURLs = [], name }) => `${name} (${clientURLs.join(', ')})`);
+  const found = `--etcd leaves out ${missing.length === 1 ? 'member' : 'members'} ${names.join(', ')}`;
+  const [balancer] =
+    [...views].find(
+      ([url, { memberId }]) =>
+        !isLoopback(new URL(url).host) && !advertises(members.get(memberId), url),
+    ) ?? [];
+  if (balancer !== undefined)
+    return [skipped('etcd', `${found}, unless ${balancer} is a load balancer`)];
+  const remedy =
+    'give the electors and this command one --etcd for each member: electors use no others, so nobody leads when the named ones are gone';
+  return [finding('etcd', urls.join(', '), found, remedy)];
+}
+
+function canServe({ clientURLs = [], isLearner = false }: EtcdMember): boolean {
+  return clientURLs.length > 0 && !isLearner;
+}
+
+function advertises(member: EtcdMember | undefined, url: string): boolean {
+  const { origin } = new URL(url);
+  return (member?.clientURLs ?? []).some(
+    (each) => URL.canParse(each) && new URL(each).origin === origin,
+  );
+}
