@@ -18,7 +18,8 @@
  *
  * It is normal that the tier is *ahead* of a read, because another elector read later. But what the tier held before the read
  * began came from a committed state of the same etcd, so the read must show that or something newer. If it does not, etcd was
- * wiped, or restored from a backup.
+ * wiped, or restored from a backup. A stale read does not get here, because `history/` discards a read whose lineage or
+ * revision is behind the tier's.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {

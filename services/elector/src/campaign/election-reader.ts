@@ -63,8 +63,9 @@ export class ElectionReader {
       for (;;) {
         const tierBefore = new Map(this.#elections.map((each) => [each, tier.leader(each)]));
         const { since } = cache;
-        const read = await history.verify(() =>
-          etcd.readKeys(history.markKey, this.#prefixes, since, this.#limits),
+        const read = await history.verify(
+          () => etcd.readKeys(history.markKey, this.#prefixes, since, this.#limits),
+          this.#limits,
         );
         // The lineage was raised meanwhile, so what was read is over.
         if (read === undefined) continue;

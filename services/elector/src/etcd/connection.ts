@@ -12,7 +12,7 @@ import { dialTarget, withoutAddressAsServerName } from '@herald/wire';
 import { defaults, electorLimits } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { untilAborted } from '../wait.ts';
-import { refusalKindOf } from './etcd-errors.ts';
+import { isPermissionDenied, refusalKindOf } from './etcd-errors.ts';
 import type { EtcdUser, SignIn } from './sign-in.ts';
 
 /** PEM texts. */
@@ -107,6 +107,7 @@ export class EtcdConnection {
   readonly #streams = new Set<Cancellable>();
   #signingIn: Promise<string> | undefined;
   #raftLog: Promise<RaftLog | undefined> | undefined;
+  #isStatusRefused = false;
   #isProxy: boolean | undefined;
   #isClosed = false;
 
@@ -203,10 +204,16 @@ export class EtcdConnection {
     this.#raftLog ??= this.status(options)
       .then(toRaftLog)
       .catch((error: unknown) => {
-        if (refusalKindOf(error) === undefined) this.askRaftLogAgain();
+        this.#isStatusRefused = isPermissionDenied(error);
+        if (!this.#isStatusRefused) this.askRaftLogAgain();
         return undefined;
       });
     return this.#raftLog;
+  }
+
+  /** Whether etcd shows its log only to root, as some releases do. */
+  get isStatusRefused(): boolean {
+    return this.#isStatusRefused;
   }
 
   askRaftLogAgain(): void {

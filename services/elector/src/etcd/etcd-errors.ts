@@ -75,6 +75,16 @@ export function refusalKindOf(error: unknown): RefusalKind | undefined {
   return kinds.find((kind) => refusals[kind].some((text) => message.includes(text)));
 }
 
+/** etcd knows the user, who lacks the right. Unlike other refusals, this one does not pass by itself. */
+export function isPermissionDenied(error: unknown): boolean {
+  return messageOf(error).includes('permission denied');
+}
+
+/** The revision that was asked for is older than etcd's last compaction. */
+export function isCompacted(error: unknown): boolean {
+  return messageOf(error).includes('required revision has been compacted');
+}
+
 /** `what` completes "etcd at E: …", e.g. `reading the election`. */
 export function fromEtcd(thrown: unknown, what: string, endpoint: string): ElectorError {
   if (thrown instanceof ElectorError) return thrown;

@@ -11,6 +11,7 @@ import { pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { toRaftLog } from './connection.ts';
 import type { RaftLog } from './connection.ts';
+import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
 import { EtcdSession } from './session.ts';
 import type { CallLimits, EtcdSessionOptions } from './session.ts';
@@ -34,6 +35,8 @@ export interface HistoryRead {
   readonly markKey: EtcdKey | undefined;
   /** As it was when the connection was new; undefined if etcd did not report it. */
   readonly raftLog?: RaftLog | undefined;
+  /** Whether etcd does not report it to this user. */
+  readonly isStatusRefused?: boolean;
 }
 
 /** What lies under some prefixes, and the etcd that it is in, as they were at one revision. */
@@ -117,6 +120,31 @@ export class Etcd implements Disposable {
       request_range: { ...prefixRange(prefix), min_mod_revision: since.toString() },
     }));
     return this.#read('reading the elections', markKey, ranges, limits);
+  }
+
+  /**
+   * Like `readHistory`, but never stale, even on releases whose linearizable reads can be. etcd sends a transaction through
+   * raft's log if either branch writes. The branch that writes is never taken, so the revision stays as it is.
+   */
+  async readHistoryThroughLog(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
+    const untaken = [{ request_delete_range: { key: Buffer.from(`${markKey}.none`) } }];
+    return this.#read(`reading ${markKey}`, markKey, [], limits, untaken);
+  }
+
+  /** Whether etcd's history has this write of the key; undefined if that revision was compacted. */
+  async hasWrite(
+    { key, modRevision }: Pick<EtcdKey, 'key' | 'modRevision'>,
+    limits?: CallLimits,
+  ): Promise<boolean | undefined> {
+    const revision = modRevision.toString();
+    const read = { request_range: { key: Buffer.from(key), revision, keys_only: true } };
+    try {
+      const { responses } = await this.#transact(`reading ${key}`, [], [read], [], limits);
+      return responses[0]?.response_range.kvs[0]?.mod_revision === revision;
+    } catch (error) {
+      if (isCompacted(error)) return undefined;
+      throw error;
+    }
   }
 
   /** As it is now. */
@@ -337,23 +365,25 @@ export class Etcd implements Disposable {
     markKey: string,
     ranges: readonly IRequestOp[],
     limits?: CallLimits,
+    failure: IRequestOp[] = [],
   ): Promise<KeysRead> {
     const success = [{ request_range: { key: Buffer.from(markKey) } }, ...ranges];
-    const { header, responses, raftLog } = await this.#data.call(
+    const { header, responses, raftLog, isStatusRefused } = await this.#data.call(
       what,
       async (connection, options) => {
-        const reading = connection.kv.txn({ compare: [], success, failure: [] }, options);
+        const reading = connection.kv.txn({ compare: [], success, failure }, options);
         const [response, raftLog] = await Promise.all([reading, connection.raftLog(options)]);
         const [marked] = response.responses[0]?.response_range.kvs ?? [];
         const isBehind = raftLog && marked && raftLog.revision < BigInt(marked.mod_revision);
         if (isBehind) connection.askRaftLogAgain();
-        return { ...response, raftLog };
+        return { ...response, raftLog, isStatusRefused: connection.isStatusRefused };
       },
       { ...limits, anyCluster: true },
     );
     const [mark, ...found] = responses.map((each) => each.response_range);
     return {
       raftLog,
+      isStatusRefused,
       clusterId: header.cluster_id,
       raftTerm: header.raft_term,
       revision: BigInt(header.revision),

@@ -3,16 +3,22 @@
  * since they share etcd. A refusal holds until an operator has raised the lineage, whatever etcd shows meanwhile: one day the
  * revision of an etcd that was wiped grows past the old one, and that would mend nothing. It also holds for electors that
  * start later, or that have not noticed the loss, because the first one to refuse writes the reason into the mark.
+ *
+ * One read is not enough for that, because older releases of etcd can answer with stale data. A read that shows a loss opens a
+ * *doubt*, during which all reads are discarded, so nobody begins to lead and no renewal counts. A read through raft's log, which
+ * cannot be stale, settles it. Only the answer of another cluster is refused at once.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
 import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, HistoryRead } from '../etcd/etcd.ts';
+import type { CallLimits } from '../etcd/session.ts';
 import type { Tier } from '../tier.ts';
 import { sleep } from '../wait.ts';
 import { formatLostMark, formatMark, judgeHistory, markKey, readMark } from './judge.ts';
-import type { AcceptedHistory, KnownBefore, KnownHistory } from './judge.ts';
+import type { AcceptedHistory, HistoryVerdict, KnownBefore, KnownHistory } from './judge.ts';
 import { StateFile } from './state-file.ts';
 
 export interface HistoryOptions {
@@ -47,7 +53,12 @@ export class History {
   /** What was known before the start. */
   #remembered: KnownHistory | undefined;
   #refusal: HistoryLoss | undefined;
+  /** The read that showed a loss, until that is confirmed or refuted. */
+  #doubt: { readonly read: HistoryRead } | undefined;
+  /** The latest write that reads have shown of the accepted history. An etcd that went back to before it never has it again. */
+  #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
   #isMarking = false;
+  #hasWarnedOfStatus = false;
 
   constructor(options: HistoryOptions) {
     const { clusterPath, id, logger, stateFolder: folder, stateWaitMs: waitMs } = options;
@@ -116,46 +127,44 @@ export class History {
   /**
    * Performs a read of etcd, and judges the history that it shows.
    *
+   * @param limits For the calls that settle a doubt.
    * @returns the read with its lineage; undefined when a later read has shown a higher one meanwhile
-   * @throws ElectorError `HISTORY_LOST`
+   * @throws ElectorError `HISTORY_LOST`; `ETCD_UNREACHABLE` if the read was stale
    */
-  async verify<Read extends HistoryRead>(
+  async verify<Read extends HistoryRead & { readonly keys?: readonly EtcdKey[] }>(
     perform: () => Promise<Read>,
+    limits?: CallLimits,
   ): Promise<(Read & { readonly lineage: number }) | undefined> {
-    const before = this.before();
+    const before = this.#before();
     const read = await perform();
-    const lineage = this.take(read, before);
-    return lineage === undefined ? undefined : { ...read, lineage };
-  }
-
-  /** What is known before a read begins, which `take` compares it with. */
-  before(): KnownBefore {
-    return { accepted: this.#accepted ?? this.#remembered, tier: this.newestInTier() };
+    const verdict = judgeHistory(read, before);
+    if (this.#isOvertaken(verdict, before)) return undefined;
+    const isDoubtful = this.#isDoubtful(verdict);
+    if (isDoubtful) await this.#settleDoubt(read, limits);
+    else this.#take(read, verdict, before);
+    if (this.#refusal !== undefined) throw this.#error();
+    if (isDoubtful) {
+      const message = `etcd answered with old data, of revision ${read.revision}`;
+      throw new ElectorError('ETCD_UNREACHABLE', message);
+    }
+    for (const key of read.keys ?? []) this.#noteWrite(key);
+    return { ...read, lineage: this.lineage };
   }
 
   /**
-   * Takes a read of etcd.
+   * Reads the mark. If that shows a loss, `refusal` reports it afterwards.
    *
-   * @returns the lineage that it shows; undefined when a later read has shown a higher one meanwhile
-   * @throws ElectorError `HISTORY_LOST`
+   * @throws ElectorError when etcd cannot be asked
    */
-  take(read: HistoryRead, before: KnownBefore): number | undefined {
-    const verdict = judgeHistory(read, before);
-    const lineage = verdict.kind === 'accepted' ? verdict.accepted.lineage : -1;
-    const isOvertaken = (before.accepted?.lineage ?? -1) < (this.#accepted?.lineage ?? -1);
-    if (isOvertaken && lineage < this.lineage) return undefined;
-    if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
-      if (before.tier?.lineage === lineage) void this.remember(before.tier.epoch);
-      return lineage;
-    }
-    // An elector marks a new etcd when it starts, so a mark that is missing now was there.
-    if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
-    if (verdict.kind === 'lost') this.#refuse(verdict);
-    void this.#markAsLost(read);
-    throw this.#error();
+  async look(): Promise<HistoryRead> {
+    const before = this.#before();
+    return this.#judge(await this.#options.etcd.readHistory(this.markKey), before);
   }
 
-  /** An election shows that etcd is not what the tier's records, of that lineage, came from. */
+  /**
+   * An election shows that etcd is not what the tier's records, of that lineage, came from. This needs no confirmation: the
+   * read had reached the tier's revision, so even a stale one would have agreed with the tier.
+   */
   lose(detail: string, lineage: number): void {
     // Raised since that was read.
     if (lineage < this.lineage) return;
@@ -190,8 +199,8 @@ export class History {
   async replaceMark({ clusterId, markKey }: HistoryRead, lineage: number): Promise<boolean> {
     const { etcd } = this.#options;
     const log = await etcd.readRaftLog().catch(() => undefined);
-    // Read after the log: so the surplus is never taken for more than it is.
-    const { revision } = await etcd.readHistory(this.markKey);
+    // Read after the log, and never stale, because too high a surplus would make all electors refuse this etcd.
+    const { revision } = await etcd.readHistoryThroughLog(this.markKey);
     const mark = formatMark({ lineage, clusterId, surplus: log && log.index - revision });
     return etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, mark);
   }
@@ -205,29 +214,130 @@ export class History {
   async open(foundingDelayMs = 0, signal?: AbortSignal): Promise<void> {
     const { etcd } = this.#options;
     this.#remembered ??= await this.#stateFile?.read();
-    const before = this.before();
-    const read = await etcd.readHistory(this.markKey);
-    if (judgeHistory(read, before).kind === 'unmarked') {
+    const before = this.#before();
+    const first = await etcd.readHistory(this.markKey);
+    if (judgeHistory(first, before).kind === 'unmarked') {
       if (foundingDelayMs > 0) {
         await sleep(foundingDelayMs, signal ?? new AbortController().signal);
         return this.open(0, signal);
       }
       // Another elector may be first, and then its mark counts.
-      await this.replaceMark(read, 0);
+      await this.replaceMark(first, 0);
       return this.open();
     }
-    try {
-      this.take(read, before);
-    } catch (error) {
-      // That it refuses is a way to start, too: an operator finds it waiting for the command.
-      if (this.#refusal === undefined) throw error;
-      return;
-    }
+    const read = await this.#judge(first, before);
+    // That it refuses is a way to start, too: an operator finds it waiting for the command.
+    if (this.#refusal !== undefined) return;
     // Shows at the start whether the folder can be used.
     await this.remember(read.revision);
     // Earlier builds write no surplus, without which a restore under the same flags does not show.
     const isIncomplete = readMark(read.markKey?.value ?? '')?.surplus === undefined;
     if (isIncomplete && read.raftLog !== undefined) await this.replaceMark(read, this.lineage);
+  }
+
+  /** What is known before a read begins, which the read is compared with. */
+  #before(): KnownBefore {
+    const tier = this.newestInTier();
+    let tierRevision = 0n;
+    for (const election of this.elections) {
+      const version = this.#options.tier.leader(election)?.sealed.record.version;
+      if (version === undefined || version.lineage !== tier?.lineage) continue;
+      if (version.epoch > tierRevision) tierRevision = version.epoch;
+      if (version.sequence > tierRevision) tierRevision = version.sequence;
+    }
+    return { accepted: this.#accepted ?? this.#remembered, tier, tierRevision };
+  }
+
+  /** @returns the read that counts: this one, or the one that settled the doubt about it */
+  async #judge(read: HistoryRead, before: KnownBefore): Promise<HistoryRead> {
+    const verdict = judgeHistory(read, before);
+    if (this.#isOvertaken(verdict, before)) return read;
+    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read);
+    this.#take(read, verdict, before);
+    return read;
+  }
+
+  /** Whether another read has shown a higher lineage since this one began. */
+  #isOvertaken(verdict: HistoryVerdict, before: KnownBefore): boolean {
+    const lineage = verdict.kind === 'accepted' ? verdict.accepted.lineage : -1;
+    const isRaised = (before.accepted?.lineage ?? -1) < (this.#accepted?.lineage ?? -1);
+    return isRaised && lineage < this.lineage;
+  }
+
+  #isDoubtful(verdict: HistoryVerdict): boolean {
+    if (verdict.kind === 'lost' && verdict.isElsewhere) return false;
+    if (this.#doubt !== undefined) return true;
+    if (verdict.kind === 'accepted') return false;
+    const lineage = verdict.kind === 'lost' ? verdict.lineage : this.lineage;
+    const isConfirmed = this.#refusal?.isElsewhere === false && lineage <= this.#refusal.lineage;
+    return !isConfirmed;
+  }
+
+  /**
+   * Accepts or refuses etcd by a second read, and returns it.
+   *
+   * @throws ElectorError when etcd cannot be asked. The doubt then stays open, and the next read leads here again
+   */
+  async #settleDoubt(discarded: HistoryRead, limits?: CallLimits): Promise<HistoryRead> {
+    const { etcd } = this.#options;
+    // A member that lags would answer the next read in the same way.
+    if (this.#doubt === undefined) etcd.distrust();
+    const doubt = { read: this.#doubt?.read ?? discarded };
+    this.#doubt = doubt;
+    const before = this.#before();
+    const read = await etcd.readHistoryThroughLog(this.markKey, limits);
+    let verdict = judgeHistory(read, before);
+    // A restored etcd may have made up its surplus and its revision since the first read.
+    if (verdict.kind === 'accepted' && isDeepStrictEqual(read.markKey, doubt.read.markKey)) {
+      verdict = judgeHistory({ ...read, raftLog: doubt.read.raftLog }, before);
+    }
+    if (verdict.kind === 'accepted' && verdict.accepted.lineage === this.lineage) {
+      verdict = (await this.#missingWrite(limits)) ?? verdict;
+    }
+    const isElsewhere = verdict.kind === 'lost' && verdict.isElsewhere;
+    if (this.#doubt === doubt && !isElsewhere) this.#doubt = undefined;
+    if (!this.#isOvertaken(verdict, before)) this.#take(read, verdict, before);
+    return read;
+  }
+
+  /** The loss, if etcd's history lacks the witness. */
+  async #missingWrite(limits?: CallLimits): Promise<HistoryVerdict | undefined> {
+    const { lineage } = this;
+    const witness = this.#witness;
+    if (witness === undefined) return undefined;
+    if ((await this.#options.etcd.hasWrite(witness, limits)) !== false) return undefined;
+    const detail = `its revision went back, and the write of revision ${witness.modRevision} is missing`;
+    return { kind: 'lost', detail, isElsewhere: false, lineage };
+  }
+
+  #noteWrite({ key, modRevision }: EtcdKey): void {
+    // A name that is not UTF-8 was changed by decoding, so etcd would not find it.
+    if (modRevision <= (this.#witness?.modRevision ?? 0n) || key.includes('\uFFFD')) return;
+    this.#witness = { key, modRevision };
+  }
+
+  /** Acts on a verdict that is beyond doubt. */
+  #take(read: HistoryRead, verdict: HistoryVerdict, { tier }: KnownBefore): void {
+    if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
+      if (tier?.lineage === this.lineage) void this.remember(tier.epoch);
+      if (read.markKey !== undefined) this.#noteWrite(read.markKey);
+      if (read.isStatusRefused === true) this.#warnOfStatus();
+      return;
+    }
+    // An elector marks a new etcd when it starts, so a mark that is missing now was there.
+    if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
+    if (verdict.kind === 'lost') this.#refuse(verdict);
+    void this.#markAsLost(read);
+  }
+
+  #warnOfStatus(): void {
+    if (this.#hasWarnedOfStatus) return;
+    this.#hasWarnedOfStatus = true;
+    const remedy =
+      'always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md';
+    const text =
+      'etcd refuses Status to this user, so a restore under the same flags can go unnoticed';
+    this.#options.logger.warn({ remedy }, text);
   }
 
   /** @returns false while this elector refuses, and that history does not end it. */
@@ -241,6 +351,7 @@ export class History {
       isSame && last.revision > accepted.revision ? last.revision : accepted.revision;
     this.#accepted = { ...accepted, revision };
     this.#refusal = undefined;
+    if (!isSame) this.#witness = undefined;
     if (last !== undefined && isSame && refusal === undefined) return true;
     const { lineage, clusterId } = accepted;
     this.#options.logger.info({ lineage, clusterId }, "etcd's history accepted");
@@ -252,7 +363,8 @@ export class History {
   #refuse(refusal: HistoryLoss): void {
     const before = this.#refusal;
     // The first reason is the one to look into; what is certain counts more than a wrong endpoint may.
-    if (before !== undefined && !before.isElsewhere) return;
+    const isLater = !refusal.isElsewhere && refusal.lineage > (before?.lineage ?? -1);
+    if (before?.isElsewhere === false && !isLater) return;
     if (before?.isElsewhere === true && refusal.isElsewhere) return;
     this.#refusal = refusal;
     const fields = { reason: this.refusal, lineage: refusal.lineage };

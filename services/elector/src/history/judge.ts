@@ -2,20 +2,22 @@
  * Decides whether etcd still is what this elector and the tier know it as. A pure function of one linearizable read,
  * of what was known before that read was begun, and of the mark that electors leave in etcd.
  *
- * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it is made so that it shows when it
- * came back with a snapshot:
+ * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it records two facts that a restore
+ * can change:
  *
- * - It names the cluster that it was written in. etcd makes that id from the peers' addresses and the cluster's token
- *   (`RaftCluster.genID`), so that it changes with a new token, but not with a restore under the same flags.
- * - It holds the *surplus*: how many entries raft's log had more than etcd had revisions. Each revision is an entry, so
- *   the surplus never shrinks while an etcd lives, whatever becomes of its members. `snapshot restore` keeps the
- *   revision, or raises it with `--bump-revision`, and begins a new log.
+ * - The cluster that it was written in. etcd makes that id from the peers' addresses and the cluster's token
+ *   (`RaftCluster.genID`), so a restore under a new token always shows, and one under the same flags does not.
+ * - The *surplus*: how many entries raft's log had more than etcd had revisions. Each revision is an entry, so the surplus
+ *   never shrinks while an etcd lives, and `snapshot restore` begins a new log. This is only a hint. The new log makes up the
+ *   surplus with entries that are no revisions, such as leases and `alarm list`, and some releases show the log to root only.
  *
- * An etcd that was wiped has no mark. One whose disk was set back looks as it did then: only an elector that knows
- * a later revision can notice it. So the first one that notices a loss writes it into the mark for all others.
+ * An etcd that was wiped has no mark. One whose disk was set back, or whose hint is gone, looks as it did then: only an elector
+ * that knows a later revision can notice it. So the first one that notices a loss writes it into the mark for all others.
+ *
+ * A stale read looks like a loss too, so `history.ts` confirms the verdict before it acts.
  *
  * An elector leaves an accepted history only for a higher lineage, which only an operator can write. The elections are checked
- * as well: `campaign/decide.ts` compares the tier's record of each with etcd's revision and candidates.
+ * as well: `campaign/decide.ts` compares the tier's record of each with etcd's candidates.
  */
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -95,6 +97,8 @@ export interface KnownBefore {
   readonly accepted: KnownHistory | undefined;
   /** The newest version that the tier holds of any of this elector's elections. */
   readonly tier: Version | undefined;
+  /** The highest revision in the tier's records of that lineage. */
+  readonly tierRevision?: bigint;
 }
 
 export type HistoryVerdict =
@@ -111,7 +115,7 @@ export type HistoryVerdict =
     };
 
 export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVerdict {
-  const { accepted, tier } = before;
+  const { accepted, tier, tierRevision = 0n } = before;
   const { clusterId, markKey, revision } = read;
   const mark = markKey === undefined ? undefined : readMark(markKey.value);
   const lineage = Math.max(mark?.lineage ?? 0, accepted?.lineage ?? 0, tier?.lineage ?? 0);
@@ -122,11 +126,23 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
     lineage,
   });
 
+  const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): HistoryVerdict => {
+    if (tier !== undefined && tier.lineage > marked) {
+      return lost(`the tier is at lineage ${tier.lineage}, etcd at ${marked}`);
+    }
+    if (tier?.lineage === marked && tierRevision > revision) {
+      return lost(
+        `the tier knows of revision ${tierRevision}, but etcd is only at revision ${revision}`,
+      );
+    }
+    return accept(read, marked, revisionBefore);
+  };
+
   const objection = mark && objectionTo(mark, read);
   // An elector that knows of none takes any history.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
   if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
-    return accept(read, mark.lineage, 0n);
+    return acceptUnlessBehindTier(mark.lineage, 0n);
   }
   if (clusterId !== last.clusterId) {
     const detail = `it belongs to cluster ${clusterId}, and was cluster ${last.clusterId} before`;
@@ -146,7 +162,7 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
   if (revision < last.revision) {
     return lost(`its revision went back from ${last.revision} to ${revision}`);
   }
-  return accept(read, mark.lineage, last.revision);
+  return acceptUnlessBehindTier(mark.lineage, last.revision);
 }
 
 /** Why a mark does not count in the etcd that it was read from. */

@@ -35,13 +35,13 @@ export async function raiseLineage(
   by?: string,
 ): Promise<RaiseAnswer> {
   const { history, logger } = context;
-  const read = await look(context);
+  const read = await history.look();
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
   if (!(await history.replaceMark(read, raisedTo))) {
-    const { markKey } = await look(context);
+    const { markKey } = await history.look();
     // An elector that begins to refuse writes into the mark, too.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
       return raiseLineage(context, request, by);
@@ -49,20 +49,8 @@ export async function raiseLineage(
     throw new ElectorError('FENCED', 'the lineage was changed at the same time: look again');
   }
   logger.warn({ by, lineageBefore, raisedTo, trouble }, 'lineage raised by an operator');
-  await look(context);
+  await history.look();
   return { ...found, outcome: 'raised' };
-}
-
-/** Reads etcd now. Whether that is refused shows in the history. */
-async function look({ etcd, history }: RaiseContext): Promise<HistoryRead> {
-  const before = history.before();
-  const read = await etcd.readHistory(history.markKey);
-  try {
-    history.take(read, before);
-  } catch (error) {
-    if (history.refusal === undefined) throw error;
-  }
-  return read;
 }
 
 function describe(

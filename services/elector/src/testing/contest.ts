@@ -20,6 +20,7 @@ export interface ContestantOptions
   readonly tier: MemoryTier;
   readonly callTimeoutMs?: number;
   readonly waitMs?: number;
+  readonly access?: ElectorSettings['etcd']['access'];
 }
 
 /** One elector of a test, in its one election. */
@@ -38,7 +39,16 @@ const ttlSecondsDefault = 60;
 let portCount = 10_000;
 
 export async function newContestant(options: ContestantOptions): Promise<Contestant> {
-  const { name, endpoint, moreEndpoints = [], tier, callTimeoutMs, waitMs, ...others } = options;
+  const {
+    name,
+    endpoint,
+    moreEndpoints = [],
+    tier,
+    callTimeoutMs,
+    waitMs,
+    access,
+    ...others
+  } = options;
   const endpoints = [endpoint, ...moreEndpoints];
   const settings = takeSettings({
     insecure: true,
@@ -48,8 +58,9 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
     ttlSeconds: ttlSecondsDefault,
     etcd: { endpoints, ...(callTimeoutMs && { callTimeoutMs }), waitMs: waitMs ?? patienceMs },
   });
+  const etcd = { ...settings.etcd, ...(access && { access }) };
   const address = parseAddress(`127.0.0.1:${++portCount}`);
-  const campaigns = await startCampaigns({ ...settings, ...others }, tier, address, others);
+  const campaigns = await startCampaigns({ ...settings, ...others, etcd }, tier, address, others);
   const candidacy = campaigns.candidacies.get(election);
   if (candidacy === undefined) throw new Error('the candidacy was not made');
   return { name, campaigns, candidacy, [Symbol.asyncDispose]: () => campaigns.close() };

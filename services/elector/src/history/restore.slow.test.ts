@@ -1,0 +1,102 @@
+/** Restores of a real etcd whose evidence fades: the revision catches up, or the new log makes up its surplus. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { createLogger } from '@herald/program/log';
+import { ElectorError } from '../errors.ts';
+import { Etcd } from '../etcd/etcd.ts';
+import { compareTokens } from '../guard/fence.ts';
+import type { FencingToken } from '../guard/fence.ts';
+import { order, Scene } from '../testing/history-scene.ts';
+
+const markKey = 'herald/test/.lineage';
+
+async function leadingToken(scene: Scene): Promise<FencingToken> {
+  const token = (await scene.leader()).candidacy.currentLeadership()?.token;
+  assert.ok(token !== undefined);
+  return token;
+}
+
+/** Each call is an entry in raft's log without a revision. */
+async function makeUpSurplus(scene: Scene): Promise<void> {
+  for (let count = 0; count < 40; count++) await scene.etcd.ctl('alarm', 'list');
+}
+
+/** The next attempt to settle a doubt fails, after `happen` is done. */
+function betweenReads(t: TestContext, happen: () => Promise<void>): void {
+  const fail = async (): Promise<never> => {
+    await happen();
+    throw new ElectorError('ETCD_TIMEOUT', 'no answer');
+  };
+  t.mock.method(Etcd.prototype, 'readHistoryThroughLog', fail, { times: 1 });
+}
+
+test('P2.4: a disk that was set back is refused although its revision catches up between the two reads', async (t) => {
+  await using scene = await Scene.start();
+  await scene.join('a');
+  await scene.leader();
+  const disk = await scene.etcd.copyDisks();
+  await scene.etcd.advance(20);
+  await scene.stepDownPast(scene.version.epoch + 20n);
+  const { epoch } = scene.version;
+  betweenReads(t, () => scene.etcd.advance(100));
+  await scene.etcd.setBackDisks(disk);
+  await scene.untilAllRefuse(/the write of revision \d+ is missing/);
+  assert.ok(scene.version.epoch < epoch + 50n, 'nobody has led on the etcd that caught up');
+});
+
+test('P2.4: a restore is refused although its log makes up the surplus between the two reads', async (t) => {
+  await using scene = await Scene.start();
+  await scene.join('a');
+  await scene.leader();
+  await scene.etcd.advance(20);
+  const snapshot = await scene.etcd.snapshot();
+  await scene.endAll();
+  await scene.etcd.restore(snapshot, 'first');
+  betweenReads(t, () => makeUpSurplus(scene));
+  await scene.join('b');
+  await scene.untilAllRefuse(/it was restored from a backup/);
+});
+
+for (const way of ['a new token', 'the same flags'] as const) {
+  test(`P2.4: the documented restore under ${way} repeats no token, without hint, member or state folder`, async () => {
+    await using scene = await Scene.start();
+    await scene.join('a');
+    await scene.leader();
+    await scene.endAll();
+    const snapshot = await scene.etcd.snapshot();
+    await scene.join('a');
+    await scene.stepDownPast((await leadingToken(scene)).epoch);
+    let last = await leadingToken(scene);
+    // The second time, the backup does not know the lineage of the first.
+    for (const minute of [29_000_000, 29_000_001]) {
+      await scene.endAll();
+      await scene.etcd.restore(snapshot, way === 'a new token' ? `restored-${minute}` : 'first');
+      await makeUpSurplus(scene);
+      if (way === 'the same flags') await scene.etcd.ctl('put', markKey, 'restored');
+      const { campaigns } = await scene.join('b');
+      await scene.untilAllRefuse(
+        way === 'a new token' ? /marked by cluster/ : /no mark of Herald's/,
+      );
+      await campaigns.raiseLineage({ ...order, atLeast: minute });
+      const next = await leadingToken(scene);
+      assert.ok(compareTokens(next, last) > 0);
+      last = next;
+    }
+  });
+}
+
+test('P2.4: an elector warns once if etcd refuses Status, and not otherwise', async () => {
+  await using scene = await Scene.start();
+  const user = { username: 'herald', password: 'secret' };
+  await scene.etcd.admitOnly(user, 'herald/');
+  const lines: string[] = [];
+  const destination = { write: (line: string) => void lines.push(line) };
+  const logger = createLogger({ name: 'test', level: 'warn', destination });
+  await scene.join('a', { logger, access: { user: () => user } });
+  await scene.stepDownPast((await leadingToken(scene)).epoch);
+  // The mark has a surplus exactly if this release answers Status.
+  const mark = await scene.etcd.ctl('get', markKey);
+  const warnings = lines.filter((line) => line.includes('etcd refuses Status'));
+  assert.equal(warnings.length, mark.includes('surplus') ? 0 : 1);
+});

@@ -1,0 +1,89 @@
+/** A real, healthy etcd, some of whose reads are replaced by answers that it gave earlier. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { eventually } from '@herald/testbed';
+import { Etcd } from '../etcd/etcd.ts';
+import type { KeysRead } from '../etcd/etcd.ts';
+import { order, Scene } from '../testing/history-scene.ts';
+import { readMark } from './judge.ts';
+
+const markKey = 'herald/test/.lineage';
+
+/** Records the reads of all electors, and answers the next read of a kind with one of them. */
+function interceptReads(t: TestContext) {
+  const readKeys = t.mock.method(Etcd.prototype, 'readKeys');
+  const readHistory = t.mock.method(Etcd.prototype, 'readHistory');
+  return {
+    first: async (): Promise<KeysRead> => {
+      const read = await readKeys.mock.calls[0]?.result;
+      assert.ok(read !== undefined);
+      return read;
+    },
+    nextOfKeys: (stale: KeysRead): void => {
+      readKeys.mock.mockImplementationOnce(() => Promise.resolve(stale));
+    },
+    nextOfMark: (stale: KeysRead): void => {
+      readHistory.mock.mockImplementationOnce(() => Promise.resolve(stale));
+    },
+  };
+}
+
+async function assertHealthy(scene: Scene, lineage: number): Promise<void> {
+  await scene.stepDownPast((await scene.leader()).candidacy.epoch);
+  const [stored] = await scene.etcd.keys(markKey);
+  const mark = readMark(stored?.value ?? '');
+  assert.deepEqual([mark?.lineage, mark?.lost], [lineage, undefined]);
+}
+
+test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => {
+  await using scene = await Scene.start();
+  const reads = interceptReads(t);
+  const a = await scene.join('a');
+  await scene.leader();
+  const stale = await reads.first();
+
+  await t.test('if its revision went back, also after a compaction', async () => {
+    reads.nextOfKeys(stale);
+    await assertHealthy(scene, 0);
+    await scene.etcd.advance(1);
+    const { revision } = await a.campaigns.raiseLineage({ ...order, dryRun: true });
+    await scene.etcd.ctl('compact', revision.toString());
+    reads.nextOfKeys(stale);
+    await assertHealthy(scene, 0);
+  });
+
+  await t.test("if an operator's command gets it, or it is from before the mark", async () => {
+    for (const read of [stale, { ...stale, revision: 1n, markKey: undefined }]) {
+      reads.nextOfMark(read);
+      assert.equal((await a.campaigns.raiseLineage(order)).outcome, 'not-needed');
+    }
+  });
+
+  await t.test('if only the tier knows more', async () => {
+    await scene.endAll({ keepTier: true });
+    reads.nextOfMark(stale);
+    reads.nextOfKeys(stale);
+    await scene.join('b');
+    await assertHealthy(scene, 0);
+  });
+
+  await t.test('if it is from before the lineage was raised', async () => {
+    await (await scene.leader()).campaigns.raiseLineage({ ...order, atLeast: 1 });
+    await eventually('the tier is at the new lineage', () => scene.version.lineage === 1);
+    reads.nextOfKeys(stale);
+    await assertHealthy(scene, 1);
+  });
+});
+
+test('a read through the log adds an entry to the log, and no revision', async (t) => {
+  await using scene = await Scene.start();
+  const reading = t.mock.method(Etcd.prototype, 'readHistory');
+  const { candidacy } = await scene.join('a', { ttlSeconds: 60 });
+  await eventually('it leads', () => candidacy.isLeader());
+  const etcd = reading.mock.calls[0]?.this as Etcd;
+  const before = await etcd.readRaftLog();
+  assert.ok(before !== undefined);
+  await etcd.readHistoryThroughLog(markKey);
+  assert.deepEqual(await etcd.readRaftLog(), { ...before, index: before.index + 1n });
+});
