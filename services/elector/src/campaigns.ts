@@ -3,7 +3,6 @@
  * no more than this, and `elector.ts` adds the member.
  */
 import type { Address, ElectionName } from '@herald/core';
-import { systemClock } from '@herald/member';
 import type { JobInfo, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
@@ -12,6 +11,7 @@ import type { CandidacyOptions } from './campaign/candidacy.ts';
 import { CampaignLoop } from './campaign/campaign-loop.ts';
 import type { CampaignLoopOptions } from './campaign/campaign-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
+import { processClock } from './clock.ts';
 import { defaults } from './config.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { History, raiseLineage } from './history/index.ts';
@@ -21,7 +21,6 @@ import { LastWill } from './last-will/index.ts';
 import { noMeter } from './meter.ts';
 import type { ElectorExtras, ElectorSettings } from './settings.ts';
 import type { Tier } from './tier.ts';
-import { sleep } from './wait.ts';
 import { waitForEtcd } from './wait-for-etcd.ts';
 
 type CampaignsOptions = CampaignLoopOptions & CandidacyOptions;
@@ -92,7 +91,7 @@ export class Campaigns implements AsyncDisposable {
 
   /** See `forgetRuns`. */
   forgetRuns(election: ElectionName): Promise<JobInfo> {
-    return forgetRuns({ ...this.#options, election });
+    return forgetRuns({ ...this.#options, election }, this.#options.clock.dayMs());
   }
 
   /** Steps down everywhere. Waits until etcd has taken all keys back, but no longer than `timeoutMs`. */
@@ -101,7 +100,7 @@ export class Campaigns implements AsyncDisposable {
     const closing = this.#loop.close().then(() => {
       closed.abort();
     });
-    await Promise.race([closing, sleep(timeoutMs, closed.signal)]);
+    await Promise.race([closing, this.#options.clock.sleep(timeoutMs, closed.signal)]);
     if (!closed.signal.aborted) {
       // What is still under way ends by its own deadline, and changes nothing any more.
       this.#options.logger.warn(
@@ -131,7 +130,7 @@ export async function startCampaigns(
 ): Promise<Campaigns> {
   const { cluster, elections, id, join, logger, prefix, ttlSeconds } = settings;
   const { endpoints, waitMs } = settings.etcd;
-  const { beforeStepDown, clock = systemClock, meter = noMeter, random = Math.random } = extras;
+  const { beforeStepDown, clock = processClock, meter = noMeter, random = Math.random } = extras;
   const { signal = new AbortController().signal } = settings;
 
   const lastWill = settings.lastWill
@@ -149,7 +148,8 @@ export async function startCampaigns(
     access: settings.etcd.access,
     callTimeoutMs: settings.etcd.callTimeoutMs,
     random,
-    leaseObserver: lastWill,
+    clock,
+    openChannel: extras.openChannel,
     onUserUnneeded: () => {
       if (hasWarnedOfUser) return;
       hasWarnedOfUser = true;
@@ -170,6 +170,8 @@ export async function startCampaigns(
     logger,
     stateFolder: settings.state,
     stateWaitMs: extras.stateWaitMs,
+    stateDisk: extras.stateDisk,
+    clock,
     tier,
   });
   const pauseKey = new PauseKey({ clusterPath, id, etcd, history, logger });
@@ -178,7 +180,7 @@ export async function startCampaigns(
     await pauseKey.read();
   };
   try {
-    await waitForEtcd(open, { endpoints, logger, random, signal, waitMs });
+    await waitForEtcd(open, { clock, endpoints, logger, random, signal, waitMs });
   } catch (error) {
     etcd[Symbol.dispose]();
     await lastWill?.[Symbol.asyncDispose]();
@@ -192,6 +194,7 @@ export async function startCampaigns(
     etcd,
     health: settings.health,
     history,
+    leaseObserver: extras.leaseObserver ?? lastWill,
     logger,
     meter,
     pauseKey,

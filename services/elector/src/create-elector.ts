@@ -11,6 +11,7 @@ import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { startCampaigns } from './campaigns.ts';
+import { processClock } from './clock.ts';
 import { closeOnSignal } from './close-on-signal.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
@@ -20,7 +21,6 @@ import { checkedEtcdTls, openProtection } from './protection.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './settings.ts';
-import { sleep } from './wait.ts';
 
 /**
  * Starts an elector: it campaigns in its elections and publishes to all nodes who leads. When the promise resolves, it
@@ -141,10 +141,11 @@ const linkPollMs = 10;
  */
 async function waitForRecords(member: Member, { join, signal }: ElectorSettings): Promise<void> {
   if (join.length === 0) return;
-  const late = AbortSignal.timeout(defaults.linkWaitMs);
-  const either = signal === undefined ? late : AbortSignal.any([signal, late]);
-  while (!either.aborted && member.links().length === 0) await sleep(linkPollMs, either);
-  await sleep(defaults.linkSyncMs, either);
+  using late = processClock.timeout(defaults.linkWaitMs, signal);
+  const either = late.signal;
+  while (!either.aborted && member.links().length === 0)
+    await processClock.sleep(linkPollMs, either);
+  await processClock.sleep(defaults.linkSyncMs, either);
 }
 
 /** The one error of this package, for what its parts refuse with errors of their own. */

@@ -2,7 +2,7 @@
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 import type { HealthCheck } from './campaign/health.ts';
-import type { EtcdTls } from './etcd/connection.ts';
+import type { EtcdTls } from './etcd/channel.ts';
 import type { EtcdUser } from './etcd/sign-in.ts';
 import type { ProtectionOptions } from './protection.ts';
 

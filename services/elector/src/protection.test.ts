@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPair } from '@herald/wire';
-import type { EtcdTls } from './etcd/connection.ts';
+import type { EtcdTls } from './etcd/channel.ts';
 import { checkedEtcdTls, openProtection } from './protection.ts';
 import type { ProtectionOptions } from './protection.ts';
 

@@ -26,7 +26,6 @@ import {
 } from '@herald/core';
 import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
 import { defaultNodeId } from '@herald/member';
-import type { LeaseClock } from '@herald/member';
 import {
   parseListenAddress,
   silentLogger,
@@ -38,10 +37,14 @@ import type { ListenAddress } from '@herald/program/embedding';
 import type { PeerIdentity } from '@herald/wire';
 import type { ProfileChange } from './campaign/candidacy.ts';
 import { checkProfile, parsePrefix } from './campaign/candidate.ts';
+import type { LeaseObserver } from './campaign/lease-keeper.ts';
+import type { Clock } from './clock.ts';
 import { defaults, electorLimits } from './config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 import { describeTrouble } from './errors.ts';
+import type { OpenChannel } from './etcd/channel.ts';
 import type { EtcdAccess } from './etcd/connection.ts';
+import type { StateDisk } from './history/index.ts';
 import type { Meter } from './meter.ts';
 import { isPlainObject } from './stored-json.ts';
 
@@ -85,8 +88,12 @@ export interface ElectorExtras {
   /** See `StateFileOptions.waitMs`. */
   readonly stateWaitMs?: number | undefined;
   readonly meter?: Meter;
-  readonly clock?: LeaseClock;
+  /** The simulator's time, chance, etcd, disk and guardian, in the place of this process's. */
+  readonly clock?: Clock;
   readonly random?: Random;
+  readonly openChannel?: OpenChannel;
+  readonly stateDisk?: StateDisk;
+  readonly leaseObserver?: LeaseObserver;
   /** Called with options that were corrected. Default: the logger, else a warning of the process. */
   readonly warn?: Warn;
 }

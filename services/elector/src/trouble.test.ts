@@ -14,7 +14,7 @@ test('an etcd that is away is one line for each kind of error, however many retr
   };
   const logger = createLogger({ name: 'test', level: 'info', destination });
   let nowMs = 0;
-  const trouble = new TroubleLog('campaigning', logger, () => nowMs);
+  const trouble = new TroubleLog('campaigning', logger, { nowMs: () => nowMs });
   for (let retry = 0; retry < 10; retry++) {
     trouble.report(new ElectorError('ETCD_UNREACHABLE', `refused ${retry}`));
     trouble.report(new ElectorError('ETCD_TIMEOUT', `late ${retry}`));

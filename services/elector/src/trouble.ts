@@ -2,7 +2,8 @@
  * What is wrong at present, for `Status` and the log. Retries repeat an error many times, so each kind is logged once, and then
  * that all is over. Trouble that comes and goes is logged now and then.
  */
-import { LogThrottle, systemClock } from '@herald/member';
+import { LogThrottle } from '@herald/member';
+import type { LeaseClock } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 import { describeTrouble, isElectorError } from './errors.ts';
 
@@ -15,10 +16,10 @@ export class TroubleLog {
   #text = '';
 
   /** @param activity What is being attempted: "trouble while …". */
-  constructor(activity: string, logger: Logger, nowMs = () => systemClock.nowMs()) {
+  constructor(activity: string, logger: Logger, clock: LeaseClock) {
     this.#activity = activity;
     this.#logger = logger;
-    this.#throttle = new LogThrottle(nowMs);
+    this.#throttle = new LogThrottle(() => clock.nowMs());
   }
 
   /** The last trouble; empty when all is well. */

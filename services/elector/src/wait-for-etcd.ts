@@ -2,10 +2,12 @@
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import { processClock } from './clock.ts';
+import type { Clock } from './clock.ts';
 import { pace } from './config.ts';
 import { ElectorError, isElectorError } from './errors.ts';
 import { reasonOf } from './etcd/etcd-errors.ts';
-import { sleep, untilAborted } from './wait.ts';
+import { untilAborted } from './wait.ts';
 
 /** A user who looks at a program that does nothing learns within a second what it waits for. */
 const warnAfterMs = 500;
@@ -16,21 +18,23 @@ export interface WaitForEtcdOptions {
   readonly random: Random;
   readonly signal: AbortSignal;
   readonly logger: Logger;
+  /** Default: the clock of this process. */
+  readonly clock?: Clock;
 }
 
 /** @throws ElectorError `ETCD_UNREACHABLE` after `waitMs`, or the reason of `signal`. */
 export async function waitForEtcd(
   open: () => Promise<void>,
-  { endpoints, logger, waitMs, random, signal }: WaitForEtcdOptions,
+  { clock = processClock, endpoints, logger, waitMs, random, signal }: WaitForEtcdOptions,
 ): Promise<void> {
   const backoff = new Backoff({ ...pace.retryBackoff, random });
-  const late = AbortSignal.timeout(waitMs);
-  const either = AbortSignal.any([signal, late]);
+  using late = clock.timeout(waitMs, signal);
+  const either = late.signal;
   const where = endpoints.join(', ');
   let last: { readonly error: unknown; readonly reason: string } | undefined;
-  const warning = setTimeout(() => {
+  const cancelWarning = clock.after(warnAfterMs, () => {
     logger.warn({ endpoints, reason: last?.reason ?? 'no answer yet' }, 'waiting for etcd');
-  }, warnAfterMs);
+  });
   try {
     while (!either.aborted) {
       try {
@@ -41,11 +45,11 @@ export async function waitForEtcd(
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;
         const cause = isElectorError(error) ? (error.cause ?? error) : error;
         last = { error, reason: reasonOf(cause, endpoints[0] ?? '') };
-        await sleep(backoff.nextMs(), either);
+        await clock.sleep(backoff.nextMs(), either);
       }
     }
   } finally {
-    clearTimeout(warning);
+    cancelWarning();
   }
   signal.throwIfAborted();
   throw new ElectorError(

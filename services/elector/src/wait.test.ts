@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sleep, untilAborted } from './wait.ts';
-
-test('a pause ends when its signal aborts, and leaves no listener', async () => {
-  const stop = new AbortController();
-  const paused = sleep(60_000, stop.signal);
-  stop.abort();
-  await paused;
-  await sleep(60_000, stop.signal);
-});
+import { untilAborted } from './wait.ts';
 
 test('a promise is waited for until the signal aborts', async () => {
   const stop = new AbortController();

@@ -1,11 +1,4 @@
-/** How this package waits: always under a signal. */
-import { setTimeout } from 'node:timers/promises';
-import { monotonicNowMs } from '@herald/program/clock';
-
-/** Resolves after `delayMs`, or as soon as `signal` aborts; the caller looks at the signal. */
-export async function sleep(delayMs: number, signal: AbortSignal): Promise<void> {
-  await setTimeout(Math.max(0, delayMs), undefined, { signal }).catch(() => undefined);
-}
+/** How this package waits for what is not a time: always under a signal. `clock.ts` waits for times. */
 
 /** The first to settle of `promise` and the abort of `signal`, which resolves to undefined. */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
@@ -21,21 +14,9 @@ export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promi
   });
 }
 
-/** How long this process may be kept from everything else. */
-const sliceMs = 5;
-
-/** Does it for each, and lets others have their turn in between. */
-export async function inSlices<Item>(
-  items: Iterable<Item>,
-  act: (item: Item) => void,
-): Promise<void> {
-  let sinceMs = monotonicNowMs();
-  for (const item of items) {
-    act(item);
-    if (monotonicNowMs() - sinceMs < sliceMs) continue;
-    await new Promise((resolve) => setImmediate(resolve));
-    sinceMs = monotonicNowMs();
-  }
+/** Its state changes while it is waited for, which the compiler does not see. */
+export function isAborted(signal: AbortSignal): boolean {
+  return signal.aborted;
 }
 
 /** Lets async code wait for "something changed" without events: one promise, replaced at each change. */

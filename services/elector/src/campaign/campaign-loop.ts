@@ -17,7 +17,7 @@ import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import type { Meter } from '../meter.ts';
 import { TroubleLog } from '../trouble.ts';
-import { Changes, inSlices, sleep } from '../wait.ts';
+import { Changes } from '../wait.ts';
 import { Campaign } from './campaign.ts';
 import type { CampaignDriver } from './campaign.ts';
 import type { Profile } from './candidate.ts';
@@ -25,11 +25,12 @@ import { isUrgent } from './decide.ts';
 import { ElectionReader } from './election-reader.ts';
 import type { ElectionsRead } from './election-reader.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
+import type { LeaseKeeperOptions } from './lease-keeper.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
 import type { ReconcilerOptions } from './reconciler.ts';
 
-export interface CampaignLoopOptions extends ReconcilerOptions {
+export interface CampaignLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
   readonly meter: Meter;
 }
 
@@ -59,7 +60,7 @@ export class CampaignLoop implements CampaignDriver {
     this.#options = options;
     this.#due = new Set(profiles.keys());
     this.#reader = new ElectionReader([...profiles.keys()], options);
-    this.#trouble = new TroubleLog('campaigning', logger);
+    this.#trouble = new TroubleLog('campaigning', logger, clock);
     this.#membership = new MembershipCheck(tier, logger, () => clock.nowMs());
     const { cache } = this.#reader;
     this.#all = [...profiles].map(
@@ -200,13 +201,14 @@ export class CampaignLoop implements CampaignDriver {
     // There is no `await` in between: nothing can ask who leads before both are done.
     for (const reconciler of due) reconciler.decide(read);
     const renewed = renewal.status === 'fulfilled' ? renewal.value : undefined;
-    const isRenewed = renewed !== undefined && lease?.renewed(renewed) === true;
+    const isRenewed =
+      lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
 
     const leading = isRenewed ? this.#all.filter(({ bid }) => bid?.isLeading()) : [];
-    await inSlices(due, (reconciler) => {
+    await clock.inSlices(due, (reconciler) => {
       reconciler.act();
     });
-    await inSlices(leading, (campaign) => {
+    await clock.inSlices(leading, (campaign) => {
       campaign.publishRenewal();
     });
     if (isRenewed) for (const campaign of this.#all) await campaign.writeProfile();
@@ -268,7 +270,7 @@ export class CampaignLoop implements CampaignDriver {
       this.#wake = () => {
         woken.abort();
       };
-      await sleep(waitMs, woken.signal);
+      await this.#options.clock.sleep(waitMs, woken.signal);
     }
   }
 
@@ -296,7 +298,7 @@ export class CampaignLoop implements CampaignDriver {
         }
       } catch (error) {
         this.#recordFailure(error);
-        await sleep(backoff.nextMs(), signal);
+        await this.#options.clock.sleep(backoff.nextMs(), signal);
       }
     }
   }

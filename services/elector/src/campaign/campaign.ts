@@ -4,9 +4,9 @@
  * its key is the lowest.
  */
 import type { ElectionName, Leader, Random } from '@herald/core';
-import type { LeaseClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
@@ -38,7 +38,7 @@ export interface CampaignOptions {
   readonly tier: Tier;
   /** If there is one, a campaign stands only after a good answer. */
   readonly health: HealthCheck | undefined;
-  readonly clock: LeaseClock;
+  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }

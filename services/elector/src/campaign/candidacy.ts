@@ -49,7 +49,11 @@ export class Candidacy {
     this.#campaign = campaign;
     this.#loop = loop;
     this.#options = options;
-    this.#healthTrouble = new TroubleLog('checking health', options.logger.child({ election }));
+    this.#healthTrouble = new TroubleLog(
+      'checking health',
+      options.logger.child({ election }),
+      options.clock,
+    );
     this.#job = new ElectionJob({
       ...options,
       election,
@@ -192,7 +196,7 @@ export class Candidacy {
     { to }: { readonly to?: string | undefined } = {},
   ): Promise<EndedLeadership | undefined> {
     const leading = this.#leading;
-    const { beforeStepDown, clusterPath, tier } = this.#options;
+    const { beforeStepDown, clusterPath } = this.#options;
     if (leading === undefined) return undefined;
     const ended = await this.#job.holdBack(async () => {
       if (to !== undefined) {
@@ -204,7 +208,7 @@ export class Candidacy {
       return this.#campaign.stepDown(reason);
     });
     if (to === undefined || ended === undefined) return ended;
-    return { ...ended, successor: await successorOf(tier, this.election, ended.epoch) };
+    return { ...ended, successor: await successorOf(this.#options, this.election, ended.epoch) };
   }
 
   /**
@@ -237,13 +241,13 @@ export class Candidacy {
    * wait, when one of them leads.
    */
   async reconsider(): Promise<void> {
-    const { beforeStepDown, pauseKey, tier } = this.#options;
+    const { beforeStepDown, pauseKey } = this.#options;
     const leading = this.#leading;
     if (pauseKey.isSet && leading !== undefined) await beforeStepDown?.();
     this.#campaign.reconsider();
     while (pauseKey.isSet && this.state === 'joining') await this.#campaign.changed();
     if (leading?.isLeading() === false && this.line.length > 0) {
-      await successorOf(tier, this.election, leading.epoch);
+      await successorOf(this.#options, this.election, leading.epoch);
     }
   }
 
@@ -268,10 +272,11 @@ export class Candidacy {
   }
 
   async #keepCheckingHealth(): Promise<void> {
-    const { health } = this.#options;
+    const { clock, health } = this.#options;
     const service = () => ({ election: this.election, address: this.profile.address });
     const { closing } = this.#campaign;
-    for await (const problem of healthOf(health, service, this.#healthTrouble, closing)) {
+    const trouble = this.#healthTrouble;
+    for await (const problem of healthOf(health, service, { clock, trouble }, closing)) {
       this.#campaign.setHealth(problem);
     }
   }

@@ -4,11 +4,11 @@
  * candidates can lead. They notice it as they notice every loss of their key. Then the leader steps down.
  */
 import type { ElectionName, NodeId } from '@herald/core';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { Tier } from '../tier.ts';
-import { sleep } from '../wait.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
@@ -52,15 +52,15 @@ export function candidatesBefore(
 
 /** Who leads after that epoch, as soon as the tier knows; undefined: nobody within 4 s. */
 export async function successorOf(
-  tier: Tier,
+  { clock, tier }: { readonly clock: Clock; readonly tier: Tier },
   election: ElectionName,
   epoch: bigint,
 ): Promise<NodeId | undefined> {
-  const late = AbortSignal.timeout(pace.successorMs);
-  while (!late.aborted) {
+  using late = clock.timeout(pace.successorMs);
+  while (!late.signal.aborted) {
     const record = tier.leader(election)?.sealed.record;
     if (record?.kind === 'leader' && record.version.epoch > epoch) return record.leader.id;
-    await sleep(pace.successorPollMs, late);
+    await clock.sleep(pace.successorPollMs, late.signal);
   }
   return undefined;
 }

@@ -3,10 +3,11 @@
  * process, so only several in a row count. A service that was unfit has to give several good answers, so that one which comes
  * and goes does not take the leadership with it each time.
  */
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { TroubleLog } from '../trouble.ts';
-import { sleep, untilAborted } from '../wait.ts';
+import { isAborted, untilAborted } from '../wait.ts';
 
 /** The service that is asked about. */
 export interface CheckedService {
@@ -35,16 +36,19 @@ export class NoAnswer extends Error {}
 export async function* healthOf(
   check: HealthCheck | undefined,
   service: () => CheckedService,
-  trouble: TroubleLog,
+  { clock, trouble }: { readonly clock: Clock; readonly trouble: TroubleLog },
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
-  const { answersToReturn, intervalMs, silencesMax } = pace.health;
+  const { answersToReturn, intervalMs, silencesMax, timeoutMs } = pace.health;
   let isFit = false;
   let problem: ElectorError | undefined;
   let [answers, answersNeeded, silences] = [0, 1, 0];
   while (check !== undefined && !signal.aborted) {
-    const next = sleep(intervalMs, signal);
-    const found = await ask(check, service());
+    const next = clock.sleep(intervalMs, signal);
+    // Not disposed of: what the check has left open is aborted, too.
+    const late = clock.timeout(timeoutMs, signal);
+    const found = await ask(check, service(), late.signal);
+    if (isAborted(signal)) return;
     if (found === undefined) {
       [answers, silences] = [answers + 1, 0];
       if (answers >= answersNeeded) isFit = true;
@@ -69,9 +73,12 @@ interface FailedCheck {
   readonly isSilence: boolean;
 }
 
-async function ask(check: HealthCheck, service: CheckedService): Promise<FailedCheck | undefined> {
+async function ask(
+  check: HealthCheck,
+  service: CheckedService,
+  signal: AbortSignal,
+): Promise<FailedCheck | undefined> {
   const { timeoutMs } = pace.health;
-  const signal = AbortSignal.timeout(timeoutMs);
   const finding = (detail: string, isSilence: boolean): FailedCheck => {
     return { problem: new ElectorError('UNHEALTHY', detail), isSilence };
   };

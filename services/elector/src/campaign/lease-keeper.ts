@@ -3,14 +3,25 @@
  * lease, and gives back what is over, since successors wait for that.
  */
 import { pace } from '../config.ts';
-import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
+import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
 import type { Campaign, CampaignOptions } from './campaign.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from './lease.ts';
 import type { Renewal } from './lease.ts';
 
+/** Knows of every lease that this process holds: a last will does. */
+export interface LeaseObserver {
+  /** @param untilMs When a leader with this lease has to end, on the clock. */
+  keep(leaseId: bigint, untilMs: number, route: LeaseRoute): void;
+  drop(leaseId: bigint): void;
+}
+
+export interface LeaseKeeperOptions extends CampaignOptions {
+  readonly leaseObserver: LeaseObserver | undefined;
+}
+
 export class LeaseKeeper {
-  readonly #options: CampaignOptions;
+  readonly #options: LeaseKeeperOptions;
   readonly #campaigns: readonly Campaign[];
   readonly #cache: ElectionCache;
   readonly #ttlMs: number;
@@ -21,7 +32,7 @@ export class LeaseKeeper {
   #stuckSinceMs: number | undefined;
   #hasWarnedOfTtl = false;
 
-  constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: CampaignOptions) {
+  constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: LeaseKeeperOptions) {
     this.#campaigns = campaigns;
     this.#cache = cache;
     this.#options = options;
@@ -60,6 +71,7 @@ export class LeaseKeeper {
       for (const leaseId of this.#lapsed) {
         const revision = await etcd.revoke(leaseId, this.#limits);
         this.#lapsed.delete(leaseId);
+        this.#options.leaseObserver?.drop(leaseId);
         for (const { key } of this.#keysOn(leaseId)) {
           this.#cache.applyChange({ key, revision, isDeleted: true });
         }
@@ -82,6 +94,13 @@ export class LeaseKeeper {
   /** @throws ElectorError `LEASE_LOST` */
   async renew({ id }: Lease, sentAtMs: number): Promise<Renewal> {
     return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };
+  }
+
+  /** Lets a renewal count. @returns false when it came too late */
+  extend(lease: Lease, renewal: Renewal): boolean {
+    if (!lease.renewed(renewal)) return false;
+    this.#tellObserver(lease);
+    return true;
   }
 
   /**
@@ -109,6 +128,7 @@ export class LeaseKeeper {
     const sentAtMs = clock.nowMs();
     const granted = await etcd.grant(ttlSeconds);
     this.#lease = new Lease(granted, sentAtMs, clock);
+    this.#tellObserver(this.#lease);
     const { ttlMs } = granted;
     if (ttlMs > this.#ttlMs && !this.#hasWarnedOfTtl) {
       this.#hasWarnedOfTtl = true;
@@ -118,6 +138,11 @@ export class LeaseKeeper {
       logger.warn({ askedMs: this.#ttlMs, grantedMs: ttlMs }, text);
     }
     return this.#lease;
+  }
+
+  #tellObserver({ id, untilMs }: Lease): void {
+    const { etcd, leaseObserver } = this.#options;
+    leaseObserver?.keep(id, untilMs, etcd.leaseRoute);
   }
 
   #keysOn(leaseId: bigint): readonly EtcdKey[] {

@@ -2,13 +2,22 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
+import { Clock, processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { Lease, Bid } from './lease.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };
 
+/** The test sets its time. Its timers are real. */
+class SetClock extends Clock {
+  atMs = 0;
+  nowMs = () => this.atMs;
+  dayMs = () => this.atMs;
+  after = (delayMs: number, then: () => void) => processClock.after(delayMs, then);
+}
+
 function hold(t: TestContext | undefined, ttlMs = 3_000) {
-  const clock = { atMs: 0, nowMs: () => clock.atMs };
+  const clock = new SetClock();
   const ends: string[] = [];
   const lease = new Lease({ leaseId: 0xabcn, ttlMs }, 0, clock);
   const newPlace = () => new Bid(lease, (_, reason, before) => ends.push(`${before}: ${reason}`));

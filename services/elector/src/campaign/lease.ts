@@ -10,7 +10,7 @@
  */
 import { assert } from '@herald/core';
 import type { Version } from '@herald/core';
-import type { LeaseClock } from '@herald/member';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
@@ -45,15 +45,15 @@ export class Lease {
   readonly id: bigint;
   /** As granted. */
   readonly ttlMs: number;
-  readonly clock: LeaseClock;
+  readonly clock: Clock;
   readonly #bids = new Set<Bid>();
   #hasEnded = false;
   #endsAtMs = -Infinity;
   #untilMs = -Infinity;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer = (): void => undefined;
 
   /** @param sentAtMs When the lease was asked for. */
-  constructor({ leaseId, ttlMs }: GrantedLease, sentAtMs: number, clock: LeaseClock) {
+  constructor({ leaseId, ttlMs }: GrantedLease, sentAtMs: number, clock: Clock) {
     this.id = leaseId;
     this.ttlMs = ttlMs;
     this.clock = clock;
@@ -108,7 +108,7 @@ export class Lease {
   end(ending: Ending): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    clearTimeout(this.#timer);
+    this.#cancelTimer();
     for (const bid of [...this.#bids]) bid.end(ending);
   }
 
@@ -130,9 +130,9 @@ export class Lease {
   /** Ends the lease at its deadline even if `isHeld` is not called, so that signals abort in time. */
   #armTimer(): void {
     const delayMs = Math.max(1, Math.ceil(this.remainingMs()));
-    this.#timer = setTimeout(() => {
+    this.#cancelTimer = this.clock.after(delayMs, () => {
       if (this.isHeld()) this.#armTimer();
-    }, delayMs);
+    });
   }
 }
 

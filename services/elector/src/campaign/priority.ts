@@ -4,11 +4,10 @@
  * moves this way at most once in that time, and never to a candidate that is crash-looping.
  */
 import type { NodeId } from '@herald/core';
-import type { LeaseClock } from '@herald/member';
 import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
-import { sleep } from '../wait.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /** Since when candidates stand in line, by the create revision of their keys. */
@@ -59,7 +58,7 @@ export interface LeadingCandidacy {
 export async function handOverToPreferred(
   { priority, leaderships, line, handOver }: LeadingCandidacy,
   delayMs: number,
-  { clock, logger }: { readonly clock: LeaseClock; readonly logger: Logger },
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
   for await (const { signal } of leaderships) {
     let standing: StandbySince = new Map();
@@ -74,7 +73,7 @@ export async function handOverToPreferred(
           logger[level]({ favourite, reason: describeTrouble(error) }, 'not handed over yet');
         });
       }
-      await sleep(pace.preferIntervalMs(delayMs), signal);
+      await clock.sleep(pace.preferIntervalMs(delayMs), signal);
     }
   }
 }

@@ -4,6 +4,7 @@ import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError } from '@herald/program';
 import type { JobInfo } from '@herald/wire';
 import { formatClusterPath } from '../campaign/candidate.ts';
+import { processClock } from '../clock.ts';
 import { defaults } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -28,7 +29,7 @@ export async function readOrForgetRuns(
   });
   const asked = { clusterPath: formatClusterPath(options.prefix, cluster), election, etcd };
   try {
-    return await (forget ? forgetRuns(asked) : readJobInfo(asked));
+    return await (forget ? forgetRuns(asked, processClock.dayMs()) : readJobInfo(asked));
   } catch (error) {
     if (!isElectorError(error)) throw error;
     const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_TIMEOUT');

@@ -12,11 +12,11 @@ import {
 } from '@herald/program';
 import type { OptionProblem, ParsedOptions } from '@herald/program';
 import type { Candidacy } from '../campaign/candidacy.ts';
+import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { parseStandby, Runner } from '../run/index.ts';
-import { sleep } from '../wait.ts';
 import { serveElector } from './elector-command.ts';
 import { campaignOptions, checkCampaignOptions } from './elector-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
@@ -165,6 +165,7 @@ export const runCommand = defineCommand({
 
 /** Whether another elector leads, as soon as this one is a candidate. */
 async function isBehind(candidacy: Candidacy, signal: AbortSignal): Promise<boolean> {
-  while (!signal.aborted && candidacy.place === 0) await sleep(pace.successorPollMs, signal);
+  while (!signal.aborted && candidacy.place === 0)
+    await processClock.sleep(pace.successorPollMs, signal);
   return candidacy.place > 1;
 }

@@ -6,8 +6,6 @@
  * leader and its renewal.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
-import { monotonicNowMs } from '@herald/program/clock';
-import { pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { toRaftLog } from './connection.ts';
 import type { RaftLog } from './connection.ts';
@@ -75,29 +73,21 @@ export interface LeaseLife {
   readonly ttlMs: number;
 }
 
-/** Knows of every lease that this process holds: a last will does. */
-export interface LeaseObserver {
-  /** @param untilMs When a leader with this lease has to end, on the monotonic clock. */
-  keep(
-    leaseId: bigint,
-    untilMs: number,
-    reached: { readonly endpoint: string; readonly token: string },
-  ): void;
-  drop(leaseId: bigint): void;
+/** Where a lease was granted or renewed last, and the token that was shown there. */
+export interface LeaseRoute {
+  readonly endpoint: string;
+  readonly token: string;
 }
 
 export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
   readonly onCall?: (connection: 'data' | 'lease', outcome: 'ok' | 'failed') => void;
-  readonly leaseObserver?: LeaseObserver | undefined;
 }
 
 export class Etcd implements Disposable {
   readonly #data: EtcdSession;
   readonly #leases: EtcdSession;
-  readonly #leaseObserver: LeaseObserver | undefined;
 
-  constructor({ onCall, leaseObserver, ...options }: EtcdClientOptions) {
-    this.#leaseObserver = leaseObserver;
+  constructor({ onCall, ...options }: EtcdClientOptions) {
     const open = (connection: 'data' | 'lease'): EtcdSession =>
       new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) });
     this.#data = open('data');
@@ -152,7 +142,11 @@ export class Etcd implements Disposable {
     const what = "asking how far etcd's log has come";
     const limits = { anyCluster: true };
     return toRaftLog(
-      await this.#data.call(what, (connection, options) => connection.status(options), limits),
+      await this.#data.call(
+        what,
+        (connection, untilMs) => connection.call('status', {}, untilMs),
+        limits,
+      ),
     );
   }
 
@@ -274,14 +268,10 @@ export class Etcd implements Disposable {
   }
 
   async grant(ttlSeconds: number): Promise<GrantedLease> {
-    const sentAtMs = monotonicNowMs();
-    const response = await this.#leases.call('granting a lease', (connection, options) =>
-      grantLease(connection, ttlSeconds, options),
+    const response = await this.#leases.call('granting a lease', (connection, untilMs) =>
+      grantLease(connection, ttlSeconds, untilMs),
     );
-    const leaseId = BigInt(response.ID);
-    const ttlMs = response.TTL * 1_000;
-    this.#keep(leaseId, sentAtMs, ttlMs);
-    return { leaseId, ttlMs };
+    return { leaseId: BigInt(response.ID), ttlMs: response.TTL * 1_000 };
   }
 
   /**
@@ -291,23 +281,20 @@ export class Etcd implements Disposable {
    * @throws ElectorError `LEASE_LOST` when etcd does not know it any more
    */
   async renew(leaseId: bigint, limits?: CallLimits): Promise<number> {
-    const sentAtMs = monotonicNowMs();
     const response = await this.#leases.call(
       'renewing a lease',
-      (connection, options) => renewLease(connection, leaseId, options),
+      (connection, untilMs) => renewLease(connection, leaseId, untilMs),
       limits,
     );
     const ttlMs = response.TTL * 1_000;
-    if (ttlMs > 0) {
-      this.#keep(leaseId, sentAtMs, ttlMs);
-      return ttlMs;
-    }
+    if (ttlMs > 0) return ttlMs;
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
-  #keep(leaseId: bigint, sentAtMs: number, ttlMs: number): void {
-    const untilMs = sentAtMs + ttlMs - pace.marginMs(ttlMs);
-    this.#leaseObserver?.keep(leaseId, untilMs, this.#leases.connect());
+  /** For a last will. */
+  get leaseRoute(): LeaseRoute {
+    const { endpoint, token } = this.#leases.connect();
+    return { endpoint, token };
   }
 
   /**
@@ -319,14 +306,13 @@ export class Etcd implements Disposable {
     try {
       const response = await this.#leases.call(
         'revoking a lease',
-        ({ leases }, options) => leases.leaseRevoke({ ID: leaseId.toString() }, options),
+        (connection, untilMs) =>
+          connection.call('leaseRevoke', { ID: leaseId.toString() }, untilMs),
         limits,
       );
-      this.#leaseObserver?.drop(leaseId);
       return BigInt(response.header.revision);
     } catch (error) {
       if (!isElectorError(error, 'LEASE_LOST')) throw error;
-      this.#leaseObserver?.drop(leaseId);
       return 0n;
     }
   }
@@ -334,7 +320,8 @@ export class Etcd implements Disposable {
   async life(leaseId: bigint, limits?: CallLimits): Promise<LeaseLife> {
     const { header, TTL, grantedTTL } = await this.#leases.call(
       'asking what is left of a lease',
-      ({ leases }, options) => leases.leaseTimeToLive({ ID: leaseId.toString() }, options),
+      (connection, untilMs) =>
+        connection.call('leaseTimeToLive', { ID: leaseId.toString() }, untilMs),
       limits,
     );
     const remainingMs = Math.max(0, Number(TTL)) * 1_000;
@@ -370,9 +357,9 @@ export class Etcd implements Disposable {
     const success = [{ request_range: { key: Buffer.from(markKey) } }, ...ranges];
     const { header, responses, raftLog, isStatusRefused } = await this.#data.call(
       what,
-      async (connection, options) => {
-        const reading = connection.kv.txn({ compare: [], success, failure }, options);
-        const [response, raftLog] = await Promise.all([reading, connection.raftLog(options)]);
+      async (connection, untilMs) => {
+        const reading = connection.call('txn', { compare: [], success, failure }, untilMs);
+        const [response, raftLog] = await Promise.all([reading, connection.raftLog(untilMs)]);
         const [marked] = response.responses[0]?.response_range.kvs ?? [];
         const isBehind = raftLog && marked && raftLog.revision < BigInt(marked.mod_revision);
         if (isBehind) connection.askRaftLogAgain();
@@ -401,7 +388,11 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
   ) {
     const request = { compare, success, failure };
-    return this.#data.call(what, ({ kv }, options) => kv.txn(request, options), limits);
+    return this.#data.call(
+      what,
+      (connection, untilMs) => connection.call('txn', request, untilMs),
+      limits,
+    );
   }
 }
 

@@ -7,9 +7,6 @@
  * lease ends seconds before its holder expects it. Behind a proxy, etcd is asked what is left of the lease. It answers in whole
  * seconds, rounded down, so the lease is one second longer than the TTL that is returned.
  */
-import type { CallOptions } from '@grpc/grpc-js';
-import type { ILeaseKeepAliveResponse } from 'etcd3';
-import { ElectorError } from '../errors.ts';
 import type { EtcdConnection } from './connection.ts';
 import type { RawHeader } from './session.ts';
 
@@ -25,36 +22,22 @@ export interface LeaseAnswer {
 export async function grantLease(
   connection: EtcdConnection,
   ttlSeconds: number,
-  options: CallOptions,
+  untilMs: number,
 ): Promise<LeaseAnswer> {
-  const spare = (await connection.isProxy(options)) ? proxySeconds : 0;
-  const answer = await connection.leases.leaseGrant({ TTL: ttlSeconds + spare }, options);
+  const spare = (await connection.isProxy(untilMs)) ? proxySeconds : 0;
+  const answer = await connection.call('leaseGrant', { TTL: ttlSeconds + spare }, untilMs);
   return { ...answer, TTL: Number(answer.TTL) - spare };
 }
 
-/**
- * etcd3's own `Lease` renews by itself from the grant on, and notices a loss only after twice the TTL, on the wall clock. So
- * each renewal is a stream of its own, with one request, one answer and a deadline.
- */
 export async function renewLease(
   connection: EtcdConnection,
   leaseId: bigint,
-  options: CallOptions,
+  untilMs: number,
 ): Promise<LeaseAnswer> {
   const request = { ID: leaseId.toString() };
-  const stream = await connection.leases.leaseKeepAlive(options);
-  const answer = await new Promise<ILeaseKeepAliveResponse>((resolve, reject) => {
-    stream.on('data', resolve);
-    stream.on('error', reject);
-    stream.on('end', () => {
-      reject(new ElectorError('ETCD_UNREACHABLE', 'etcd ended a renewal without an answer'));
-    });
-    stream.write(request);
-  }).finally(() => {
-    stream.end();
-  });
-  const { header, ID, TTL } = (await connection.isProxy(options))
-    ? await connection.leases.leaseTimeToLive(request, options)
+  const answer = await connection.call('leaseKeepAlive', request, untilMs);
+  const { header, ID, TTL } = (await connection.isProxy(untilMs))
+    ? await connection.call('leaseTimeToLive', request, untilMs)
     : answer;
   return { header, ID, TTL: Number(TTL) };
 }

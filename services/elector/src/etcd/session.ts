@@ -10,15 +10,17 @@
  * Also the one place that sees every answer's header, and so notices when it comes from another
  * cluster than before.
  */
-import type { CallOptions } from '@grpc/grpc-js';
 import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { processClock } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
+import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';
 import type { EtcdAccess } from './connection.ts';
 import { fromEtcd, isConnectionTrouble, refusalKindOf } from './etcd-errors.ts';
+import { openGrpcChannel } from './grpc-channel.ts';
 import { SignIn } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
@@ -42,6 +44,10 @@ export interface EtcdSessionOptions {
   /** No answer after this many milliseconds is an error; each call can ask for less. */
   readonly callTimeoutMs: number;
   readonly random: Random;
+  /** Default: the clock of this process. */
+  readonly clock?: Clock | undefined;
+  /** Default: gRPC. */
+  readonly openChannel?: OpenChannel | undefined;
   /** Called when there is a user, and etcd wants none. */
   readonly onUserUnneeded?: () => void;
   /** Called after every call, for metrics. */
@@ -56,6 +62,7 @@ export interface CallLimits {
 }
 
 export class EtcdSession implements Disposable {
+  readonly clock: Clock;
   readonly #options: EtcdSessionOptions;
   readonly #signIn: SignIn | undefined;
   #endpointIndex: number;
@@ -69,8 +76,9 @@ export class EtcdSession implements Disposable {
   constructor(options: EtcdSessionOptions) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
     this.#options = options;
-    const { access, onUserUnneeded: onUnneeded, random } = options;
-    if (access?.user) this.#signIn = new SignIn({ user: access.user, random, onUnneeded });
+    const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
+    this.clock = clock;
+    if (access?.user) this.#signIn = new SignIn({ user: access.user, clock, random, onUnneeded });
     // Electors that all start at the first endpoint would lean on one etcd member.
     this.#endpointIndex = Math.floor(options.random() * options.endpoints.length);
   }
@@ -87,7 +95,7 @@ export class EtcdSession implements Disposable {
    */
   async call<Response extends { readonly header: RawHeader }>(
     what: string,
-    perform: (connection: EtcdConnection, options: CallOptions) => Promise<Response>,
+    perform: (connection: EtcdConnection, untilMs: number) => Promise<Response>,
     { timeoutMs = Infinity, anyCluster = false }: CallLimits = {},
   ): Promise<Response> {
     const connection = this.connect();
@@ -95,8 +103,7 @@ export class EtcdSession implements Disposable {
     let token: string | undefined;
     const attempt = async (): Promise<Response> => {
       token = await connection.signIn(limitMs);
-      // eslint-disable-next-line no-restricted-properties -- gRPC takes it so, and makes a timer of it
-      return perform(connection, { deadline: Date.now() + limitMs });
+      return perform(connection, this.clock.nowMs() + limitMs);
     };
     try {
       const response = await attempt().catch((error: unknown) => {
@@ -120,9 +127,10 @@ export class EtcdSession implements Disposable {
     const endpoint = this.#options.endpoints[this.#endpointIndex];
     assert(endpoint !== undefined, 'the endpoint index is within the list');
     if (this.#connection === undefined) {
-      const tls = this.#options.access?.tls?.();
-      this.#connection = new EtcdConnection(endpoint, tls, this.#signIn);
-      this.#openingSinceMs = monotonicNowMs();
+      const { access, openChannel = openGrpcChannel } = this.#options;
+      const [clock, signIn, tls] = [this.clock, this.#signIn, access?.tls?.()];
+      this.#connection = new EtcdConnection({ clock, endpoint, openChannel, signIn, tls });
+      this.#openingSinceMs = this.clock.nowMs();
     }
     return this.#connection;
   }
@@ -180,7 +188,7 @@ export class EtcdSession implements Disposable {
 
   /** Whether a connection that was made then, and has not answered yet, is to have more time for it. */
   #isToBeAwaited(sinceMs: number): boolean {
-    return monotonicNowMs() - sinceMs < pace.openingPatienceMs(this.#unansweredCount);
+    return this.clock.nowMs() - sinceMs < pace.openingPatienceMs(this.#unansweredCount);
   }
 
   #giveUp(connection: EtcdConnection): void {

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
@@ -20,6 +20,7 @@ export interface EtcdUser {
 export interface SignInOptions {
   /** Asked before each attempt, so that what was replaced counts. */
   readonly user: () => EtcdUser;
+  readonly clock: Clock;
   readonly random: Random;
   /** Called when etcd has authentication switched off. */
   readonly onUnneeded?: (() => void) | undefined;
@@ -56,7 +57,8 @@ export class SignIn {
     const user = { ...this.#options.user() };
     const isReplaced = !isDeepStrictEqual(user, this.#user);
     if (isReplaced) this.#backoff.reset();
-    else if (this.#refused && monotonicNowMs() < this.#refused.untilMs) throw this.#refused.error;
+    else if (this.#refused && this.#options.clock.nowMs() < this.#refused.untilMs)
+      throw this.#refused.error;
     this.#user = user;
     this.#isProven = false;
     this.#refused = undefined;
@@ -99,6 +101,6 @@ export class SignIn {
 
   /** A token that is refused before any call was answered is as bad as none. */
   #holdBack(error: unknown): void {
-    this.#refused = { error, untilMs: monotonicNowMs() + this.#backoff.nextMs() };
+    this.#refused = { error, untilMs: this.#options.clock.nowMs() + this.#backoff.nextMs() };
   }
 }

@@ -3,10 +3,9 @@
  * and hides how long it was away. This one throws at the first error, cancellation or compaction, and its
  * caller reads again and watches from there.
  */
-import { on } from 'node:events';
-import type { EventEmitter } from 'node:events';
 import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
+import { isAborted } from '../wait.ts';
 import type { EtcdSession } from './session.ts';
 
 /** A key was put or deleted. Its value has to be read. */
@@ -32,33 +31,21 @@ export async function* watchPrefixes(
   const connection = session.connect();
   const what = `watching ${prefixes.length === 1 ? (prefixes[0] ?? '') : 'elections'}`;
   // The stream has no deadline, since a quiet watch is a good one; but its creation must be answered.
-  const late = new AbortController();
-  const timer = setTimeout(() => {
-    late.abort(new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`));
-  }, session.callTimeoutMs);
-  let end = (): void => undefined;
+  const over = new AbortController();
+  const stop = (): void => {
+    over.abort();
+  };
+  signal.addEventListener('abort', stop);
+  const cancelTimer = session.clock.after(session.callTimeoutMs, () => {
+    over.abort(new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`));
+  });
   try {
     await connection.signIn(session.callTimeoutMs);
-    const stream = connection.hold(await connection.watches.watch());
-    end = () => {
-      connection.release(stream);
-      // etcd3 closes all channels of the connection if a stream fails that is still writable (`watch` in its `rpc.ts`).
-      stream.end();
-      stream.cancel();
-    };
-    // Stays for good: a stream that is cancelled emits an error after the other listeners are gone.
-    stream.on('error', () => undefined);
-    const answers = on(stream as unknown as EventEmitter, 'data', {
-      signal: AbortSignal.any([signal, late.signal]),
-      close: ['end'],
-    }) as AsyncIterable<[IWatchResponse]>;
-    for (const prefix of prefixes) {
-      const range = { ...prefixRange(prefix), start_revision: startRevision.toString() };
-      stream.write({ create_request: range });
-    }
+    const start = { start_revision: startRevision.toString() };
+    const requests = prefixes.map((prefix) => ({ ...prefixRange(prefix), ...start }));
     let missing = prefixes.length;
-    for await (const [answer] of answers) {
-      if (answer.created && --missing === 0) clearTimeout(timer);
+    for await (const answer of connection.watch(requests, over.signal)) {
+      if (answer.created && --missing === 0) cancelTimer();
       session.checkHeader(connection, answer.header);
       if (answer.canceled) throw new ElectorError('WATCH_ENDED', `${what}: ${reasonOf(answer)}`);
       if (answer.events.length > 0) yield answer.events.map(toChange);
@@ -66,16 +53,11 @@ export async function* watchPrefixes(
     throw new ElectorError('WATCH_ENDED', `${what}: etcd ended it`);
   } catch (thrown) {
     if (isAborted(signal)) return;
-    throw session.failed(connection, late.signal.aborted ? late.signal.reason : thrown, what);
+    throw session.failed(connection, over.signal.aborted ? over.signal.reason : thrown, what);
   } finally {
-    clearTimeout(timer);
-    end();
+    cancelTimer();
+    signal.removeEventListener('abort', stop);
   }
-}
-
-/** Its state changes while it is waited for, which the compiler does not see. */
-function isAborted(signal: AbortSignal): boolean {
-  return signal.aborted;
 }
 
 function toChange({ type, kv }: IWatchResponse['events'][number]): KeyChange {

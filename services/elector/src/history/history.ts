@@ -12,13 +12,14 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
 import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, HistoryRead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { Tier } from '../tier.ts';
-import { sleep } from '../wait.ts';
 import { formatLostMark, formatMark, judgeHistory, markKey, readMark } from './judge.ts';
 import type { AcceptedHistory, HistoryVerdict, KnownBefore, KnownHistory } from './judge.ts';
+import type { StateDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 
 export interface HistoryOptions {
@@ -33,6 +34,8 @@ export interface HistoryOptions {
   /** Folder that keeps for the next start how far etcd had come. Undefined: a restart forgets. */
   readonly stateFolder: string | undefined;
   readonly stateWaitMs?: number | undefined;
+  readonly stateDisk?: StateDisk | undefined;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -61,10 +64,18 @@ export class History {
   #hasWarnedOfStatus = false;
 
   constructor(options: HistoryOptions) {
-    const { clusterPath, id, logger, stateFolder: folder, stateWaitMs: waitMs } = options;
+    const {
+      clock,
+      clusterPath,
+      id,
+      logger,
+      stateDisk: disk,
+      stateFolder: folder,
+      stateWaitMs: waitMs,
+    } = options;
     this.#options = options;
     if (folder !== undefined) {
-      this.#stateFile = new StateFile({ folder, clusterPath, id, logger, waitMs });
+      this.#stateFile = new StateFile({ clock, clusterPath, disk, folder, id, logger, waitMs });
     }
     this.markKey = markKey(options.clusterPath);
     this.elections = options.elections;
@@ -218,7 +229,7 @@ export class History {
     const first = await etcd.readHistory(this.markKey);
     if (judgeHistory(first, before).kind === 'unmarked') {
       if (foundingDelayMs > 0) {
-        await sleep(foundingDelayMs, signal ?? new AbortController().signal);
+        await this.#options.clock.sleep(foundingDelayMs, signal);
         return this.open(0, signal);
       }
       // Another elector may be first, and then its mark counts.

@@ -6,3 +6,4 @@ export { History } from './history.ts';
 export { lineageMax, markKey, readMark } from './judge.ts';
 export { raiseLineage } from './raise.ts';
 export type { RaiseAnswer } from './raise.ts';
+export type { StateDisk } from './state-disk.ts';

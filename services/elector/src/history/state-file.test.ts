@@ -7,6 +7,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { patienceMs } from '@herald/testbed';
+import { processClock } from '../clock.ts';
 import { StateFile } from './state-file.ts';
 
 let home: string;
@@ -24,7 +25,14 @@ const known = (revision: bigint, lineage = 0) => ({ clusterId: '7', lineage, rev
 function stateOf(id: string, { folder = join(home, 'state'), clusterPath = 'herald/test' } = {}) {
   const destination = { write: (line: string) => (log += line) };
   const logger = createLogger({ name: 'test', level: 'info', destination });
-  return new StateFile({ folder, clusterPath, id: parseNodeId(id), logger, waitMs: patienceMs });
+  return new StateFile({
+    clock: processClock,
+    folder,
+    clusterPath,
+    id: parseNodeId(id),
+    logger,
+    waitMs: patienceMs,
+  });
 }
 
 test('what was written is known to the next process; the folder is made', async () => {

@@ -15,22 +15,27 @@
  * If the folder cannot be used, the elector leads all the same. The log says so, and the next write tries again.
  */
 import { createHash } from 'node:crypto';
-import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../stored-json.ts';
 import { untilAborted } from '../wait.ts';
 import type { KnownHistory } from './judge.ts';
+import { realDisk } from './state-disk.ts';
+import type { StateDisk } from './state-disk.ts';
 
 export interface StateFileOptions {
   readonly folder: string;
   /** What all keys of the cluster lie under in etcd. */
   readonly clusterPath: string;
   readonly id: NodeId;
+  readonly clock: Clock;
   readonly logger: Logger;
+  /** Default: the real one. */
+  readonly disk?: StateDisk | undefined;
   /** How long a write is waited for. Default: `pace.stateWaitMs`. */
   readonly waitMs?: number | undefined;
 }
@@ -40,6 +45,7 @@ const format = 1;
 
 export class StateFile {
   readonly #options: StateFileOptions;
+  readonly #disk: StateDisk;
   /** What the files of this cluster end with: electors of two clusters can have the same id. */
   readonly #suffix: string;
   #written: KnownHistory | undefined;
@@ -50,6 +56,7 @@ export class StateFile {
 
   constructor(options: StateFileOptions) {
     this.#options = options;
+    this.#disk = options.disk ?? realDisk;
     const hash = createHash('sha256').update(options.clusterPath).digest('hex');
     this.#suffix = `.${hash.slice(0, 8)}.json`;
   }
@@ -59,7 +66,7 @@ export class StateFile {
     const { folder } = this.#options;
     let newest: KnownHistory | undefined;
     try {
-      const names = (await readdir(folder)).filter((name) => name.endsWith(this.#suffix));
+      const names = (await this.#disk.list(folder)).filter((name) => name.endsWith(this.#suffix));
       for (const name of names) {
         const known = await this.#readOne(join(folder, name));
         if (known !== undefined && !covers(newest, known)) newest = known;
@@ -79,12 +86,12 @@ export class StateFile {
   /** Resolves when that is on the disk, or cannot be written; never rejects. */
   async write(known: KnownHistory): Promise<void> {
     if (!covers(this.#next, known)) this.#next = known;
-    const { waitMs = pace.stateWaitMs } = this.#options;
-    const late = AbortSignal.timeout(waitMs);
+    const { clock, waitMs = pace.stateWaitMs } = this.#options;
+    using late = clock.timeout(waitMs);
     while (!this.has(known.lineage, known.revision)) {
       // One that is under way may have begun with less.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
-      const isWritten = await untilAborted(this.#writing, late);
+      const isWritten = await untilAborted(this.#writing, late.signal);
       if (isWritten === undefined) this.#logFailure(new Error(`no write within ${waitMs} ms`));
       if (isWritten !== true) return;
     }
@@ -96,8 +103,7 @@ export class StateFile {
     const { clusterPath: cluster, folder, id, logger } = this.#options;
     const content = { herald: format, cluster, ...next, revision: next.revision.toString() };
     try {
-      await mkdir(folder, { recursive: true });
-      await replaceFile(folder, `${id}${this.#suffix}`, `${JSON.stringify(content)}\n`);
+      await this.#disk.replace(folder, `${id}${this.#suffix}`, `${JSON.stringify(content)}\n`);
     } catch (error) {
       this.#logFailure(error);
       return false;
@@ -110,7 +116,7 @@ export class StateFile {
 
   async #readOne(path: string): Promise<KnownHistory | undefined> {
     try {
-      const { clusterId, herald, lineage, revision } = readFields(await readFile(path, 'utf8'));
+      const { clusterId, herald, lineage, revision } = readFields(await this.#disk.read(path));
       if (herald !== format) throw new Error('it has another format');
       return {
         clusterId: textIn(clusterId, /^[0-9]{1,20}$/),
@@ -140,18 +146,4 @@ function covers(
 ): boolean {
   if (known === undefined) return false;
   return known.lineage === lineage ? known.revision >= revision : known.lineage > lineage;
-}
-
-async function replaceFile(folder: string, name: string, text: string): Promise<void> {
-  const part = join(folder, `${name}.part`);
-  await writeSynced(part, text);
-  await rename(part, join(folder, name));
-  await using directory = await open(folder);
-  await directory.sync();
-}
-
-async function writeSynced(path: string, text: string): Promise<void> {
-  await using file = await open(path, 'w', 0o600);
-  await file.writeFile(text);
-  await file.sync();
 }

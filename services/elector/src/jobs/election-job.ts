@@ -2,7 +2,7 @@
 import { describeTrouble, invalidArgument } from '../errors.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
-import { dayClock, Job } from './job.ts';
+import { Job } from './job.ts';
 import type { DueRun, EndedRun, Interlock } from './job.ts';
 import { runOnce } from './run-once.ts';
 import type { OnceOptions } from './run-once.ts';
@@ -47,7 +47,7 @@ export class ElectionJob {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions): void {
-    const { election, history, id, leadership, random } = this.#context;
+    const { clock, election, history, id, leadership, random } = this.#context;
     if (this.#job !== undefined) throw invalidArgument('schedule', `${election} has one already`);
     const { retry = false, signal = new AbortController().signal, since, timezone } = options;
     const logger = this.#context.logger.child({ election });
@@ -67,14 +67,14 @@ export class ElectionJob {
         retry,
         schedule: parseSchedule(when, timezone),
         store: new EtcdJobStore(this.#context),
-        clock: dayClock,
+        clock,
         // What it throws at once is a failure like any other.
         work: (run) =>
           new Promise((resolve) => {
             resolve(work(run));
           }),
       },
-      { ms: since?.getTime() ?? dayClock.nowMs(), lineage: history.lineage },
+      { ms: since?.getTime() ?? clock.dayMs(), lineage: history.lineage },
     );
     this.#job = job;
     const over = new AbortController();

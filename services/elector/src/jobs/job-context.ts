@@ -2,6 +2,7 @@ import type { NodeId, Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Leadership } from '../campaign/leadership.ts';
+import type { Clock } from '../clock.ts';
 import type { History } from '../history/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 
@@ -13,6 +14,7 @@ export interface JobContext extends EtcdJobStoreOptions {
     readonly signal: AbortSignal;
   }) => AsyncGenerator<Leadership, void, undefined>;
   readonly line: () => readonly CandidateKey[];
+  readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }

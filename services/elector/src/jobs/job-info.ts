@@ -60,7 +60,7 @@ export function toJobInfo(
  *
  * @throws ElectorError `FENCED` when the record was changed meanwhile
  */
-export async function forgetRuns(asked: AskedJob, nowMs = new Date().getTime()): Promise<JobInfo> {
+export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInfo> {
   const { clusterPath, election, etcd } = asked;
   const key = jobKey(clusterPath, election);
   const [mark, held] = [await etcd.get(markKey(clusterPath)), await etcd.get(key)];

@@ -9,10 +9,11 @@ import type { ElectionName, NodeId, Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { JobInfo } from '@herald/wire';
 import type { Leadership } from '../campaign/leadership.ts';
+import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import { TroubleLog } from '../trouble.ts';
-import { sleep, untilAborted } from '../wait.ts';
+import { untilAborted } from '../wait.ts';
 import { decideRun, isSameRun } from './decide-run.ts';
 import type { RunEnd, JobLeader } from './decide-run.ts';
 import { toJobInfo } from './job-info.ts';
@@ -20,13 +21,6 @@ import { nextDueMs } from './next-due.ts';
 import { formatTime } from './record.ts';
 import type { HeldJob, JobRecord, JobStore, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
-
-/** Time of day, since due times are. It can jump. */
-export interface DayClock {
-  nowMs(): number;
-  /** Resolves after that time, or as soon as `signal` aborts. */
-  sleep(delayMs: number, signal: AbortSignal): Promise<void>;
-}
 
 /** One run, from its beginning to the end of the leadership that does it. */
 export interface DueRun extends Leadership {
@@ -48,7 +42,7 @@ export interface JobParts {
   readonly schedule: DueTimes;
   readonly retry: boolean;
   readonly store: JobStore;
-  readonly clock: DayClock;
+  readonly clock: Clock;
   readonly interlock: Interlock;
   /** Rejects when it has failed. When its leadership ends before it does, it was cut off. */
   readonly work: (run: DueRun) => Promise<unknown>;
@@ -59,8 +53,6 @@ export interface JobParts {
 }
 
 export type EndedRun = Run & { readonly result: RunResult };
-
-export const dayClock: DayClock = { nowMs: () => new Date().getTime(), sleep };
 
 /** Why nothing can be begun after a run that is later than the next due time. */
 export function futureRunError(
@@ -101,7 +93,7 @@ export class Job {
   /** @param since Where there is no record, due times before this are not made up for. */
   constructor(options: JobParts, since: { readonly ms: number; readonly lineage: number }) {
     this.#options = options;
-    this.#trouble = new TroubleLog('running a job', options.logger);
+    this.#trouble = new TroubleLog('running a job', options.logger, options.clock);
     this.#sinceMs = since.ms;
     this.#lineage = since.lineage;
   }
@@ -135,7 +127,7 @@ export class Job {
     await clock.sleep(random() * pace.jobGraceMs, signal);
     while (!signal.aborted) {
       if (!this.#isLeading) await this.#lookOn();
-      const nowMs = clock.nowMs();
+      const nowMs = clock.dayMs();
       const dueMs = Math.max(this.progress.nextDueMs ?? nowMs, nowMs);
       await this.#untilDue(dueMs + pace.jobGraceMs, signal);
     }
@@ -150,11 +142,11 @@ export class Job {
     this.#isLeading = true;
     const { lineage } = leadership.token;
     // etcd was restored since. What was begun after the backup was made is in no record.
-    if (lineage !== this.#lineage) this.#sinceMs = clock.nowMs();
+    if (lineage !== this.#lineage) this.#sinceMs = clock.dayMs();
     this.#lineage = lineage;
     while (!over.aborted && leadership.isLeader()) {
       try {
-        const untilMs = (await this.catchUp(leadership)) ?? clock.nowMs() + pace.successorPollMs;
+        const untilMs = (await this.catchUp(leadership)) ?? clock.dayMs() + pace.successorPollMs;
         backoff.reset();
         this.#trouble.clear();
         await this.#untilDue(untilMs, over);
@@ -180,7 +172,7 @@ export class Job {
     let held = await store.read();
     while (leadership.isLeader()) {
       this.#update(held.record);
-      const nowMs = clock.nowMs();
+      const nowMs = clock.dayMs();
       const step = decideRun(held.record, this.#self(leadership), nowMs);
       switch (step.do) {
         case 'begin':
@@ -214,8 +206,8 @@ export class Job {
   /** In short steps, since the clock may be set, or the machine suspended. */
   async #untilDue(dueMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
-    while (!signal.aborted && clock.nowMs() < dueMs) {
-      await clock.sleep(Math.min(dueMs - clock.nowMs(), pace.dayClockStepMs), signal);
+    while (!signal.aborted && clock.dayMs() < dueMs) {
+      await clock.sleep(Math.min(dueMs - clock.dayMs(), pace.dayClockStepMs), signal);
     }
   }
 
@@ -249,7 +241,7 @@ export class Job {
     );
     // After the leadership it is no longer awaited, here as on other machines.
     const end = await untilAborted(working, leadership.signal);
-    if (end !== undefined && leadership.isLeader()) this.#end = { ...end, atMs: clock.nowMs() };
+    if (end !== undefined && leadership.isLeader()) this.#end = { ...end, atMs: clock.dayMs() };
   }
 
   /** Keeps the record, and reports each run that has ended since the last one. */

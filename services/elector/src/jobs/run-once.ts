@@ -3,13 +3,11 @@
  * It stands for election until it leads and has done that run, or until it finds that another machine has begun it.
  */
 import type { ElectionName } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
 import type { Leadership } from '../campaign/leadership.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
-import { sleep } from '../wait.ts';
 import { EtcdJobStore, readHeldJob } from './etcd-job-store.ts';
-import { dayClock, Job, futureRunError } from './job.ts';
+import { Job, futureRunError } from './job.ts';
 import type { DueRun, EndedRun, Interlock } from './job.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRecord } from './record.ts';
@@ -64,15 +62,15 @@ export async function runOnce(
   options: OnceOptions,
 ): Promise<void> {
   const { onEnd, schedule, signal, startedMs, waitMs, work } = options;
-  const { election, id, logger, random } = context;
+  const { clock, election, id, logger, random } = context;
   const store = new EtcdJobStore(context);
   /** Leaderships of this process. */
   const own = new Set<bigint>();
   /** Whether its run has ended, and how long it waits for its turn, or to write that down. */
-  const here = { isDone: false, untilMs: monotonicNowMs() + waitMs };
+  const here = { isDone: false, untilMs: clock.nowMs() + waitMs };
   const job = new Job(
     {
-      clock: dayClock,
+      clock,
       election,
       id,
       logger,
@@ -87,7 +85,7 @@ export async function runOnce(
           await work(run);
         } finally {
           here.isDone = run.isLeader();
-          here.untilMs = monotonicNowMs() + waitMs;
+          here.untilMs = clock.nowMs() + waitMs;
         }
       },
     },
@@ -111,9 +109,9 @@ export async function runOnce(
     } catch (error) {
       if (isElectorError(error, 'JOB_REFUSED', 'LEADERSHIP_ENDED')) throw error;
       trouble = describeTrouble(error);
-      await sleep(pace.onceLookMs, signal);
+      await clock.sleep(pace.onceLookMs, signal);
     }
-    if (monotonicNowMs() < here.untilMs) continue;
+    if (clock.nowMs() < here.untilMs) continue;
     if (here.isDone) return;
     const leader = context.line()[0]?.candidate.leader.id ?? 'nobody';
     const why = trouble === '' ? `${leader} leads ${election}` : trouble;
@@ -123,6 +121,6 @@ export async function runOnce(
 
 /** The present leadership, or one that begins within a moment. */
 async function turnOf(context: JobContext, signal: AbortSignal): Promise<Leadership | undefined> {
-  const soon = AbortSignal.any([signal, AbortSignal.timeout(pace.onceLookMs)]);
-  return (await context.leadership({ signal: soon }).next()).value ?? undefined;
+  using soon = context.clock.timeout(pace.onceLookMs, signal);
+  return (await context.leadership({ signal: soon.signal }).next()).value ?? undefined;
 }

@@ -19,7 +19,8 @@ import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
-import type { EtcdTls } from '../etcd/connection.ts';
+import type { EtcdTls } from '../etcd/channel.ts';
+import type { LeaseRoute } from '../etcd/etcd.ts';
 import type { Deadline } from './deadline.ts';
 
 /** How the guardian reaches etcd: as its elector does. */
@@ -86,16 +87,13 @@ export class LastWill implements AsyncDisposable {
   /**
    * The lease was granted or renewed.
    *
-   * @param untilMs When a leader with this lease has to end, on the monotonic clock.
+   * @param untilMs When a leader with this lease has to end, on the clock of this process.
    * @param reached The endpoint that did it, which is asked first.
    */
-  keep(
-    leaseId: bigint,
-    untilMs: number,
-    reached: { readonly endpoint: string; readonly token: string },
-  ): void {
+  keep(leaseId: bigint, untilMs: number, reached: LeaseRoute): void {
     const { endpoint, token } = reached;
-    this.#deadline = { untilMs, since: systemClock.leads };
+    // The guardian counts only suspensions from now on.
+    this.#deadline = { since: systemClock.leads, untilMs: untilMs - systemClock.suspendedMs };
     const others = this.#options.endpoints.filter((each) => each !== endpoint);
     const tls = this.#options.tls?.() ?? {};
     const access: Access = { endpoints: [endpoint, ...others], tls, token };

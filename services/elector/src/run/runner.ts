@@ -16,12 +16,12 @@ import { aborted } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../campaign/candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
+import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { formatTime } from '../jobs/index.ts';
 import { hasHandler } from '../last-will/index.ts';
-import { sleep } from '../wait.ts';
 import { CommandGroup } from './command-group.ts';
 import { removeNotice, announceLeadership } from './standby.ts';
 import type { Standby } from './standby.ts';
@@ -197,7 +197,7 @@ async function stepDownInTime(
 ): Promise<void> {
   const noticeMs = pace.noticeMs(candidacy.profile.ttlSeconds * 1_000);
   const leftMs = (): number => leadership.leadingForMs() - noticeMs;
-  while (!over.aborted && leftMs() > 0) await sleep(leftMs(), over);
+  while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
   if (!over.aborted) await candidacy.stepDown('the lease is not renewed');
 }
 

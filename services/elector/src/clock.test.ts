@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { getEventListeners, once } from 'node:events';
+import { test } from 'node:test';
+import { processClock as clock } from './clock.ts';
+
+test('a sleep ends when its signal aborts, and leaves no listener', async () => {
+  const stop = new AbortController();
+  await clock.sleep(1, stop.signal);
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 0);
+  const sleeping = clock.sleep(60_000, stop.signal);
+  stop.abort();
+  await sleeping;
+  await clock.sleep(60_000, stop.signal);
+});
+
+test('a time limit aborts after its delay, or with its signal and that reason', async () => {
+  const stop = new AbortController();
+  using short = clock.timeout(1, stop.signal);
+  using long = clock.timeout(60_000, stop.signal);
+  await once(short.signal, 'abort');
+  assert.equal((short.signal.reason as Error).name, 'TimeoutError');
+  assert.equal(long.signal.aborted, false);
+  stop.abort('stopped');
+  assert.equal(long.signal.reason, 'stopped');
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 0);
+});
+
+test('a delay that is too long for a timer does not end at once', async () => {
+  using long = clock.timeout(2 ** 32 - 1);
+  await clock.sleep(5);
+  assert.equal(long.signal.aborted, false);
+});

@@ -1,0 +1,206 @@
+/**
+ * One TCP connection to one etcd endpoint, and nothing shared with any other: what etcd3 and grpc-js
+ * would decide on their own (retries, circuit breakers, which connections to share, when to dial
+ * again) is switched off here, so that the session decides it.
+ */
+import { on } from 'node:events';
+import type { EventEmitter } from 'node:events';
+import { InterceptingCall } from '@grpc/grpc-js';
+import type { CallOptions, ChannelCredentials, Interceptor } from '@grpc/grpc-js';
+import { Etcd3 } from 'etcd3';
+import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import { dialTarget, withoutAddressAsServerName } from '@herald/wire';
+import { electorLimits } from '../config.ts';
+import { ElectorError } from '../errors.ts';
+import type {
+  EtcdChannel,
+  EtcdTls,
+  Method,
+  OpenChannel,
+  RequestOf,
+  ResponseOf,
+} from './channel.ts';
+
+type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
+
+const neverHappens = () => ({ dispose: () => undefined });
+
+/** Runs once, as asked: etcd3's default would repeat writes and, after three errors, refuse for 5 s. */
+const noPolicy = {
+  onSuccess: neverHappens,
+  onFailure: neverHappens,
+  execute: async (run, signal) => run({ signal: signal ?? new AbortController().signal }),
+} as Omit<FaultPolicy, '_altReturn'> as FaultPolicy;
+
+const channelOptions = {
+  'grpc.enable_retries': 0,
+  'grpc.service_config_disable_resolution': 1,
+  'grpc.enable_channelz': 0,
+  // An election must not depend on a web proxy that happens to stand in the environment.
+  'grpc.enable_http_proxy': 0,
+  'grpc.max_receive_message_length': electorLimits.answerBytesMax,
+  // Ends a watch whose peer is gone without a word. etcd refuses pings more often than every 5 s.
+  'grpc.keepalive_time_ms': 10_000,
+  'grpc.keepalive_timeout_ms': 5_000,
+} as const;
+
+/** etcd3 takes the system's authorities when it is given none, for `https://` endpoints. */
+function credentialsOf(tls: EtcdTls | undefined): Pick<IOptions, 'credentials'> {
+  const { ca, cert, key } = tls ?? {};
+  if (ca === undefined && cert === undefined) return {};
+  // Without authorities of our own grpc-js takes the system's, although etcd3's type requires some.
+  const rootCertificate = (ca === undefined ? undefined : Buffer.from(ca)) as Buffer;
+  if (cert === undefined || key === undefined) return { credentials: { rootCertificate } };
+  const [privateKey, certChain] = [Buffer.from(key), Buffer.from(cert)];
+  return { credentials: { rootCertificate, privateKey, certChain } };
+}
+
+/** etcd3 takes the scheme away, and hands on the rest: without a port gRPC would dial 443. */
+function hostOf(endpoint: string): string {
+  const { hostname, port, protocol } = new URL(endpoint);
+  const address = `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
+  return `${protocol}//${dialTarget(address)}`;
+}
+
+interface EtcdHost {
+  readonly channelCredentials: ChannelCredentials;
+}
+
+/** etcd3 makes its credentials itself. */
+class EtcdClientWithoutSni extends Etcd3 {
+  constructor(options: IOptions) {
+    super(options);
+    const { hosts } = this.pool as unknown as { readonly hosts: readonly EtcdHost[] };
+    for (const { channelCredentials } of hosts) withoutAddressAsServerName(channelCredentials);
+  }
+}
+
+type Performers = {
+  readonly [Of in Method]: (
+    etcd: Etcd3,
+    request: RequestOf<Of>,
+    options: CallOptions,
+  ) => Promise<ResponseOf<Of>>;
+};
+
+const performers: Performers = {
+  authenticate: ({ auth }, request, options) => auth.authenticate(request, options),
+  leaseGrant: ({ leaseClient }, request, options) => leaseClient.leaseGrant(request, options),
+  leaseKeepAlive: renewOnce,
+  leaseRevoke: ({ leaseClient }, request, options) => leaseClient.leaseRevoke(request, options),
+  leaseTimeToLive: ({ leaseClient }, request, options) =>
+    leaseClient.leaseTimeToLive(request, options),
+  memberList: ({ cluster }, request, options) => cluster.memberList(request, options),
+  status: ({ maintenance }, _, options) => maintenance.status(options),
+  txn: ({ kv }, request, options) => kv.txn(request, options),
+};
+
+/**
+ * etcd3's own `Lease` renews by itself from the grant on, and notices a loss only after twice the TTL, on the wall clock. So
+ * each renewal is a stream of its own, with one request, one answer and a deadline.
+ */
+async function renewOnce(
+  { leaseClient }: Etcd3,
+  request: RequestOf<'leaseKeepAlive'>,
+  options: CallOptions,
+): Promise<ResponseOf<'leaseKeepAlive'>> {
+  const stream = await leaseClient.leaseKeepAlive(options);
+  return new Promise<ResponseOf<'leaseKeepAlive'>>((resolve, reject) => {
+    stream.on('data', resolve);
+    stream.on('error', reject);
+    stream.on('end', () => {
+      reject(new ElectorError('ETCD_UNREACHABLE', 'etcd ended a renewal without an answer'));
+    });
+    stream.write(request);
+  }).finally(() => {
+    stream.end();
+  });
+}
+
+/**
+ * etcd3 gets no user: it would fetch tokens over a connection of its own that it never closes, and renew them for calls with
+ * one answer only, not for watches and renewals.
+ */
+function showing(token: () => string): Interceptor {
+  return (options, nextCall) =>
+    new InterceptingCall(nextCall(options), {
+      start: (metadata, _, next) => {
+        if (token() !== '') metadata.set('token', token());
+        next(metadata, {
+          // etcd3 repeats a call with a spent token at once, and for ever, unless it does not know the text.
+          onReceiveStatus: (status, pass) => {
+            const details = status.details.replace(/^etcdserver: (?=invalid auth token)/, '');
+            pass({ ...status, details });
+          },
+        });
+      },
+    });
+}
+
+let connectionCount = 0;
+
+class GrpcChannel implements EtcdChannel {
+  readonly #etcd: Etcd3;
+  readonly #streams = new Set<{ cancel(): void }>();
+  #isClosed = false;
+
+  constructor(endpoint: string, tls: EtcdTls | undefined, token: (() => string) | undefined) {
+    this.#etcd = new EtcdClientWithoutSni({
+      hosts: hostOf(endpoint),
+      faultHandling: { global: noPolicy, host: () => noPolicy },
+      ...credentialsOf(tls),
+      grpcOptions: {
+        ...channelOptions,
+        // An option of clients, which etcd3 hands on as it hands on those of channels.
+        ...(token && { interceptors: [showing(token)] }),
+        // grpc-js shares a TCP connection between channels of equal options. An option of our own,
+        // different in each connection, lets only KV and Watch of this one share theirs.
+        'herald.connection': ++connectionCount,
+      },
+    });
+  }
+
+  call<Of extends Method>(
+    method: Of,
+    request: RequestOf<Of>,
+    timeoutMs: number,
+  ): Promise<ResponseOf<Of>> {
+    // eslint-disable-next-line no-restricted-properties -- gRPC takes a point in time, and makes a timer of it
+    return performers[method](this.#etcd, request, { deadline: Date.now() + timeoutMs });
+  }
+
+  async *watch(
+    requests: readonly IWatchCreateRequest[],
+    signal: AbortSignal,
+  ): AsyncGenerator<IWatchResponse, void, undefined> {
+    const stream = await this.#etcd.watchClient.watch();
+    // Stays for good: a stream that is cancelled emits an error after the other listeners are gone.
+    stream.on('error', () => undefined);
+    if (this.#isClosed) stream.cancel();
+    else this.#streams.add(stream);
+    try {
+      const answers = on(stream as unknown as EventEmitter, 'data', { signal, close: ['end'] });
+      for (const request of requests) stream.write({ create_request: request });
+      for await (const [answer] of answers as AsyncIterable<[IWatchResponse]>) yield answer;
+    } finally {
+      this.#streams.delete(stream);
+      // etcd3 closes all channels of the connection if a stream fails that is still writable (`watch` in its `rpc.ts`).
+      stream.end();
+      stream.cancel();
+    }
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const stream of this.#streams) stream.cancel();
+    this.#streams.clear();
+    // A cancelled stream lets go of its connection in the next turn; only then is it closed at once.
+    setImmediate(() => {
+      this.#etcd.close();
+    });
+  }
+}
+
+export const openGrpcChannel: OpenChannel = (endpoint, tls, token) =>
+  new GrpcChannel(endpoint, tls, token);

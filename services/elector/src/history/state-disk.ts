@@ -1,0 +1,32 @@
+/** The files of a state folder, which the simulator keeps in memory. */
+import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+
+export interface StateDisk {
+  /** @throws Error with the code `ENOENT` if the folder is not there */
+  list(folder: string): Promise<readonly string[]>;
+  read(path: string): Promise<string>;
+  /** Makes the folder if it is not there. A crash leaves the previous file or the new one. */
+  replace(folder: string, name: string, text: string): Promise<void>;
+}
+
+export const realDisk: StateDisk = {
+  list: (folder) => readdir(folder),
+  read: (path) => readFile(path, 'utf8'),
+  replace: replaceFile,
+};
+
+async function replaceFile(folder: string, name: string, text: string): Promise<void> {
+  await mkdir(folder, { recursive: true });
+  const part = join(folder, `${name}.part`);
+  await writeSynced(part, text);
+  await rename(part, join(folder, name));
+  await using directory = await open(folder);
+  await directory.sync();
+}
+
+async function writeSynced(path: string, text: string): Promise<void> {
+  await using file = await open(path, 'w', 0o600);
+  await file.writeFile(text);
+  await file.sync();
+}
