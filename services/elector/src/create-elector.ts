@@ -10,7 +10,7 @@ import { followOwnAddress, heraldVersion } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
-import { startCampaigns } from './campaigns.ts';
+import { startRuntime } from './runtime.ts';
 import { processClock } from './clock.ts';
 import { closeOnSignal } from './close-on-signal.ts';
 import { defaults } from './config.ts';
@@ -55,7 +55,7 @@ export async function startElector(
     );
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
     const etcd = { ...settings.etcd, access: etcdAccess };
-    const elector = await joinTier({ ...settings, etcd }, protection, extras, onClosed);
+    const elector = await joinGossip({ ...settings, etcd }, protection, extras, onClosed);
     followOwnAddress(options.advertise, asMovable(elector));
     if (settings.handleSignals) release = closeOnSignal(elector);
     return elector;
@@ -90,7 +90,7 @@ function warnerOf({ logger }: GivenOptions): Warn {
   };
 }
 
-async function joinTier(
+async function joinGossip(
   settings: ElectorSettings,
   { signer, tls, trust }: Credentials,
   extras: ElectorExtras,
@@ -121,9 +121,9 @@ async function joinTier(
   });
   try {
     await waitForRecords(member, settings);
-    const campaigns = await startCampaigns(settings, member, member.address, extras);
-    const elector = new Elector(member, campaigns, services, onClosed);
-    services.serve(campaigns, member);
+    const runtime = await startRuntime(settings, member, member.address, extras);
+    const elector = new Elector(member, runtime, services, onClosed);
+    services.serve(runtime, member);
     logger.info({ electorId: id, address: member.address }, 'elector ready');
     return elector;
   } catch (error) {

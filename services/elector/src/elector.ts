@@ -2,8 +2,8 @@
 import { takeText } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
-import type { Candidacy } from './campaign/candidacy.ts';
-import type { Campaigns } from './campaigns.ts';
+import type { Candidacy } from './candidacy.ts';
+import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
 import type { ElectorServices } from './service.ts';
@@ -12,7 +12,7 @@ import type { ElectorServices } from './service.ts';
 export class Elector implements AsyncDisposable {
   /** This elector as a member of the gossip tier. */
   readonly member: Member;
-  readonly #campaigns: Campaigns;
+  readonly #runtime: ElectorRuntime;
   readonly #services: ElectorServices;
   readonly #onClosed: () => void;
   #closing: Promise<void> | undefined;
@@ -20,12 +20,12 @@ export class Elector implements AsyncDisposable {
   /** Use `createElector`. */
   constructor(
     member: Member,
-    campaigns: Campaigns,
+    runtime: ElectorRuntime,
     services: ElectorServices,
     onClosed: () => void = () => undefined,
   ) {
     this.member = member;
-    this.#campaigns = campaigns;
+    this.#runtime = runtime;
     this.#services = services;
     this.#onClosed = onClosed;
   }
@@ -41,7 +41,7 @@ export class Elector implements AsyncDisposable {
 
   /** The lineage of etcd's history, and why this elector refuses that history, if it does. */
   get history(): Pick<History, 'lineage' | 'refusal'> {
-    return this.#campaigns.history;
+    return this.#runtime.history;
   }
 
   /**
@@ -51,12 +51,12 @@ export class Elector implements AsyncDisposable {
    * @param group its number, and whether it does the leader's work now; undefined when it has ended
    */
   includeInLastWill(group: { readonly id: number; readonly leads: boolean } | undefined): void {
-    this.#campaigns.lastWill?.include(group);
+    this.#runtime.lastWill?.include(group);
   }
 
   /** All elections that it campaigns in. */
   get elections(): readonly Candidacy[] {
-    return [...this.#campaigns.candidacies.values()];
+    return [...this.#runtime.candidacies.values()];
   }
 
   /**
@@ -66,14 +66,14 @@ export class Elector implements AsyncDisposable {
    */
   election(name: string): Candidacy {
     const election = checked(() => takeText(name, 'election')) as ElectionName;
-    const candidacy = this.#campaigns.candidacies.get(election);
+    const candidacy = this.#runtime.candidacies.get(election);
     if (candidacy !== undefined) return candidacy;
     throw new ElectorError('UNKNOWN_ELECTION', `${this.id} does not campaign in ${name}`);
   }
 
   /** Whether it is paused. */
   get isPaused(): boolean {
-    return this.#campaigns.isPaused;
+    return this.#runtime.isPaused;
   }
 
   /**
@@ -83,7 +83,7 @@ export class Elector implements AsyncDisposable {
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
    */
   pause(): Promise<void> {
-    return this.#campaigns.pause();
+    return this.#runtime.pause();
   }
 
   /**
@@ -92,7 +92,7 @@ export class Elector implements AsyncDisposable {
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: it is still paused, and the call can be repeated
    */
   resume(): Promise<void> {
-    return this.#campaigns.resume();
+    return this.#runtime.resume();
   }
 
   /**
@@ -112,7 +112,7 @@ export class Elector implements AsyncDisposable {
 
   async #shutDown(timeoutMs?: number): Promise<void> {
     this.#services.stop();
-    await this.#campaigns.close(timeoutMs);
+    await this.#runtime.close(timeoutMs);
     await this.member.close();
     this.#onClosed();
   }

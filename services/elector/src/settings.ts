@@ -35,7 +35,7 @@ import {
 } from '@herald/program/embedding';
 import type { ListenAddress } from '@herald/program/embedding';
 import type { PeerIdentity } from '@herald/wire';
-import type { ProfileChange } from './campaign/candidacy.ts';
+import type { ProfileChange } from './candidacy.ts';
 import { checkProfile, parsePrefix } from './campaign/candidate.ts';
 import type { LeaseObserver } from './campaign/lease-keeper.ts';
 import type { Clock } from './clock.ts';

@@ -1,5 +1,5 @@
 /**
- * This elector's part in one election: whether it stands, its bid, and the profile that its key holds. The application changes
+ * This elector's part in one election: whether it stands, its ticket, and the profile that its key holds. The application changes
  * it through a candidacy, the lease keeper creates its key and gives it back, and it leads when the reconciler has seen that
  * its key is the lowest.
  */
@@ -12,15 +12,15 @@ import { isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import { Changes } from '../wait.ts';
-import { candidateKey, formatCandidate, toLeader } from './candidate.ts';
+import { candidateKey, formatProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 import type { ElectionView } from './decide.ts';
 import { DuplicateDetector } from './duplicate.ts';
 import type { CandidateKey, ElectionCache } from './election-cache.ts';
 import type { HealthCheck } from './health.ts';
-import { Bid } from './lease.ts';
+import { Ticket } from './lease.ts';
 import type { Lease, OnEnd } from './lease.ts';
 import type { PauseKey } from './pause-key.ts';
 import { Publisher } from './publisher.ts';
@@ -35,7 +35,7 @@ export interface CampaignOptions {
   readonly etcd: Etcd;
   readonly history: History;
   readonly pauseKey: PauseKey;
-  readonly tier: Tier;
+  readonly gossip: Gossip;
   /** If there is one, a campaign stands only after a good answer. */
   readonly health: HealthCheck | undefined;
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export interface CampaignOptions {
 }
 
 /** The loop, as its campaigns see it. */
-export interface CampaignDriver {
+export interface LoopHandle {
   /** Begins a pass that looks at this election. */
   wake(election: ElectionName): void;
   /** Goes on beside the loop, which reports what fails. */
@@ -56,7 +56,7 @@ export class Campaign {
   readonly publisher: Publisher;
   readonly #cache: ElectionCache;
   readonly #options: CampaignOptions;
-  readonly #loop: CampaignDriver;
+  readonly #loop: LoopHandle;
   readonly #duplicates = new DuplicateDetector();
   readonly #changes = new Changes();
   readonly #closing = new AbortController();
@@ -67,11 +67,11 @@ export class Campaign {
   #value: string;
   #writtenValue = '';
   /** Stays after its end until its key was given back, or etcd did not answer. */
-  #bid: Bid | undefined;
-  /** The last key that a bid had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
+  #ticket: Ticket | undefined;
+  /** The last key that a ticket had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
   #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
-  /** A bid whose epoch is on its way to the state folder: it must not lead with one that a crash could make it forget. */
-  #unsavedBid: Bid | undefined;
+  /** A ticket whose epoch is on its way to the state folder: it must not lead with one that a crash could make it forget. */
+  #unsavedTicket: Ticket | undefined;
   /** Not before this time it stands again. */
   #standAtMs = 0;
 
@@ -80,12 +80,12 @@ export class Campaign {
     profile: Profile,
     cache: ElectionCache,
     options: CampaignOptions,
-    loop: CampaignDriver,
+    loop: LoopHandle,
   ) {
     this.election = election;
     this.publisher = new Publisher(election, profile, options);
     this.#profile = profile;
-    this.#value = formatCandidate(profile);
+    this.#value = formatProposal(profile);
     this.#cache = cache;
     this.#options = options;
     this.#loop = loop;
@@ -97,15 +97,15 @@ export class Campaign {
     if (this.#isStopped) return 'stopped';
     if (history.refusal !== undefined) return 'refusing';
     // Not before its key was given back.
-    if (pauseKey.isSet && this.#bid === undefined) return 'paused';
-    const phase = this.bid?.phase;
+    if (pauseKey.isSet && this.#ticket === undefined) return 'paused';
+    const phase = this.ticket?.phase;
     return phase === 'leading' || phase === 'waiting' ? phase : 'joining';
   }
 
-  /** Its present bid: a deadline that has passed ends it here and now. */
-  get bid(): Bid | undefined {
-    const bid = this.#bid;
-    return bid?.lease.isHeld() === true && bid.phase !== 'ended' ? bid : undefined;
+  /** Its present ticket: a deadline that has passed ends it here and now. */
+  get ticket(): Ticket | undefined {
+    const ticket = this.#ticket;
+    return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
   }
 
   get profile(): Profile {
@@ -119,7 +119,7 @@ export class Campaign {
 
   /** Another elector that stands with the id or the address of this one, by mistake. */
   get duplicate(): Leader | undefined {
-    return this.#duplicates.find(this.#options.clock.nowMs(), this.#bid?.lease.ttlMs);
+    return this.#duplicates.find(this.#options.clock.nowMs(), this.#ticket?.lease.ttlMs);
   }
 
   /** Aborts when it is closed. */
@@ -134,11 +134,11 @@ export class Campaign {
 
   /** Ends the leadership, if there is one. Resolves when its key was given back, or etcd did not answer. */
   async stepDown(reason: string): Promise<{ readonly epoch: bigint } | undefined> {
-    const bid = this.#bid;
-    if (bid?.isLeading() !== true) return undefined;
-    bid.end('stepped-down', reason);
-    while (this.#bid === bid) await this.#changes.next();
-    return { epoch: bid.epoch };
+    const ticket = this.#ticket;
+    if (ticket?.isLeading() !== true) return undefined;
+    ticket.end('stepped-down', reason);
+    while (this.#ticket === ticket) await this.#changes.next();
+    return { epoch: ticket.epoch };
   }
 
   /**
@@ -149,13 +149,13 @@ export class Campaign {
    */
   async proclaim(profile: Profile): Promise<void> {
     this.#profile = profile;
-    this.#value = formatCandidate(profile);
+    this.#value = formatProposal(profile);
     await this.writeProfile();
   }
 
   /** Applies a pause, and its end. */
   reconsider(): void {
-    if (this.#options.pauseKey.isSet) this.#bid?.end('paused');
+    if (this.#options.pauseKey.isSet) this.#ticket?.end('paused');
     this.#changes.notify();
     this.#loop.wake(this.election);
   }
@@ -164,14 +164,14 @@ export class Campaign {
   setHealth(problem: ElectorError | undefined): void {
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
-    if (problem !== undefined) this.#bid?.end('unhealthy', problem.message);
+    if (problem !== undefined) this.#ticket?.end('unhealthy', problem.message);
     else if (!wasHealthy) this.#loop.wake(this.election);
   }
 
   /** Steps down if it leads, and leaves the election for good. Resolves when its key was given back, or etcd did not answer. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#bid?.end('closing');
+    this.#ticket?.end('closing');
     this.#loop.wake(this.election);
     while (!this.#isStopped) await this.#changes.next();
   }
@@ -179,58 +179,60 @@ export class Campaign {
   // What follows is for the loop and what belongs to it.
 
   /** When it wants a key; Infinity: it has one, or must not. */
-  get nextBidAtMs(): number {
+  get nextTicketAtMs(): number {
     const mayStand = this.#isHealthy && !this.#closing.signal.aborted;
-    const hasKey = this.#bid !== undefined && this.#bid.phase !== 'entering';
+    const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
     return mayStand && !hasKey ? this.#standAtMs : Infinity;
   }
 
-  /** Begins a bid on the lease. @returns the key to create, which may be there already */
-  startBid(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
-    this.#bid ??= new Bid(lease, this.#onEnd);
+  /** Begins a ticket on the lease. @returns the key to create, which may be there already */
+  startTicket(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
+    this.#ticket ??= new Ticket(lease, this.#onEnd);
     return { key: this.#keyOn(lease), leaseId: lease.id, value: this.#value };
   }
 
   /**
-   * Whether a key on its lease is that of its present bid. A creation that was given up for lost can reach etcd late; and a
-   * key that was of an earlier bid is never of another one, since its revision is the token.
+   * Whether a key on its lease is that of its present ticket. A creation that was given up for lost can reach etcd late; and a
+   * key that was of an earlier ticket is never of another one, since its revision is the token.
    */
-  isOfBid({ createRevision }: EtcdKey): boolean {
-    const { bid } = this;
-    if (bid?.phase !== 'entering') return bid?.epoch === createRevision;
-    return this.#lastKey?.lease !== bid.lease || createRevision > this.#lastKey.epoch;
+  isOfTicket({ createRevision }: EtcdKey): boolean {
+    const { ticket } = this;
+    if (ticket?.phase !== 'entering') return ticket?.epoch === createRevision;
+    return this.#lastKey?.lease !== ticket.lease || createRevision > this.#lastKey.epoch;
   }
 
-  /** The first read that shows its key gives its bid an epoch. */
+  /** The first read that shows its key gives its ticket an epoch. */
   findOwnKey({ candidates, lineage }: ElectionView): void {
-    const { bid } = this;
+    const { ticket } = this;
     const { clock, history } = this.#options;
-    this.#duplicates.update(candidates, this.#profile, this.#bid?.lease.id, clock.nowMs());
-    if (bid?.phase !== 'entering') return;
-    const key = candidates.find((each) => each.leaseId === bid.lease.id && this.isOfBid(each));
+    this.#duplicates.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());
+    if (ticket?.phase !== 'entering') return;
+    const key = candidates.find(
+      (each) => each.leaseId === ticket.lease.id && this.isOfTicket(each),
+    );
     if (key === undefined) return;
-    bid.enter(lineage, key);
-    this.#lastKey = { lease: bid.lease, epoch: key.createRevision };
+    ticket.enter(lineage, key);
+    this.#lastKey = { lease: ticket.lease, epoch: key.createRevision };
     this.#writtenValue = key.value;
     this.#changes.notify();
-    const saving = history.remember(bid.epoch);
-    if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(bid, saving));
+    const saving = history.remember(ticket.epoch);
+    if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));
   }
 
   /** Its key is the lowest. So it leads, unless its lease has run out or its epoch is not saved yet. */
   lead(): void {
-    const { bid } = this;
-    if (bid?.phase !== 'waiting' || bid === this.#unsavedBid || !bid.lead()) return;
-    this.#log('leadership started', bid);
+    const { ticket } = this;
+    if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
+    this.#log('leadership started', ticket);
     this.publishRenewal();
     this.#changes.notify();
   }
 
   /** Publishes that it leads on, if it does. */
   publishRenewal(): void {
-    const bid = this.#bid;
-    if (bid?.isLeading() !== true) return;
-    this.publisher.renew(bid.version, toLeader(this.#profile), bid.lease.validityMs());
+    const ticket = this.#ticket;
+    if (ticket?.isLeading() !== true) return;
+    this.publisher.renew(ticket.version, toLeader(this.#profile), ticket.lease.validityMs());
   }
 
   /**
@@ -239,57 +241,61 @@ export class Campaign {
    * @throws ElectorError when etcd does not take it
    */
   async writeProfile(): Promise<void> {
-    const { bid } = this;
+    const { ticket } = this;
     const value = this.#value;
-    if (bid === undefined || bid.epoch === 0n || value === this.#writtenValue) return;
+    if (ticket === undefined || ticket.epoch === 0n || value === this.#writtenValue) return;
     try {
-      bid.changed(await this.#options.etcd.change(this.#keyOn(bid.lease), bid.epoch, value));
+      ticket.changed(
+        await this.#options.etcd.change(this.#keyOn(ticket.lease), ticket.epoch, value),
+      );
     } catch (error) {
-      if (isElectorError(error, 'FENCED')) bid.end('key-lost');
+      if (isElectorError(error, 'FENCED')) ticket.end('key-lost');
       throw error;
     }
     this.#writtenValue = value;
     this.publishRenewal();
   }
 
-  /** Whether its bid is over, or it leaves for good, and its key has to be given back first. */
+  /** Whether its ticket is over, or it leaves for good, and its key has to be given back first. */
   get isLeaving(): boolean {
-    return this.#bid?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
+    return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
   /** @param isReleased False: etcd did not take its key back, which lives until the lease ends. */
   leave(isReleased: boolean): void {
-    const bid = this.#bid;
-    if (bid !== undefined) {
+    const ticket = this.#ticket;
+    if (ticket !== undefined) {
       // No successor can lead yet, but no caller shall be sent here either.
-      if (!isReleased) this.publisher.retract(bid.version);
+      if (!isReleased) this.publisher.retract(ticket.version);
       // Alone in the election, one that stepped down would lead again at once.
-      const isAlone = this.candidates.every(({ createRevision }) => createRevision === bid.epoch);
-      const isHeldBack = bid.ending === 'stepped-down' && isAlone;
-      const delayMs = isHeldBack ? pace.holdBackMs(bid.lease.ttlMs) : pace.rejoinMs;
+      const isAlone = this.candidates.every(
+        ({ createRevision }) => createRevision === ticket.epoch,
+      );
+      const isHeldBack = ticket.ending === 'stepped-down' && isAlone;
+      const delayMs = isHeldBack ? pace.holdBackMs(ticket.lease.ttlMs) : pace.rejoinMs;
       this.#standAtMs = this.#options.clock.nowMs() + delayMs;
     }
-    this.#bid = undefined;
+    this.#ticket = undefined;
     this.#isStopped = this.#closing.signal.aborted;
     this.#changes.notify();
   }
 
   /** If the folder cannot be written, it leads all the same, and the log says so. */
-  async #untilSaved(bid: Bid, saving: Promise<void>): Promise<void> {
-    this.#unsavedBid = bid;
+  async #untilSaved(ticket: Ticket, saving: Promise<void>): Promise<void> {
+    this.#unsavedTicket = ticket;
     await saving;
-    if (this.#unsavedBid === bid) this.#unsavedBid = undefined;
+    if (this.#unsavedTicket === ticket) this.#unsavedTicket = undefined;
     this.#loop.wake(this.election);
   }
 
-  readonly #onEnd: OnEnd = (bid, reason, before) => {
-    if (before === 'leading') this.#log('leadership ended', bid, reason);
+  readonly #onEnd: OnEnd = (ticket, reason, before) => {
+    if (before === 'leading') this.#log('leadership ended', ticket, reason);
     this.#changes.notify();
     this.#loop.wake(this.election);
   };
 
   /** The lab reads these lines. It led no longer than `leaderUntilMs`, however late a paused process logs it. */
-  #log(text: string, { epoch, lease, lineage }: Bid, reason?: string): void {
+  #log(text: string, { epoch, lease, lineage }: Ticket, reason?: string): void {
     const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, reason };
     const { election } = this;
     this.#options.logger.info({ election, ...fields, monotonicMs: monotonicNowMs() }, text);

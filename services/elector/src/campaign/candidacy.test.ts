@@ -6,11 +6,11 @@ import type { LeaderRecord } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram, TcpProxy } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import type { Candidacy } from './candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import { noMeter } from '../meter.ts';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { checkOneLeader } from '../testing/watchful.ts';
 
 let etcd: EtcdServer;
@@ -25,13 +25,13 @@ after(async () => {
 
 /** A tier and a prefix of their own, so that tests do not meet in etcd. */
 function newGround() {
-  const tier = new MemoryTier(parseNodeId('tier'));
+  const gossip = new MemoryGossip(parseNodeId('tier'));
   const prefix = `test-${++prefixCount}`;
   const stack = new AsyncDisposableStackLike();
   const join = async (name: string, options: Partial<ContestantOptions> = {}) => {
     const contestant = await newContestant({
       name,
-      tier,
+      gossip,
       prefix,
       endpoint: etcd.endpoint,
       ...options,
@@ -41,12 +41,12 @@ function newGround() {
   };
   /** As an elector of long ago would have left it. */
   const mark = async (): Promise<void> => {
-    const elsewhere = new MemoryTier(parseNodeId('elsewhere'));
-    const marker = await join('marker', { tier: elsewhere, health: () => false });
-    await marker.campaigns.close();
+    const elsewhere = new MemoryGossip(parseNodeId('elsewhere'));
+    const marker = await join('marker', { gossip: elsewhere, health: () => false });
+    await marker.runtime.close();
   };
   return {
-    tier,
+    gossip,
     prefix,
     join,
     mark,
@@ -110,8 +110,8 @@ describe('succession', { concurrency: 4 }, () => {
     await waitForAllInLine([b]);
     await a.candidacy.stepDown('test');
     await waitForLeader([b]);
-    await eventually('the tier knows b', () => ground.tier.describe(election).endsWith(' b'));
-    const { published } = ground.tier;
+    await eventually('the tier knows b', () => ground.gossip.describe(election).endsWith(' b'));
+    const { published } = ground.gossip;
     for (const { kind, version } of published.slice(published.findIndex(isOfB), -1)) {
       assert.equal(kind, 'leader', `after the successor no vacancy is news, got ${version.epoch}`);
     }
@@ -125,7 +125,7 @@ describe('succession', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     const { epoch } = a.candidacy;
     await a.candidacy.stepDown('test');
-    assert.match(ground.tier.describe(election), new RegExp(`^vacancy 0\\.${epoch}\\.`));
+    assert.match(ground.gossip.describe(election), new RegExp(`^vacancy 0\\.${epoch}\\.`));
     assert.equal(a.candidacy.isLeader(), false);
     await waitForLeader([a]);
     assert.ok(a.candidacy.epoch > epoch);
@@ -149,7 +149,7 @@ describe('succession', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     const b = await ground.join('b');
     await waitForAllInLine([b]);
-    await a.campaigns.close();
+    await a.runtime.close();
     assert.equal(a.candidacy.state, 'stopped');
     await waitForLeader([b]);
   });
@@ -166,7 +166,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
     await new Promise<void>((resolve) => {
       onLease = () => {
         onLease = () => undefined;
-        resolve(a.campaigns.close());
+        resolve(a.runtime.close());
       };
     });
     assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
@@ -208,7 +208,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
     const [stopped, closed] = [collect(stop.signal), collect()];
     stop.abort();
     assert.equal(await stopped, 0);
-    await b.campaigns.close();
+    await b.runtime.close();
     assert.equal(await closed, 0);
   });
 });
@@ -253,7 +253,7 @@ describe('the application', { concurrency: 4 }, () => {
     await a.candidacy.proclaim({ address: '10.1.2.3:99', metadata: { zone: 'x' } });
     // A JavaScript program may hand in a number.
     await a.candidacy.proclaim({ metadata: { zone: 7 } as never });
-    const record = ground.tier.leader(election)?.sealed.record;
+    const record = ground.gossip.leader(election)?.sealed.record;
     assert.ok(record?.kind === 'leader');
     assert.equal(record.leader.address, '10.1.2.3:99');
     assert.deepEqual({ ...record.leader.metadata }, { zone: '7' });
@@ -262,7 +262,7 @@ describe('the application', { concurrency: 4 }, () => {
     assert.deepEqual(a.candidacy.version, { ...record.version, renewal: 0 });
     await a.candidacy.stepDown('test');
     await waitForLeader([a]);
-    const next = ground.tier.leader(election)?.sealed.record;
+    const next = ground.gossip.leader(election)?.sealed.record;
     assert.equal(next?.kind === 'leader' && next.leader.address, '10.1.2.3:99');
     await assert.rejects(
       a.candidacy.proclaim({ metadata: { big: 'x'.repeat(5_000) } }),
@@ -355,7 +355,7 @@ describe('faults', { concurrency: 4 }, () => {
     const before = (await waitForLeader(three)).candidacy.epoch;
     await server.stop();
     await eventually('nobody leads', () => leaderAmong(three) === undefined);
-    const held = ground.tier.leader(election)?.sealed.record;
+    const held = ground.gossip.leader(election)?.sealed.record;
     assert.equal(held?.kind, 'leader', 'without etcd nobody can say that the leader is gone');
     await eventually('all have given up their leases', () =>
       three.every(({ candidacy }) => candidacy.state === 'joining'),
@@ -396,15 +396,15 @@ describe('faults', { concurrency: 4 }, () => {
     );
     await waitForAllInLine(others);
     const statusOfA = (): string => {
-      const held = ground.tier.leader(election);
+      const held = ground.gossip.leader(election);
       const record = held?.sealed.record;
       if (held === undefined || record?.kind !== 'leader' || record.leader.id !== 'a')
         return 'gone';
-      return recordStatus(held, ground.tier.nowMs());
+      return recordStatus(held, ground.gossip.nowMs());
     };
     // Nobody hears of a any more: neither etcd nor the tier.
     proxy.set({ kind: 'hold' });
-    ground.tier.isDeafTo = ({ issuer }) => issuer === 'a';
+    ground.gossip.isDeafTo = ({ issuer }) => issuer === 'a';
     await server.stop('SIGKILL');
     assert.notEqual(statusOfA(), 'gone', 'a lost its lease before the fault began');
     await eventually('the record expires', () => statusOfA() === 'expired');
@@ -426,13 +426,13 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForAllInLine([b]);
     proxy.set({ kind: 'hold' });
     await a.candidacy.stepDown('test');
-    const held = ground.tier.leader(election);
-    assert.ok(held && recordStatus(held, ground.tier.nowMs()) === 'expired');
-    const told = ground.tier.published.length;
+    const held = ground.gossip.leader(election);
+    assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'expired');
+    const told = ground.gossip.published.length;
     // As soon as etcd can be told, the next one leads, and nobody has spoken for the one that left.
     proxy.set({ kind: 'clear' });
     await waitForLeader([b]);
-    assert.ok(ground.tier.published.slice(told).every(isOfB));
+    assert.ok(ground.gossip.published.slice(told).every(isOfB));
   });
 
   test('what etcd has forgotten while the watch was cut off is seen all the same', async () => {
@@ -444,14 +444,14 @@ describe('faults', { concurrency: 4 }, () => {
     // One that is unfit observes, and does not campaign.
     await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 3, health: () => false });
     await etcdctl(etcd.endpoint, 'put', key, '10.9.9.9:80', '--lease', leaseId);
-    await eventually('it is seen', () => ground.tier.describe(election).startsWith('leader'));
+    await eventually('it is seen', () => ground.gossip.describe(election).startsWith('leader'));
     proxy.set({ kind: 'hold' });
     await etcdctl(etcd.endpoint, 'del', key);
     const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
     const { revision } = (JSON.parse(put) as { header: { revision: number } }).header;
     await etcdctl(etcd.endpoint, 'compact', `${revision}`);
     proxy.set({ kind: 'clear' });
-    await eventually('it is gone', () => ground.tier.describe(election).startsWith('vacancy'));
+    await eventually('it is gone', () => ground.gossip.describe(election).startsWith('vacancy'));
   });
 
   test('P1: a leader that etcd has given up ends when the tier names its successor', async () => {
@@ -497,7 +497,7 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     await server.stop('SIGKILL');
     const startMs = monotonicNowMs();
-    await a.campaigns.close(500);
+    await a.runtime.close(500);
     assert.ok(monotonicNowMs() - startMs < 30_000, 'long before its lease ends');
     assert.equal(a.candidacy.isLeader(), false);
   });
@@ -550,7 +550,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
     });
     await a.candidacy.stepDown('test');
     const record = await eventually('the tier names the foreign leader', () => {
-      const held = ground.tier.leader(election)?.sealed.record;
+      const held = ground.gossip.leader(election)?.sealed.record;
       return held?.kind === 'leader' && held.leader.id.startsWith('etcd-') ? held : undefined;
     });
     assert.equal(record.leader.address, '10.9.9.9:80');
@@ -563,7 +563,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
     await waitForAllInLine([a]);
     await foreign.stop({ signal: 'SIGINT' });
     await waitForLeader([a]);
-    await eventually('the tier names a', () => ground.tier.describe(election).endsWith(' a'));
+    await eventually('the tier names a', () => ground.gossip.describe(election).endsWith(' a'));
   });
 });
 
@@ -584,7 +584,9 @@ describe('keys that are no candidates', { concurrency: 4 }, () => {
     const a = await ground.join('a');
     await waitForLeader([a]);
     assert.ok(
-      ground.tier.published.every((record) => record.issuer === 'a' && !isOf(record, 'long-gone')),
+      ground.gossip.published.every(
+        (record) => record.issuer === 'a' && !isOf(record, 'long-gone'),
+      ),
     );
     // One that comes while somebody leads is no more than that.
     await etcdctl(etcd.endpoint, 'put', `${ground.path}/4d5e6f`, dead);
@@ -621,12 +623,12 @@ describe('the tier', { concurrency: 4 }, () => {
     await ground.mark();
     const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
     const { revision } = (JSON.parse(put) as { header: { revision: number } }).header;
-    ground.tier.publish(claimOf(BigInt(revision)));
+    ground.gossip.publish(claimOf(BigInt(revision)));
     await etcdctl(etcd.endpoint, 'put', 'x', '2');
     // One that is unfit observes, and does not campaign.
     await ground.join('a', { health: () => false });
     await eventually('the vacancy is published', () =>
-      ground.tier.describe(election).startsWith(`vacancy 0.${revision}.`),
+      ground.gossip.describe(election).startsWith(`vacancy 0.${revision}.`),
     );
   });
 
@@ -634,7 +636,7 @@ describe('the tier', { concurrency: 4 }, () => {
     await using ground = newGround();
     const a = await ground.join('a', { health: () => false });
     await eventually('a has looked', () => a.candidacy.trouble !== '');
-    assert.deepEqual(ground.tier.published, []);
+    assert.deepEqual(ground.gossip.published, []);
   });
 
   test('renewals keep the record current, one higher each time', async () => {
@@ -642,33 +644,33 @@ describe('the tier', { concurrency: 4 }, () => {
     // A lease that a busy machine does not cost it: with the next one the renewals begin anew.
     const a = await ground.join('a', { ttlSeconds: 5 });
     await waitForLeader([a]);
-    await eventually('three renewals are published', () => ground.tier.published.length >= 4);
-    const renewals = ground.tier.published.map(({ version }) => version.renewal);
+    await eventually('three renewals are published', () => ground.gossip.published.length >= 4);
+    const renewals = ground.gossip.published.map(({ version }) => version.renewal);
     assert.deepEqual(renewals.slice(0, 4), [0, 1, 2, 3]);
-    const held = ground.tier.leader(election);
-    assert.ok(held && recordStatus(held, ground.tier.nowMs()) === 'current');
+    const held = ground.gossip.leader(election);
+    assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'current');
   });
 
   test('a leader that is cut off from the tier is vouched for, while its lease lives', async () => {
     await using ground = newGround();
-    const cutOff = new MemoryTier(parseNodeId('island'));
+    const cutOff = new MemoryGossip(parseNodeId('island'));
     // A lease that a busy machine does not cost it. A voucher claims only what etcd says is left of it, so
     // that one that comes late by the rest of that has every right to leave the record expired: b looks
     // as early as the spread allows, and c, who looks last, is there for what b should miss.
-    const a = await ground.join('a', { tier: cutOff, ttlSeconds: 6 });
+    const a = await ground.join('a', { gossip: cutOff, ttlSeconds: 6 });
     await waitForLeader([a]);
     const b = await ground.join('b', { random: () => 0 });
     const c = await ground.join('c', { random: () => 0.999 });
     await waitForAllInLine([b, c]);
     // For more than two leases the tier hears nothing of a, and yet never loses it.
-    await eventually('the tier knows a', () => ground.tier.describe(election).endsWith(' a'));
+    await eventually('the tier knows a', () => ground.gossip.describe(election).endsWith(' a'));
     const startMs = monotonicNowMs();
     await eventually('two leases and a half later', () => {
-      const held = ground.tier.leader(election);
-      assert.ok(held && recordStatus(held, ground.tier.nowMs()) === 'current');
+      const held = ground.gossip.leader(election);
+      assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'current');
       return monotonicNowMs() - startMs > 15_000;
     });
-    const { published } = ground.tier;
+    const { published } = ground.gossip;
     assert.ok(published.length >= 4, `vouchers were published, got ${published.length}`);
     assert.ok(published.length <= 14, `but not by everybody each time, got ${published.length}`);
     assert.deepEqual(new Set(published.map(({ issuer }) => issuer)).has(parseNodeId('a')), false);
@@ -677,9 +679,9 @@ describe('the tier', { concurrency: 4 }, () => {
 
   test('electors are introduced to each other through etcd', async () => {
     await using ground = newGround();
-    const tiers = ['a', 'b'].map((name) => new MemoryTier(parseNodeId(name)));
+    const tiers = ['a', 'b'].map((name) => new MemoryGossip(parseNodeId(name)));
     const [a, b] = await Promise.all(
-      tiers.map((tier, index) => ground.join(`e${index}`, { tier })),
+      tiers.map((gossip, index) => ground.join(`e${index}`, { gossip })),
     );
     await eventually('each knows the other', () => {
       return (

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
-import { checkProfile, formatCandidate, readCandidate, toLeader } from './candidate.ts';
+import { checkProfile, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 
 const profile: Profile = {
@@ -16,57 +16,57 @@ const profile: Profile = {
 };
 
 test('what a candidate of ours says is read as it was written', () => {
-  const candidate = readCandidate(formatCandidate(profile), 5n);
-  assert.equal(candidate.kind, 'herald');
-  assert.equal(candidate.ttlSeconds, 3);
-  assert.equal(candidate.priority, 7);
+  const proposal = readProposal(formatProposal(profile), 5n);
+  assert.equal(proposal.kind, 'herald');
+  assert.equal(proposal.ttlSeconds, 3);
+  assert.equal(proposal.priority, 7);
   assert.deepEqual(
-    { ...candidate.leader, metadata: { ...candidate.leader.metadata } },
+    { ...proposal.leader, metadata: { ...proposal.leader.metadata } },
     toLeader(profile),
   );
 });
 
 test('the value is JSON that people can read', () => {
   assert.equal(
-    formatCandidate(profile),
+    formatProposal(profile),
     '{"herald":1,"id":"a","address":"10.0.0.1:9000","electorAddress":"10.0.0.1:7400",' +
       '"metadata":{"zone":"x"},"ttlSeconds":3,"priority":7}',
   );
 });
 
 test('where a candidate is no member, nobody looks for its elector', () => {
-  const value = formatCandidate({ ...profile, isMember: false });
+  const value = formatProposal({ ...profile, isMember: false });
   assert.ok(value.includes(profile.electorAddress), 'earlier builds expect an address');
-  assert.equal(readCandidate(value, 1n).leader.electorAddress, undefined);
+  assert.equal(readProposal(value, 1n).leader.electorAddress, undefined);
 });
 
 test('one that says no priority has the lowest', () => {
-  const value = JSON.stringify({ ...JSON.parse(formatCandidate(profile)), priority: undefined });
-  const { kind, priority } = readCandidate(value, 5n);
+  const value = JSON.stringify({ ...JSON.parse(formatProposal(profile)), priority: undefined });
+  const { kind, priority } = readProposal(value, 5n);
   assert.deepEqual([kind, priority], ['herald', 0]);
-  assert.equal(readCandidate('10.9.9.9:80', 5n).priority, 0);
+  assert.equal(readProposal('10.9.9.9:80', 5n).priority, 0);
 });
 
 test('fields that a later version adds are passed over', () => {
-  const value = JSON.stringify({ ...JSON.parse(formatCandidate(profile)), weight: 7 });
-  assert.equal(readCandidate(value, 5n).kind, 'herald');
+  const value = JSON.stringify({ ...JSON.parse(formatProposal(profile)), weight: 7 });
+  assert.equal(readProposal(value, 5n).kind, 'herald');
 });
 
 test('a candidate of another make is called by its lease, its text taken for an address', () => {
-  const { kind, leader, ttlSeconds } = readCandidate('10.9.9.9:80', 0x7587_1234_abcdn);
+  const { kind, leader, ttlSeconds } = readProposal('10.9.9.9:80', 0x7587_1234_abcdn);
   assert.equal(kind, 'foreign');
   assert.equal(ttlSeconds, undefined);
   assert.deepEqual(leader, { id: 'etcd-75871234abcd', address: '10.9.9.9:80', metadata: {} });
 });
 
 test('text that no record could carry is left out', () => {
-  assert.equal(readCandidate('a\nb', 1n).leader.address, '');
-  assert.equal(readCandidate('x'.repeat(limits.addressBytesMax + 1), 1n).leader.address, '');
-  assert.equal(readCandidate('\u0007', 1n).leader.address, '');
+  assert.equal(readProposal('a\nb', 1n).leader.address, '');
+  assert.equal(readProposal('x'.repeat(limits.addressBytesMax + 1), 1n).leader.address, '');
+  assert.equal(readProposal('\u0007', 1n).leader.address, '');
 });
 
 test('JSON that is nearly ours is another make', () => {
-  const ours = JSON.parse(formatCandidate(profile)) as Record<string, unknown>;
+  const ours = JSON.parse(formatProposal(profile)) as Record<string, unknown>;
   const spoilt = [
     { herald: 2 },
     { id: 'not a name' },
@@ -80,7 +80,7 @@ test('JSON that is nearly ours is another make', () => {
   ];
   for (const part of spoilt) {
     const value = JSON.stringify({ ...ours, ...part });
-    assert.equal(readCandidate(value, 1n).kind, 'foreign', value.slice(0, 80));
+    assert.equal(readProposal(value, 1n).kind, 'foreign', value.slice(0, 80));
   }
 });
 
@@ -90,12 +90,12 @@ test('whatever stands in a value, a record can be made of it', () => {
     fc.string(),
     fc.json(),
     fc.string({ minLength: 250, maxLength: 5_000 }),
-    metadata.map((each) => formatCandidate({ ...profile, metadata: each })),
+    metadata.map((each) => formatProposal({ ...profile, metadata: each })),
   );
   const leaseId = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
   fc.assert(
     fc.property(anyValue, leaseId, (value, lease) => {
-      const { leader } = readCandidate(value, lease);
+      const { leader } = readProposal(value, lease);
       encodeRecord({
         kind: 'leader',
         election: parseElectionName('e'.repeat(limits.nameBytesMax)),

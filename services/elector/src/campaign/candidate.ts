@@ -56,7 +56,7 @@ export interface Profile {
 }
 
 /** A candidate as its key shows it. */
-export interface Candidate {
+export interface Proposal {
   readonly kind: 'herald' | 'foreign';
   readonly leader: Leader;
   /** How long its lease lives without a renewal; undefined if the candidate is not Herald's. */
@@ -67,7 +67,7 @@ export interface Candidate {
 /** Raised when a field changes its meaning; fields may be added without. */
 const valueFormat = 1;
 
-export function formatCandidate(profile: Profile): string {
+export function formatProposal(profile: Profile): string {
   const { id, address, electorAddress, isMember, metadata, ttlSeconds, priority } = profile;
   return JSON.stringify({
     herald: valueFormat,
@@ -87,7 +87,7 @@ export function formatCandidate(profile: Profile): string {
  * @throws WireError
  */
 export function checkProfile(profile: Profile): void {
-  const bytes = Buffer.byteLength(formatCandidate(profile));
+  const bytes = Buffer.byteLength(formatProposal(profile));
   if (bytes > electorLimits.candidateValueBytesMax) {
     throw new WireError(
       'LIMIT_EXCEEDED',
@@ -100,7 +100,7 @@ export function checkProfile(profile: Profile): void {
 }
 
 /** Reads any value; never throws. */
-export function readCandidate(value: string, leaseId: bigint): Candidate {
+export function readProposal(value: string, leaseId: bigint): Proposal {
   return readOurs(value) ?? readForeign(value, leaseId);
 }
 
@@ -109,7 +109,7 @@ export function toLeader(profile: Omit<Profile, 'priority' | 'ttlSeconds'>): Lea
   return { id, address, metadata, ...(isMember && { electorAddress }) };
 }
 
-function readOurs(value: string): Candidate | undefined {
+function readOurs(value: string): Proposal | undefined {
   if (Buffer.byteLength(value) > electorLimits.candidateValueBytesMax) return undefined;
   try {
     const fields = readFields(value);
@@ -154,7 +154,7 @@ function checkSpreadable(leader: Leader): void {
   });
 }
 
-function readForeign(value: string, leaseId: bigint): Candidate {
+function readForeign(value: string, leaseId: bigint): Proposal {
   const isAddress = printableText(value, limits.addressBytesMax) === value;
   return {
     kind: 'foreign',

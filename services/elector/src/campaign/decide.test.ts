@@ -4,7 +4,7 @@ import { compareVersions, parseAddress, parseElectionName, parseNodeId } from '@
 import type { HeldRecord, LeaderRecord, Version } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
-import { formatCandidate, readCandidate } from './candidate.ts';
+import { formatProposal, readProposal } from './candidate.ts';
 import { decide, hasSuccessor, isUrgent, renewalOf, versionOf, vouchedForMs } from './decide.ts';
 import type { OwnKey, ThisElector, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
@@ -19,7 +19,7 @@ const self: ThisElector = {
 };
 
 const candidateOf = (id: string): string =>
-  formatCandidate({
+  formatProposal({
     id: parseNodeId(id),
     address: `${id}:80`,
     electorAddress: parseAddress(`${id}:7400`),
@@ -57,10 +57,10 @@ function viewOf({ revision, line = [], lineage = 0, before, deletedAt = 0n, stra
   const candidates = line.map(([id, createRevision, modRevision = createRevision]) => {
     const value = id === 'foreign' ? 'somewhere:1' : candidateOf(id);
     const key = keyOf(createRevision, modRevision, value);
-    return { ...key, candidate: readCandidate(value, createRevision) };
+    return { ...key, proposal: readProposal(value, createRevision) };
   });
   const stray = strays.map((each) => ({ ...keyOf(each, each, candidateOf('dead')), leaseId: 0n }));
-  return { lineage, revision, candidates, strays: stray, deletedAt, tierBefore: before };
+  return { lineage, revision, candidates, strays: stray, deletedAt, gossipBefore: before };
 }
 
 const ownKey = (epoch: bigint, lineage = 0): OwnKey => ({ lineage, epoch });
@@ -70,7 +70,7 @@ function stepsOf(each: Case): readonly Step[] {
   return decide({
     self: { ...self, ...each.self },
     view: viewOf(each),
-    tier: now,
+    gossip: now,
     own: own === undefined ? undefined : ownKey(own),
     nowMs: 1_000,
     patience: 0.5,
@@ -231,7 +231,7 @@ describe('P4.3: vouching for a leader that is not heard of', () => {
   const vouched = (id: string, termAgeMs: number, remainingMs: number): number => {
     const [leader] = viewOf({ revision: 9n, line: [[id, 5n]] }).candidates;
     assert.ok(leader !== undefined);
-    return vouchedForMs(leader.candidate, { raftTerm: '1', remainingMs, ttlMs: 3_000 }, termAgeMs);
+    return vouchedForMs(leader.proposal, { raftTerm: '1', remainingMs, ttlMs: 3_000 }, termAgeMs);
   };
 
   test('an elector must have renewed its lease since etcd last gave all leases their full time', () => {
@@ -350,18 +350,18 @@ test('P2: observers that read one history in any order never disagree, go back o
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
       const history = historyOf(steps);
-      let tier: HeldRecord | undefined;
+      let gossip: HeldRecord | undefined;
       /** Does what is decided after a read that was begun when the tier said `before`. */
       const act = (moment: Moment, before: HeldRecord | undefined): void => {
-        for (const each of stepsOf({ ...moment, before, now: tier })) {
+        for (const each of stepsOf({ ...moment, before, now: gossip })) {
           assert.ok(each.do === 'vouch' || each.do === 'publish', `${each.do} is none of these`);
           const version =
             each.do === 'vouch'
-              ? renewalOf(versionOf(viewOf(moment), each.leader), tier)
+              ? renewalOf(versionOf(viewOf(moment), each.leader), gossip)
               : each.record.version;
-          const last = tier?.sealed.record.version;
+          const last = gossip?.sealed.record.version;
           assert.ok(last === undefined || compareVersions(version, last) > 0, 'it is news');
-          tier = held(each.do === 'vouch' ? 'leader' : 'vacancy', version);
+          gossip = held(each.do === 'vouch' ? 'leader' : 'vacancy', version);
         }
       };
       let begun = 0;
@@ -370,16 +370,16 @@ test('P2: observers that read one history in any order never disagree, go back o
       schedule.forEach(({ skip, delay }, time) => {
         // A read shows a state at or after its begin; the tier only has what some read showed before.
         begun = Math.min(begun + skip, history.length - 1);
-        underWay.push({ before: tier, index: begun, dueAt: time + delay });
+        underWay.push({ before: gossip, index: begun, dueAt: time + delay });
         for (const read of underWay.filter(({ dueAt }) => dueAt === time)) {
           act(history[read.index]!, read.before);
         }
       });
       // One last read by everybody: the tier says what etcd says.
       const last = history.at(-1)!;
-      act(last, tier);
-      assert.equal(does({ ...last, before: tier }), '');
-      const record = tier?.sealed.record;
+      act(last, gossip);
+      assert.equal(does({ ...last, before: gossip }), '');
+      const record = gossip?.sealed.record;
       assert.equal(record?.kind === 'leader', last.line.length > 0);
       if (last.line.length > 0) assert.equal(record?.version.epoch, last.line[0]?.[1]);
     }),

@@ -31,7 +31,7 @@ import type {
   Version,
 } from '@herald/core';
 import type { EtcdKey, LeaseLife } from '../etcd/etcd.ts';
-import type { Candidate } from './candidate.ts';
+import type { Proposal } from './candidate.ts';
 import type { CandidateKey, ElectionKeys } from './election-cache.ts';
 
 /** An election as a linearizable read of etcd showed it. */
@@ -41,7 +41,7 @@ export interface ElectionView extends ElectionKeys {
   /** etcd's revision at the read. */
   readonly revision: bigint;
   /** What the tier held before the read began. */
-  readonly tierBefore: HeldRecord | undefined;
+  readonly gossipBefore: HeldRecord | undefined;
 }
 
 /** The own key, while its lease is held. */
@@ -67,7 +67,7 @@ export interface Situation {
   readonly view: ElectionView;
   readonly own: OwnKey | undefined;
   /** What the tier holds now, on its clock. */
-  readonly tier: HeldRecord | undefined;
+  readonly gossip: HeldRecord | undefined;
   readonly nowMs: number;
   /** Share of a record's validity after which its leader counts as silent if it has not renewed it. */
   readonly patience: number;
@@ -84,14 +84,14 @@ export type Step =
 /** What to do, in this order; nothing: wait. */
 export function decide(situation: Situation): readonly Step[] {
   const { view, own } = situation;
-  const before = view.tierBefore?.sealed.record.version;
+  const before = view.gossipBefore?.sealed.record.version;
   const detail = before && contradiction(view, before);
   if (detail !== undefined) {
     return [{ do: 'refuse', detail, lineage: Math.max(view.lineage, before?.lineage ?? 0) }];
   }
   // Electors that know no strays take them for leaders: nobody may lead past one before it is deleted.
   if (view.strays.length > 0) return judgeOwnKey(view, own).filter((step) => step.do === 'resign');
-  const correction = correctTier(situation);
+  const correction = correctGossip(situation);
   return [...judgeOwnKey(view, own), ...(correction === undefined ? [] : [correction])];
 }
 
@@ -104,11 +104,11 @@ function judgeOwnKey(view: ElectionView, own: OwnKey | undefined): readonly Step
 }
 
 /** What has to be published so that the tier knows what etcd shows; undefined: nothing. */
-function correctTier(situation: Situation): Step | undefined {
-  const { self, view, tier } = situation;
+function correctGossip(situation: Situation): Step | undefined {
+  const { self, view, gossip } = situation;
   const { deletedAt } = view;
   const { election, id: issuer } = self;
-  const record = tier?.sealed.record;
+  const record = gossip?.sealed.record;
   // A record of an older lineage is older than everything that this etcd can show.
   const known = record !== undefined && record.version.lineage >= view.lineage ? record : undefined;
   if (known !== undefined && contradiction(view, known.version) !== undefined) return undefined;
@@ -135,29 +135,29 @@ function correctTier(situation: Situation): Step | undefined {
  * A leader's renewals are signed with the key that is in force, but a vacancy is published once and may last. Its issuer
  * publishes it again when its key was replaced, so that the old key can be taken out of use.
  */
-function signAgain({ self, tier }: Situation): Step | undefined {
-  const record = tier?.sealed.record;
+function signAgain({ self, gossip }: Situation): Step | undefined {
+  const record = gossip?.sealed.record;
   if (record?.kind !== 'vacancy' || record.issuer !== self.id) return undefined;
-  if (tier?.sealed.keyId === self.signingKeyId) return undefined;
-  return { do: 'publish', record: { ...record, version: renewalOf(record.version, tier) } };
+  if (gossip?.sealed.keyId === self.signingKeyId) return undefined;
+  return { do: 'publish', record: { ...record, version: renewalOf(record.version, gossip) } };
 }
 
 /**
  * When the leader that etcd showed has to be vouched for, in milliseconds: when no record of it has arrived for a while.
  * Infinity: not by this elector.
  */
-export function silentInMs({ self, view, tier, nowMs, patience }: Situation): number {
+export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
   if (leader === undefined || isOwn(leader, self) || !isNamed(leader, self)) return Infinity;
-  if (tier === undefined) return 0;
-  const { record } = tier.sealed;
+  if (gossip === undefined) return 0;
+  const { record } = gossip.sealed;
   if (contradiction(view, record.version) !== undefined) return Infinity;
   const isPublished =
     record.kind === 'leader' && isSameChange(record.version, versionOf(view, leader));
   if (!isPublished) return 0;
   // The leader has retracted it.
   if (record.validityMs === 0) return Infinity;
-  return record.validityMs * patience - ageMs(tier, nowMs);
+  return record.validityMs * patience - ageMs(gossip, nowMs);
 }
 
 /**
@@ -171,7 +171,7 @@ export function silentInMs({ self, view, tier, nowMs, patience }: Situation): nu
  * @param termAgeMs For how long etcd has been in the raft term that `life` is of, as far as is known.
  */
 export function vouchedForMs(
-  { kind }: Candidate,
+  { kind }: Proposal,
   { remainingMs, ttlMs }: LeaseLife,
   termAgeMs: number,
 ): number {
@@ -199,7 +199,7 @@ export function isUrgent(
   if (own !== undefined && !after.some((key) => key.createRevision === own.epoch)) return true;
   if (next.createRevision === own?.epoch) return next.createRevision !== before[0]?.createRevision;
   // A candidate that is not Herald's publishes nothing.
-  return next.candidate.kind === 'foreign';
+  return next.proposal.kind === 'foreign';
 }
 
 /** Whether another leadership has begun after the one with that key. */
@@ -209,8 +209,8 @@ export function hasSuccessor({ epoch, lineage }: OwnKey, version: Version): bool
 }
 
 /** The first renewal of a change that is news for the tier: 0, or one more than it knows. */
-export function renewalOf(version: Version, tier: HeldRecord | undefined): Version {
-  const known = tier?.sealed.record.version;
+export function renewalOf(version: Version, gossip: HeldRecord | undefined): Version {
+  const known = gossip?.sealed.record.version;
   const renewal = known !== undefined && isSameChange(known, version) ? known.renewal + 1 : 0;
   return { ...version, renewal };
 }
@@ -220,16 +220,13 @@ export function versionOf({ lineage }: Pick<ElectionView, 'lineage'>, key: EtcdK
 }
 
 /** By id and address, so that a key counts that this elector left behind when it was killed. */
-function isOwn({ candidate }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
-  return candidate.leader.id === id && candidate.leader.electorAddress === electorAddress;
+function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
+  return proposal.leader.id === id && proposal.leader.electorAddress === electorAddress;
 }
 
 /** Whether this elector names the candidate as a leader. Without signatures there is nothing to protect. */
-function isNamed(
-  { candidate }: CandidateKey,
-  { allowForeign, signingKeyId }: ThisElector,
-): boolean {
-  return candidate.kind === 'herald' || allowForeign || signingKeyId === '';
+function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: ThisElector): boolean {
+  return proposal.kind === 'herald' || allowForeign || signingKeyId === '';
 }
 
 /** Why etcd, as read, cannot be what `version` came from; undefined when it can. */

@@ -15,7 +15,7 @@ export class DuplicateDetector {
     nowMs: number,
   ): void {
     const key = candidates.find(
-      ({ candidate: { leader }, leaseId }) =>
+      ({ proposal: { leader }, leaseId }) =>
         leaseId !== ownLeaseId && (leader.id === id || leader.electorAddress === electorAddress),
     );
     this.#suspect = key && { key, sinceMs: this.#suspect?.sinceMs ?? nowMs };
@@ -29,7 +29,7 @@ export class DuplicateDetector {
   find(nowMs: number, grantedTtlMs = 0): Leader | undefined {
     if (this.#suspect === undefined) return undefined;
     const { key, sinceMs } = this.#suspect;
-    const { leader, ttlSeconds = 0 } = key.candidate;
+    const { leader, ttlSeconds = 0 } = key.proposal;
     const ttlMs = Math.max(ttlSeconds * 1_000, grantedTtlMs);
     return nowMs - sinceMs > pace.formerLifeMs(ttlMs) ? leader : undefined;
   }

@@ -12,11 +12,11 @@
 import type { ElectionName } from '@herald/core';
 import type { EtcdKey, KeysRead } from '../etcd/etcd.ts';
 import type { KeyChange } from '../etcd/watch.ts';
-import { readCandidate } from './candidate.ts';
-import type { Candidate } from './candidate.ts';
+import { readProposal } from './candidate.ts';
+import type { Proposal } from './candidate.ts';
 
 export interface CandidateKey extends EtcdKey {
-  readonly candidate: Candidate;
+  readonly proposal: Proposal;
 }
 
 /** The keys of one election. */
@@ -191,7 +191,7 @@ export class ElectionCache {
     const isSame = createRevision === key.createRevision && modRevision === key.modRevision;
     // Two histories of etcd can share revisions.
     if (isSame && value === key.value) return;
-    keys.set(key.key, { ...key, candidate: readCandidate(key.value, key.leaseId) });
+    keys.set(key.key, { ...key, proposal: readProposal(key.value, key.leaseId) });
     this.#touch(election);
   }
 

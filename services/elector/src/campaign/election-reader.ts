@@ -21,7 +21,7 @@ export interface ElectionsRead {
   /** Elections whose keys have changed since the last read. */
   readonly changed: ReadonlySet<ElectionName>;
   /** What the gossip tier knew before the read began. */
-  readonly tierBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
+  readonly gossipBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
 }
 
 /** What the watch reports of an election: its candidates before and after. */
@@ -57,11 +57,11 @@ export class ElectionReader {
    * @throws ElectorError
    */
   async read(): Promise<ElectionsRead> {
-    const { clock, etcd, history, tier } = this.#options;
+    const { clock, etcd, history, gossip } = this.#options;
     const { cache } = this;
     try {
       for (;;) {
-        const tierBefore = new Map(this.#elections.map((each) => [each, tier.leader(each)]));
+        const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
         const { since } = cache;
         const read = await history.verify(
           () => etcd.readKeys(history.markKey, this.#prefixes, since, this.#limits),
@@ -73,7 +73,7 @@ export class ElectionReader {
         if (changed === undefined) continue;
         const { lineage, raftTerm, revision } = read;
         if (raftTerm !== this.#term.raftTerm) this.#term = { raftTerm, sinceMs: clock.nowMs() };
-        return { lineage, revision, changed, tierBefore };
+        return { lineage, revision, changed, gossipBefore };
       }
     } catch (error) {
       cache.invalidate();

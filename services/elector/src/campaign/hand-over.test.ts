@@ -6,7 +6,7 @@ import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { checkOneLeader } from '../testing/watchful.ts';
 
 describe('a leadership that is handed over', { concurrency: 4 }, () => {
@@ -21,26 +21,26 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
   /** Joins the line, and is known to the leader as the last in it. */
   const joinLine = async (
     name: string,
-    tier: MemoryTier,
+    gossip: MemoryGossip,
     prefix: string,
     leader?: Contestant,
   ): Promise<Contestant> => {
-    const one = await newContestant({ name, tier, prefix, endpoint: etcd.endpoint });
+    const one = await newContestant({ name, gossip, prefix, endpoint: etcd.endpoint });
     await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
     if (leader !== undefined) await untilKnown(leader, name);
     return one;
   };
   const untilKnown = (leader: Contestant, name: string): Promise<unknown> =>
     eventually(`the leader knows ${name}`, () => leader.candidacy.line.at(-1) === name);
-  const newTier = (): MemoryTier => new MemoryTier(parseNodeId('tier'));
+  const newTier = (): MemoryGossip => new MemoryGossip(parseNodeId('tier'));
 
   test('P1: the one that is named leads next; whoever stood before it stands behind it', async () => {
-    const [tier, prefix] = [newTier(), 'named'];
-    tier.reachable = ['d'];
-    await using a = await joinLine('a', tier, prefix);
-    await using b = await joinLine('b', tier, prefix, a);
-    await using c = await joinLine('c', tier, prefix, a);
-    await using d = await joinLine('d', tier, prefix, a);
+    const [gossip, prefix] = [newTier(), 'named'];
+    gossip.reachable = ['d'];
+    await using a = await joinLine('a', gossip, prefix);
+    await using b = await joinLine('b', gossip, prefix, a);
+    await using c = await joinLine('c', gossip, prefix, a);
+    await using d = await joinLine('d', gossip, prefix, a);
     await using watch = checkOneLeader([a, b, c, d]);
     const { epoch } = d.candidacy;
     const ended = await a.candidacy.stepDown('deploy', { to: 'd' });
@@ -48,7 +48,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     assert.equal(d.candidacy.epoch, epoch, 'it kept its place');
     await eventually('all are in line again', () => d.candidacy.line.length === 4);
     assert.equal(d.candidacy.line[0], 'd');
-    const leaders = tier.published.flatMap((each) =>
+    const leaders = gossip.published.flatMap((each) =>
       each.kind === 'leader' ? each.leader.id : [],
     );
     assert.deepEqual([...new Set(leaders)], ['a', 'd'], 'nobody led in between');
@@ -56,10 +56,10 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
   });
 
   test('it is refused if the one that is named cannot lead next, and nothing changes', async () => {
-    const [tier, prefix] = [newTier(), 'refused'];
-    tier.reachable = ['a', 'c'];
-    await using a = await joinLine('a', tier, prefix);
-    await using b = await joinLine('b', tier, prefix, a);
+    const [gossip, prefix] = [newTier(), 'refused'];
+    gossip.reachable = ['a', 'c'];
+    await using a = await joinLine('a', gossip, prefix);
+    await using b = await joinLine('b', gossip, prefix, a);
     const path = `${prefix}/${cluster}/${election}`;
     await using foreign = startProgram([
       'etcdctl',
@@ -70,7 +70,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
       '10.9.9.9:80',
     ]);
     await eventually('the foreign one is in line', () => a.candidacy.line.length === 3);
-    await using c = await joinLine('c', tier, prefix, a);
+    await using c = await joinLine('c', gossip, prefix, a);
     const before = await etcd.keys(path);
     for (const [to, why] of [
       ['x', /^x does not stand in line$/],
@@ -88,8 +88,8 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
   });
 
   test('if the one that is named fails just then, the next in line leads, and the caller is told', async () => {
-    const [tier, prefix] = [newTier(), 'failing'];
-    tier.reachable = ['ghost'];
+    const [gossip, prefix] = [newTier(), 'failing'];
+    gossip.reachable = ['ghost'];
     const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');
     const lease = /lease ([0-9a-f]+) /.exec(granted)?.[1] ?? '';
     // The lease ends after the leader has found the named one fit, and before it steps down.
@@ -97,7 +97,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
       await etcdctl(etcd.endpoint, 'lease', 'revoke', lease);
     };
     const { endpoint } = etcd;
-    await using a = await newContestant({ name: 'a', tier, prefix, endpoint, beforeStepDown });
+    await using a = await newContestant({ name: 'a', gossip, prefix, endpoint, beforeStepDown });
     await eventually('a leads', () => a.candidacy.isLeader());
     const ghost = JSON.stringify({
       herald: 1,
@@ -110,7 +110,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     const key = `${prefix}/${cluster}/${election}/${lease}`;
     await etcdctl(etcd.endpoint, 'put', key, ghost, `--lease=${lease}`);
     await untilKnown(a, 'ghost');
-    await using b = await joinLine('b', tier, prefix, a);
+    await using b = await joinLine('b', gossip, prefix, a);
     const ended = await a.candidacy.stepDown('deploy', { to: 'ghost' });
     assert.equal(ended?.successor, 'b');
     assert.ok(b.candidacy.isLeader());

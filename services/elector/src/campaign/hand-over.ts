@@ -8,7 +8,7 @@ import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
@@ -18,13 +18,13 @@ import type { CandidateKey } from './election-cache.ts';
  * @throws ElectorError `HAND_OVER_REFUSED` that says why `to` cannot follow; then nothing was changed
  */
 export async function moveToFront(
-  { etcd, tier }: { readonly etcd: Etcd; readonly tier: Tier },
+  { etcd, gossip }: { readonly etcd: Etcd; readonly gossip: Gossip },
   line: readonly CandidateKey[],
   leader: Pick<EtcdKey, 'key' | 'createRevision'>,
   to: string,
 ): Promise<void> {
   const between = candidatesBefore(line, leader, to);
-  const facts = tier.members().members.find(({ contact }) => contact.nodeId === to)?.facts;
+  const facts = gossip.members().members.find(({ contact }) => contact.nodeId === to)?.facts;
   if (facts?.reachability !== 'reachable' || facts.suspected || facts.status !== 'up') {
     throw refused(`${to} stands in line, but does not answer`);
   }
@@ -38,27 +38,27 @@ export function candidatesBefore(
   to: string,
 ): readonly CandidateKey[] {
   // One that was killed and started again can have two keys. The last one is the living one's.
-  const place = line.findLastIndex(({ candidate }) => candidate.leader.id === to);
+  const place = line.findLastIndex(({ proposal }) => proposal.leader.id === to);
   const named = line[place];
   if (named === undefined) throw refused(`${to} does not stand in line`);
   if (named.createRevision === leader.createRevision) throw refused(`${to} leads already`);
   const between = line
     .slice(0, place)
     .filter(({ createRevision }) => createRevision !== leader.createRevision);
-  const foreign = between.find(({ candidate }) => candidate.kind === 'foreign');
+  const foreign = between.find(({ proposal }) => proposal.kind === 'foreign');
   if (foreign === undefined) return between;
-  throw refused(`${foreign.candidate.leader.id} stands before ${to}, and is not Herald's`);
+  throw refused(`${foreign.proposal.leader.id} stands before ${to}, and is not Herald's`);
 }
 
 /** Who leads after that epoch, as soon as the tier knows; undefined: nobody within 4 s. */
 export async function successorOf(
-  { clock, tier }: { readonly clock: Clock; readonly tier: Tier },
+  { clock, gossip }: { readonly clock: Clock; readonly gossip: Gossip },
   election: ElectionName,
   epoch: bigint,
 ): Promise<NodeId | undefined> {
   using late = clock.timeout(pace.successorMs);
   while (!late.signal.aborted) {
-    const record = tier.leader(election)?.sealed.record;
+    const record = gossip.leader(election)?.sealed.record;
     if (record?.kind === 'leader' && record.version.epoch > epoch) return record.leader.id;
     await clock.sleep(pace.successorPollMs, late.signal);
   }

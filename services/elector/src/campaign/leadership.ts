@@ -1,6 +1,6 @@
 /** One leadership, as a program holds it. */
 import type { FencingToken } from '@herald/core';
-import type { Bid } from './lease.ts';
+import type { Ticket } from './lease.ts';
 
 /** One leadership, from its start to its end. */
 export interface Leadership {
@@ -19,7 +19,7 @@ export interface Leadership {
   readonly leadingForMs: () => number;
 }
 
-export function toLeadership(place: Bid): Leadership {
+export function toLeadership(place: Ticket): Leadership {
   const { epoch, lease, lineage, signal } = place;
   return {
     token: { lineage, epoch },

@@ -62,7 +62,7 @@ export class LeaseKeeper {
   async release(): Promise<void> {
     const { clock, etcd } = this.#options;
     // To give back the last key, or all of them, is to give back the lease.
-    if (this.#lease?.bids.size === 0) {
+    if (this.#lease?.tickets.size === 0) {
       this.#lapsed.add(this.#lease.id);
       this.#lease.end('closing');
       this.#lease = undefined;
@@ -118,7 +118,10 @@ export class LeaseKeeper {
     // The next pass gives back one that is over.
     if (this.#lease?.isHeld() === false) return false;
     const lease = this.#lease ?? (await this.#grant());
-    const edits = wanting().map((each): KeyEdit => ({ do: 'create', key: each.startBid(lease) }));
+    const edits = wanting().map((each): KeyEdit => ({
+      do: 'create',
+      key: each.startTicket(lease),
+    }));
     await etcd.edit(edits, mark, this.#limits);
     return true;
   }
@@ -151,12 +154,12 @@ export class LeaseKeeper {
     );
   }
 
-  /** Strays, and keys on the lease that are of no present bid. */
+  /** Strays, and keys on the lease that are of no present ticket. */
   #overdueKeys(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     return this.#campaigns.flatMap((campaign) => {
       const { candidates, strays } = this.#cache.of(campaign.election);
-      const own = candidates.filter((key) => key.leaseId === leaseId && !campaign.isOfBid(key));
+      const own = candidates.filter((key) => key.leaseId === leaseId && !campaign.isOfTicket(key));
       return [...strays, ...own];
     });
   }

@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { Clock, processClock } from '../clock.ts';
 import { pace } from '../config.ts';
-import { Lease, Bid } from './lease.ts';
+import { Lease, Ticket } from './lease.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };
 
@@ -20,7 +20,8 @@ function hold(t: TestContext | undefined, ttlMs = 3_000) {
   const clock = new SetClock();
   const ends: string[] = [];
   const lease = new Lease({ leaseId: 0xabcn, ttlMs }, 0, clock);
-  const newPlace = () => new Bid(lease, (_, reason, before) => ends.push(`${before}: ${reason}`));
+  const newPlace = () =>
+    new Ticket(lease, (_, reason, before) => ends.push(`${before}: ${reason}`));
   t?.after(() => {
     lease.end('closing');
   });
@@ -74,9 +75,9 @@ test('one place ends alone, and all end with the lease', (t) => {
   const { lease, place, newPlace, ends } = hold(t);
   const [other, another] = [newPlace(), newPlace()];
   other.end('unhealthy');
-  assert.deepEqual([...lease.bids], [place, another]);
+  assert.deepEqual([...lease.tickets], [place, another]);
   lease.end('lease-lost');
-  assert.equal(lease.bids.size, 0);
+  assert.equal(lease.tickets.size, 0);
   const lost = 'entering: etcd no longer knows the lease';
   assert.deepEqual(ends, ['entering: unhealthy', lost, lost]);
 });

@@ -1,11 +1,11 @@
 /**
- * The lease of an elector, and its bids: one for each election, a key in etcd that hangs on the lease. A bid lives until the
+ * The lease of an elector, and its tickets: one for each election, a key in etcd that hangs on the lease. A ticket lives until the
  * lease's deadline, or until it ends by itself. One that ended is over for good.
  *
  *     entering ──key is there──▶ waiting ──lowest key──▶ leading
  *         └─────────────────────────┴───────────────────────┴──▶ ended
  *
- * Whether a bid leads is decided at the moment of the question, by the clock. No timer has to fire first: one that is late,
+ * Whether a ticket leads is decided at the moment of the question, by the clock. No timer has to fire first: one that is late,
  * because the process was paused, changes nothing about the answer.
  */
 import { assert } from '@herald/core';
@@ -15,7 +15,7 @@ import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
 
-/** Why a bid ended, in the words of the log. */
+/** Why a ticket ended, in the words of the log. */
 const endings = {
   deadline: 'own deadline passed without a renewal',
   'lease-lost': 'etcd no longer knows the lease',
@@ -46,7 +46,7 @@ export class Lease {
   /** As granted. */
   readonly ttlMs: number;
   readonly clock: Clock;
-  readonly #bids = new Set<Bid>();
+  readonly #tickets = new Set<Ticket>();
   #hasEnded = false;
   #endsAtMs = -Infinity;
   #untilMs = -Infinity;
@@ -62,8 +62,8 @@ export class Lease {
   }
 
   /** Those that have not ended. */
-  get bids(): ReadonlySet<Bid> {
-    return this.#bids;
+  get tickets(): ReadonlySet<Ticket> {
+    return this.#tickets;
   }
 
   /**
@@ -104,22 +104,22 @@ export class Lease {
     return true;
   }
 
-  /** Ends it, and with it all bids, before this returns. */
+  /** Ends it, and with it all tickets, before this returns. */
   end(ending: Ending): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     this.#cancelTimer();
-    for (const bid of [...this.#bids]) bid.end(ending);
+    for (const ticket of [...this.#tickets]) ticket.end(ending);
   }
 
-  /** For bids. */
-  add(bid: Bid): void {
-    assert(!this.#hasEnded, 'a bid needs a lease that is held');
-    this.#bids.add(bid);
+  /** For tickets. */
+  add(ticket: Ticket): void {
+    assert(!this.#hasEnded, 'a ticket needs a lease that is held');
+    this.#tickets.add(ticket);
   }
 
-  remove(bid: Bid): void {
-    this.#bids.delete(bid);
+  remove(ticket: Ticket): void {
+    this.#tickets.delete(ticket);
   }
 
   #extend({ sentAtMs, ttlMs }: Renewal): void {
@@ -137,10 +137,10 @@ export class Lease {
 }
 
 /** Called once, before the end returns. */
-export type OnEnd = (bid: Bid, reason: string, before: Phase) => void;
+export type OnEnd = (ticket: Ticket, reason: string, before: Phase) => void;
 
 /** One attempt to lead an election. */
-export class Bid {
+export class Ticket {
   readonly lease: Lease;
   readonly #onEnd: OnEnd;
   readonly #ended = new AbortController();

@@ -3,7 +3,7 @@
  * would lead beside that cluster's own leader, and what must happen once would happen twice.
  */
 import type { Logger } from '@herald/program/log';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 
 /**
  * For so long after the start a refusal ends a leadership, since on a busy machine it can arrive after the first key. A later
@@ -12,15 +12,15 @@ import type { Tier } from '../tier.ts';
 const provingMs = 10_000;
 
 export class MembershipCheck {
-  readonly #tier: Pick<Tier, 'refusal'>;
+  readonly #gossip: Pick<Gossip, 'refusal'>;
   readonly #logger: Logger;
   readonly #nowMs: () => number;
   readonly #startedMs: number;
   #isAdmitted = false;
   #loggedRefusal = '';
 
-  constructor(tier: Pick<Tier, 'refusal'>, logger: Logger, nowMs: () => number) {
-    this.#tier = tier;
+  constructor(gossip: Pick<Gossip, 'refusal'>, logger: Logger, nowMs: () => number) {
+    this.#gossip = gossip;
     this.#logger = logger;
     this.#nowMs = nowMs;
     this.#startedMs = nowMs();
@@ -29,7 +29,7 @@ export class MembershipCheck {
   /** Why it stays out of all elections; undefined while it may stand. */
   get refusal(): string | undefined {
     if (this.#isAdmitted) return undefined;
-    const { refusal } = this.#tier;
+    const { refusal } = this.#gossip;
     if (refusal === undefined) {
       const wasRefused = this.#loggedRefusal !== '';
       this.#isAdmitted = wasRefused || this.#nowMs() - this.#startedMs > provingMs;

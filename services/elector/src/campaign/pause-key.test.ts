@@ -6,7 +6,7 @@ import { etcdctl, eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { checkOneLeader } from '../testing/watchful.ts';
 
 describe('an elector that is paused', { concurrency: 4 }, () => {
@@ -20,9 +20,9 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
 
   /** Starts electors of one line, each when the one before it stands in it. */
   const newLine = (prefix: string) => {
-    const tier = new MemoryTier(parseNodeId('tier'));
+    const gossip = new MemoryGossip(parseNodeId('tier'));
     const start = (name: string, more: Partial<ContestantOptions> = {}): Promise<Contestant> =>
-      newContestant({ name, tier, prefix, endpoint: etcd.endpoint, ...more });
+      newContestant({ name, gossip, prefix, endpoint: etcd.endpoint, ...more });
     const join = async (name: string): Promise<Contestant> => {
       const one = await start(name);
       await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
@@ -30,7 +30,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     };
     const candidates = async (): Promise<number> =>
       (await etcd.keys(`${prefix}/${cluster}/${election}/`)).length;
-    return { candidates, join, start, tier };
+    return { candidates, join, start, gossip };
   };
 
   test('P1: gives up the lead at once, and stands behind the others when it is resumed', async () => {
@@ -41,13 +41,13 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await using watch = checkOneLeader([a, b]);
     const [leadership] = [a.candidacy.currentLeadership()];
 
-    await a.campaigns.pause();
+    await a.runtime.pause();
     assert.ok(b.candidacy.isLeader(), 'it was waited for');
     assert.match(String(leadership?.signal.reason), /ended: the elector is paused$/);
     assert.equal(a.candidacy.state, 'paused');
     assert.equal(await candidates(), 1);
 
-    await a.campaigns.resume();
+    await a.runtime.resume();
     await eventually('a waits', () => a.candidacy.state === 'waiting');
     assert.ok(b.candidacy.isLeader());
     assert.equal(watch.overlaps, 0);
@@ -62,8 +62,8 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     };
     await using a = await start('a', { beforeStepDown });
     await eventually('a leads', () => a.candidacy.isLeader());
-    await a.campaigns.pause();
-    await a.campaigns.pause();
+    await a.runtime.pause();
+    await a.runtime.pause();
     assert.deepEqual(wasLeading, [true]);
     assert.equal(a.candidacy.state, 'paused');
   });
@@ -73,24 +73,24 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await using a = await join('a');
     await using b = await join('b');
     const { epoch } = a.candidacy;
-    await b.campaigns.pause();
-    await b.campaigns.pause();
+    await b.runtime.pause();
+    await b.runtime.pause();
     assert.equal(b.candidacy.state, 'paused');
     assert.equal(await candidates(), 1);
-    await b.campaigns.resume();
-    await b.campaigns.resume();
+    await b.runtime.resume();
+    await b.runtime.resume();
     await eventually('b waits', () => b.candidacy.state === 'waiting');
     assert.ok(a.candidacy.isLeader());
     assert.equal(a.candidacy.epoch, epoch);
   });
 
   test('stays so when it is started again, though nobody else is there to lead', async () => {
-    const { candidates, join, start, tier } = newLine('restart');
+    const { candidates, join, start, gossip } = newLine('restart');
     {
       await using a = await join('a');
       await eventually('a leads', () => a.candidacy.isLeader());
-      await a.campaigns.pause();
-      assert.match(tier.describe(election), /^vacancy /, 'all are told that nobody leads');
+      await a.runtime.pause();
+      assert.match(gossip.describe(election), /^vacancy /, 'all are told that nobody leads');
     }
     await using a = await start('a');
     assert.equal(a.candidacy.state, 'paused');
@@ -101,14 +101,14 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     assert.equal(await candidates(), 1);
     assert.ok(other.candidacy.isLeader());
 
-    await a.campaigns.resume();
+    await a.runtime.resume();
     await eventually('a waits', () => a.candidacy.state === 'waiting');
   });
 
   test('takes no place that it was about to take', async () => {
     const { candidates, start } = newLine('joining');
     await using a = await start('a');
-    await a.campaigns.pause();
+    await a.runtime.pause();
     assert.equal(a.candidacy.state, 'paused');
     await eventually('its key is gone', async () => (await candidates()) === 0);
   });
@@ -118,8 +118,8 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await using a = await join('a');
     await etcdctl(etcd.endpoint, 'put', `exchanged/${cluster}/.lineage`, 'another');
     const message = /^nothing was changed; try again when /;
-    await assert.rejects(a.campaigns.pause(), { code: 'PAUSE_REFUSED', message });
-    assert.equal(a.campaigns.isPaused, false);
+    await assert.rejects(a.runtime.pause(), { code: 'PAUSE_REFUSED', message });
+    assert.equal(a.runtime.isPaused, false);
     assert.deepEqual(await etcd.keys(`exchanged/${cluster}/.paused/`), []);
   });
 });

@@ -9,15 +9,15 @@ import type { EtcdServer } from '@herald/testbed';
 import { fc } from '@herald/testbed/properties';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { checkOneLeader } from '../testing/watchful.ts';
-import { formatCandidate, readCandidate } from './candidate.ts';
+import { formatProposal, readProposal } from './candidate.ts';
 import type { CandidateKey } from './election-cache.ts';
 import { prefer } from './priority.ts';
 import type { StandbySince } from './priority.ts';
 
 function keyOf(id: string, priority: number, createRevision: bigint): CandidateKey {
-  const value = formatCandidate({
+  const value = formatProposal({
     id: parseNodeId(id),
     address: `${id}:80`,
     electorAddress: parseAddress(`${id}:7400`),
@@ -25,9 +25,9 @@ function keyOf(id: string, priority: number, createRevision: bigint): CandidateK
     ttlSeconds: 3,
     priority,
   });
-  const candidate = readCandidate(value, createRevision);
+  const proposal = readProposal(value, createRevision);
   const key = { key: `payments/${createRevision}`, value, leaseId: createRevision };
-  return { ...key, createRevision, modRevision: createRevision, candidate };
+  return { ...key, createRevision, modRevision: createRevision, proposal };
 }
 
 test('a leader prefers the highest priority of all that never left the line for the whole delay', () => {
@@ -67,10 +67,10 @@ test('a leader prefers the highest priority of all that never left the line for 
         standing = look.standing;
         const priorities = living
           .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
-          .map(({ key }) => key.candidate.priority);
+          .map(({ key }) => key.proposal.priority);
         const highest = Math.max(own, ...priorities);
         const found = look.favourite && inLine.get(look.favourite);
-        assert.equal(found?.key.candidate.priority ?? own, highest);
+        assert.equal(found?.key.proposal.priority ?? own, highest);
         if (found) assert.ok(nowMs - found.sinceMs >= delayMs && highest > own);
       }
     }),
@@ -93,23 +93,23 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
   });
 
   const newLine = (prefix: string, preemptDelayMs: number) => {
-    const tier = new MemoryTier(parseNodeId('tier'));
-    tier.reachable = ['a', 'b', 'c'];
+    const gossip = new MemoryGossip(parseNodeId('tier'));
+    gossip.reachable = ['a', 'b', 'c'];
     const join = async (
       name: string,
       priority: number,
       more: Partial<ContestantOptions> = {},
     ): Promise<Contestant> => {
-      const settings = { name, priority, tier, prefix, preemptDelayMs, ...more };
+      const settings = { name, priority, gossip, prefix, preemptDelayMs, ...more };
       const one = await newContestant({ ...settings, endpoint: etcd.endpoint });
       await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
       return one;
     };
-    return { join, tier };
+    return { join, gossip };
   };
 
   test('P1: hands over to the one that is preferred, once, and past everybody else', async () => {
-    const { join, tier } = newLine('home', 200);
+    const { join, gossip } = newLine('home', 200);
     await using a = await join('a', 0);
     await eventually('a leads', () => a.candidacy.isLeader());
     const leadership = a.candidacy.currentLeadership();
@@ -123,7 +123,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     );
     // Long enough for another change, if anybody wanted one.
     await new Promise((resolve) => setTimeout(resolve, 1_000));
-    const leaders = tier.published.flatMap((each) =>
+    const leaders = gossip.published.flatMap((each) =>
       each.kind === 'leader' ? [each.leader.id] : [],
     );
     assert.deepEqual([...new Set(leaders)], ['a', 'c']);

@@ -32,17 +32,17 @@ export function prefer(
   nowMs: number,
 ): Preference {
   // One that was killed and started again can have two keys. The last one is the living one's.
-  const living = new Map(line.map((each) => [each.candidate.leader.id, each]));
+  const living = new Map(line.map((each) => [each.proposal.leader.id, each]));
   const preferred = [...living.values()]
-    .filter(({ candidate }) => candidate.priority > priority)
+    .filter(({ proposal }) => proposal.priority > priority)
     .map((each) => ({ ...each, sinceMs: before.get(each.createRevision) ?? nowMs }));
   const [best] = preferred
     .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
-    .toSorted((a, b) => b.candidate.priority - a.candidate.priority);
+    .toSorted((a, b) => b.proposal.priority - a.proposal.priority);
   const standing = new Map(
     preferred.map(({ createRevision, sinceMs }) => [createRevision, sinceMs]),
   );
-  return { standing, favourite: best?.candidate.leader.id };
+  return { standing, favourite: best?.proposal.leader.id };
 }
 
 export interface LeadingCandidacy {

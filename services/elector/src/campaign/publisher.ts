@@ -7,12 +7,12 @@ import type { Address, ElectionName, Leader, LeaderRecord, Version } from '@hera
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { History } from '../history/index.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import { renewalOf } from './decide.ts';
 import type { ElectionView, ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
-  readonly tier: Pick<Tier, 'introduce' | 'leader' | 'publish'>;
+  readonly gossip: Pick<Gossip, 'introduce' | 'leader' | 'publish'>;
   readonly history: Pick<History, 'refusal'>;
   readonly logger: Logger;
 }
@@ -40,24 +40,24 @@ export class Publisher {
    */
   renew(version: Version, leader: Leader, validityMs: number): void {
     const [election, issuer] = [this.#election, this.#issuer.id];
-    const next = renewalOf(version, this.#options.tier.leader(election));
+    const next = renewalOf(version, this.#options.gossip.leader(election));
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
   /** Lets the record of a leader expire that leads no more, although etcd still shows its key. */
   retract(version: Version): void {
-    const record = this.#options.tier.leader(this.#election)?.sealed.record;
+    const record = this.#options.gossip.leader(this.#election)?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
     this.renew(version, record.leader, 0);
   }
 
   publish(record: LeaderRecord): void {
-    const { history, logger, tier } = this.#options;
+    const { history, logger, gossip } = this.#options;
     if (history.refusal !== undefined) return;
     const { election, kind, version } = record;
-    const known = tier.leader(election)?.sealed.record.version;
+    const known = gossip.leader(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();
-    if (!tier.publish(record)) return;
+    if (!gossip.publish(record)) return;
     const fields = {
       election,
       version: formatVersion(version),
@@ -76,11 +76,11 @@ export class Publisher {
   introduce({ candidates }: ElectionView): void {
     const own = this.#issuer.electorAddress;
     const addresses = candidates
-      .map(({ candidate }) => candidate.leader.electorAddress)
+      .map(({ proposal }) => proposal.leader.electorAddress)
       .filter((address): address is Address => address !== undefined && address !== own);
     const introduced = addresses.toSorted().join(' ');
     if (introduced === this.#introduced) return;
     this.#introduced = introduced;
-    this.#options.tier.introduce(addresses, 'elector');
+    this.#options.gossip.introduce(addresses, 'elector');
   }
 }

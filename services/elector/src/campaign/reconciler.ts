@@ -5,7 +5,7 @@
 import { assertNever } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
-import type { Campaign, CampaignDriver, CampaignOptions } from './campaign.ts';
+import type { Campaign, LoopHandle, CampaignOptions } from './campaign.ts';
 import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
@@ -21,7 +21,7 @@ export class Reconciler {
   readonly #campaign: Campaign;
   readonly #reader: ElectionReader;
   readonly #options: ReconcilerOptions;
-  readonly #loop: Pick<CampaignDriver, 'inBackground'>;
+  readonly #loop: Pick<LoopHandle, 'inBackground'>;
   /** Share of a record's validity after which this elector vouches: random, so that mostly one does. */
   readonly #patience: number;
   #view: ElectionView | undefined;
@@ -33,7 +33,7 @@ export class Reconciler {
     campaign: Campaign,
     reader: ElectionReader,
     options: ReconcilerOptions,
-    loop: Pick<CampaignDriver, 'inBackground'>,
+    loop: Pick<LoopHandle, 'inBackground'>,
   ) {
     this.election = campaign.election;
     this.#campaign = campaign;
@@ -44,7 +44,7 @@ export class Reconciler {
   }
 
   /** Decides what to do after a read, and ends at once what must not go on. The rest waits for `act`. */
-  decide({ lineage, revision, tierBefore }: ElectionsRead): void {
+  decide({ lineage, revision, gossipBefore }: ElectionsRead): void {
     const { clock, history } = this.#options;
     const campaign = this.#campaign;
     const leaderBefore = this.#view?.candidates[0];
@@ -52,7 +52,7 @@ export class Reconciler {
       ...this.#reader.cache.of(this.election),
       lineage,
       revision,
-      tierBefore: tierBefore.get(this.election),
+      gossipBefore: gossipBefore.get(this.election),
     };
     this.#view = view;
     campaign.findOwnKey(view);
@@ -63,7 +63,7 @@ export class Reconciler {
     this.#vouchAtMs = clock.nowMs() + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
     this.#steps = decide(this.#situation(view)).filter((step) => {
       if (step.do === 'refuse') history.lose(step.detail, step.lineage);
-      else if (step.do === 'resign') campaign.bid?.end(step.why);
+      else if (step.do === 'resign') campaign.ticket?.end(step.why);
       else return mayVouch || step.do !== 'vouch';
       return false;
     });
@@ -86,14 +86,14 @@ export class Reconciler {
 
   /** A successor that the gossip tier knows ends the leadership here and now: etcd has given it to another elector. */
   endIfSucceeded(): void {
-    if (this.#isSucceeded()) this.#campaign.bid?.end('succeeded');
+    if (this.#isSucceeded()) this.#campaign.ticket?.end('succeeded');
   }
 
   #isSucceeded(): boolean {
-    const { bid } = this.#campaign;
-    const version = this.#options.tier.leader(this.election)?.sealed.record.version;
-    if (bid === undefined || bid.epoch === 0n || version === undefined) return false;
-    return hasSuccessor(bid, version);
+    const { ticket } = this.#campaign;
+    const version = this.#options.gossip.leader(this.election)?.sealed.record.version;
+    if (ticket === undefined || ticket.epoch === 0n || version === undefined) return false;
+    return hasSuccessor(ticket, version);
   }
 
   #act(step: Step): void {
@@ -120,25 +120,25 @@ export class Reconciler {
     const life = await this.#reader.lifeOf(leader.leaseId);
     // Its own record may have arrived meanwhile.
     if (this.#view === undefined || silentInMs(this.#situation(this.#view)) > 0) return;
-    const validityMs = vouchedForMs(leader.candidate, life, life.termAgeMs);
+    const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs);
     const [first] = this.#campaign.candidates;
     if (validityMs === 0 || first?.createRevision !== leader.createRevision) return;
     const version = versionOf(this.#view, leader);
-    this.#campaign.publisher.renew(version, leader.candidate.leader, validityMs);
+    this.#campaign.publisher.renew(version, leader.proposal.leader, validityMs);
   }
 
   #situation(view: ElectionView): Situation {
-    const { allowForeign, tier } = this.#options;
-    const { bid, profile } = this.#campaign;
+    const { allowForeign, gossip } = this.#options;
+    const { ticket, profile } = this.#campaign;
     const { id, electorAddress } = profile;
-    const { signingKeyId } = tier;
+    const { signingKeyId } = gossip;
     return {
       self: { election: this.election, id, electorAddress, allowForeign, signingKeyId },
       view,
-      own: bid,
+      own: ticket,
       patience: this.#patience,
-      tier: tier.leader(this.election),
-      nowMs: tier.nowMs(),
+      gossip: gossip.leader(this.election),
+      nowMs: gossip.nowMs(),
     };
   }
 }
@@ -148,5 +148,5 @@ function publishesItself(
   before: CandidateKey | undefined,
   leader: CandidateKey | undefined,
 ): boolean {
-  return before !== undefined && leader?.candidate.kind === 'herald';
+  return before !== undefined && leader?.proposal.kind === 'herald';
 }

@@ -2,7 +2,7 @@
 import { Counter, Gauge, Histogram } from 'prom-client';
 import type { Registry } from 'prom-client';
 import type { ElectionName } from '@herald/core';
-import type { Candidacy } from '../campaign/candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import type { History } from '../history/index.ts';
 import type { Meter } from '../meter.ts';
 

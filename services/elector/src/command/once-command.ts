@@ -12,8 +12,8 @@ import {
   ProcessError,
 } from '@herald/program';
 import type { CommandContext } from '@herald/program';
-import { candidatesPrefix, formatClusterPath, readCandidate } from '../campaign/candidate.ts';
-import { startCampaigns } from '../campaigns.ts';
+import { candidatesPrefix, formatClusterPath, readProposal } from '../campaign/candidate.ts';
+import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
@@ -28,7 +28,7 @@ import { campaignOptions } from './elector-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, stopTimeoutMsMax } from './leased-command.ts';
-import { LoneTier } from './lone-tier.ts';
+import { LoneGossip } from './lone-gossip.ts';
 
 /** Electors of earlier builds dial the leader's elector. By the rules of DNS this name has no address. */
 const nowhere = parseAddress('herald-once.invalid:1');
@@ -98,20 +98,20 @@ export const onceCommand = defineCommand({
       // Most of these processes need not stand for election.
       if (isBegun) return exitCodes.ok;
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
-      const tier = new LoneTier(settings.cluster, settings.id);
-      await using campaigns = await startCampaigns(settings, tier, electorAddress, {
+      const gossip = new LoneGossip(settings.cluster, settings.id);
+      await using runtime = await startRuntime(settings, gossip, electorAddress, {
         beforeStepDown: () => runner.stop(),
         isMember: false,
       });
       void aborted(signal).then(async () => {
         await runner.stop();
-        await campaigns.close();
+        await runtime.close();
       });
-      const [candidacy] = campaigns.candidacies.values();
+      const [candidacy] = runtime.candidacies.values();
       assert(candidacy !== undefined, 'it takes part in one election');
       const elector: RunningElector = {
         elections: [candidacy],
-        includeInLastWill: (group) => campaigns.lastWill?.include(group),
+        includeInLastWill: (group) => runtime.lastWill?.include(group),
       };
       await candidacy.runOnce({
         schedule,
@@ -188,7 +188,7 @@ async function lookAtEtcd(
   const look = async (): Promise<void> => {
     const isBegun = await hasBegun({ clusterPath, election, etcd }, schedule, startedMs);
     const { keys } = await etcd.readKeys(markKey(clusterPath), prefixes);
-    const others = keys.map(({ leaseId, value }) => readCandidate(value, leaseId).leader);
+    const others = keys.map(({ leaseId, value }) => readProposal(value, leaseId).leader);
     const other = others.find((each) => each.electorAddress !== undefined);
     found = { isBegun, electorAddress: other?.electorAddress ?? nowhere };
   };

@@ -11,7 +11,7 @@ import {
   ProcessError,
 } from '@herald/program';
 import type { OptionProblem, ParsedOptions } from '@herald/program';
-import type { Candidacy } from '../campaign/candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options.ts';

@@ -6,7 +6,7 @@ import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { isElectorError } from '../errors.ts';
 import { newContestant } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { startRefusingMember } from '../testing/refusing-member.ts';
 import { Etcd } from './etcd.ts';
 
@@ -54,7 +54,7 @@ describe('a learner among the endpoints', () => {
       name: 'a',
       endpoint: member.endpoint,
       moreEndpoints: [etcd.endpoint],
-      tier: new MemoryTier(parseNodeId('a')),
+      gossip: new MemoryGossip(parseNodeId('a')),
       random: () => 0,
     });
     await eventually('it leads', () => elector.candidacy.isLeader());

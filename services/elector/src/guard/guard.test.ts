@@ -31,7 +31,7 @@ import { callerMetadata, encodeRecord, readNotLeader } from '@herald/wire';
 import type { Caller } from '@herald/wire';
 import type { Leadership } from '../campaign/leadership.ts';
 import { ElectorError } from '../errors.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { leaderGuard } from './leader-guard.ts';
 import type { GuardedElector } from './leader-guard.ts';
@@ -60,7 +60,7 @@ function vacancy(epoch: bigint): LeaderRecord {
 /** An elector whose leadership begins and ends on demand. */
 class StagedElector implements GuardedElector {
   readonly id = own;
-  readonly member = new MemoryTier(own);
+  readonly member = new MemoryGossip(own);
   #epoch = 0n;
   #ended: AbortController | undefined;
 

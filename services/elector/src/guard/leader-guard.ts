@@ -9,11 +9,11 @@ import type { ServerInterceptor } from '@grpc/grpc-js';
 import { parseElectionName, takeObject } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
 import type { NotLeader } from '@herald/wire';
-import type { Candidacy } from '../campaign/candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
 import { checked } from '../errors.ts';
 import { retryAfterMs } from '../retry-after.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
 import { guardInterceptor } from './interceptor.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
@@ -22,7 +22,7 @@ import type { GuardInterceptorOptions } from './interceptor.ts';
 export interface GuardedElector {
   readonly id: NodeId;
   election(name: string): GuardedCandidacy;
-  readonly member: Pick<Tier, 'answer'>;
+  readonly member: Pick<Gossip, 'answer'>;
 }
 
 export type GuardedCandidacy = Pick<

@@ -56,7 +56,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
       scene.assertForwardOnly();
       assert.equal(watch.overlaps, 0);
       // A second command finds nothing to do.
-      const again = await b.campaigns.raiseLineage(order);
+      const again = await b.runtime.raiseLineage(order);
       assert.deepEqual([again.outcome, again.raisedTo], ['not-needed', 0]);
     });
   }
@@ -77,7 +77,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     assert.ok(epoch < 100n, `it waited for etcd to reach its former epoch, and has ${epoch}`);
 
     await scene.stepDownPast(epoch);
-    const raised = scene.tier.published.filter(({ version }) => version.lineage === 1);
+    const raised = scene.gossip.published.filter(({ version }) => version.lineage === 1);
     assert.ok(raised.some(({ kind }) => kind === 'vacancy'));
     assert.ok(raised.every(({ version }) => version.sequence < 100n));
   });
@@ -86,7 +86,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
-    await eventually('the tier knows', () => scene.tier.leader(election) !== undefined);
+    await eventually('the tier knows', () => scene.gossip.leader(election) !== undefined);
     await scene.etcd.wipe();
     // It is past what the tier knows by the time that the next one looks at it.
     await scene.etcd.advance(40);
@@ -102,21 +102,21 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
-    scene.tier.publish(claimOf(0, 1_000_000n));
+    scene.gossip.publish(claimOf(0, 1_000_000n));
     await scene.untilAllRefuse(/the tier knows of revision 1000000, but etcd is only at/);
-    assert.equal(scene.tier.describe(election), 'leader 0.1000000.1000000.0 z');
+    assert.equal(scene.gossip.describe(election), 'leader 0.1000000.1000000.0 z');
     assert.equal((await scene.raise(a)).raisedTo, 1);
     await scene.leader();
-    await eventually('the tier follows', () => scene.tier.describe(election).endsWith(' a'));
+    await eventually('the tier follows', () => scene.gossip.describe(election).endsWith(' a'));
     scene.assertForwardOnly();
   });
 
   test('a tier of a higher lineage is not taken back; the new one is above all that is known', async () => {
     await using scene = await Scene.start();
-    scene.tier.publish(claimOf(4, 9n));
+    scene.gossip.publish(claimOf(4, 9n));
     const a = await scene.join('a');
     await scene.untilAllRefuse(/it bears no mark, but the tier knows version 4\.9/);
-    const known = await a.campaigns.raiseLineage({ ...order, dryRun: true, knownLineage: 6 });
+    const known = await a.runtime.raiseLineage({ ...order, dryRun: true, knownLineage: 6 });
     assert.deepEqual([known.tierLineage, known.raisedTo], [6, 7]);
     assert.equal((await scene.raise(a)).raisedTo, 5);
     await scene.leader();
@@ -127,11 +127,11 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
-    const { revision } = await a.campaigns.raiseLineage({ ...order, dryRun: true });
-    scene.tier.publish(claimOf(0, revision + 10n));
+    const { revision } = await a.runtime.raiseLineage({ ...order, dryRun: true });
+    scene.gossip.publish(claimOf(0, revision + 10n));
     await scene.untilAllRefuse(/the tier knows of revision/);
     await scene.etcd.advance(20);
-    const look = await a.campaigns.raiseLineage({ ...order, dryRun: true });
+    const look = await a.runtime.raiseLineage({ ...order, dryRun: true });
     assert.ok(look.revision > revision + 10n);
     assert.match(look.trouble, /the tier knows of revision/);
     assert.equal(a.candidacy.state, 'refusing');
@@ -142,14 +142,14 @@ describe('raising the lineage', { concurrency: 3 }, () => {
   test('waits for the last leader, and says who that is', async () => {
     await using scene = await Scene.start();
     const { leader, ...claim } = claimOf(1, 9n) as Extract<LeaderRecord, { kind: 'leader' }>;
-    scene.tier.publish({ ...claim, leader, validityMs: 86_400_000 });
+    scene.gossip.publish({ ...claim, leader, validityMs: 86_400_000 });
     const a = await scene.join('a');
     await scene.untilAllRefuse(/no mark/);
-    const { outcome, waitFor, waitMs } = await a.campaigns.raiseLineage(order);
+    const { outcome, waitFor, waitMs } = await a.runtime.raiseLineage(order);
     assert.equal(outcome, 'leader-lives');
     assert.equal(waitFor, 'z may lead payments (version 1.9.9.0)');
     assert.ok(waitMs > 86_000_000);
-    scene.tier.publish({
+    scene.gossip.publish({
       ...claim,
       leader,
       version: { ...claim.version, renewal: 1 },
@@ -163,7 +163,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     const a = await scene.join('a');
     await scene.leader();
     const outcomeOf = async (wish: Partial<typeof order>): Promise<string> =>
-      (await a.campaigns.raiseLineage({ ...order, ...wish })).outcome;
+      (await a.runtime.raiseLineage({ ...order, ...wish })).outcome;
     assert.equal(await outcomeOf({}), 'not-needed');
     assert.equal(await outcomeOf({ dryRun: true, atLeast: 3 }), 'would-raise');
     assert.ok(a.candidacy.isLeader());
@@ -175,7 +175,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     const [a] = [await scene.join('a'), await scene.join('b')];
     await using watch = checkOneLeader(scene.all);
     await scene.leader();
-    const { outcome, raisedTo } = await a.campaigns.raiseLineage({ ...order, atLeast: 3 });
+    const { outcome, raisedTo } = await a.runtime.raiseLineage({ ...order, atLeast: 3 });
     assert.deepEqual([outcome, raisedTo], ['raised', 3]);
     await eventually('somebody leads in it', () =>
       scene.all.some(({ candidacy }) => candidacy.version?.lineage === 3),
@@ -186,15 +186,15 @@ describe('raising the lineage', { concurrency: 3 }, () => {
 
   test('of two at once one is done', async () => {
     await using scene = await Scene.start();
-    scene.tier.publish(claimOf(0, 1_000n));
+    scene.gossip.publish(claimOf(0, 1_000n));
     const [a, b] = [await scene.join('a'), await scene.join('b')];
     await scene.untilAllRefuse(/no mark/);
     await eventually('no leader can live', async () => {
-      const { outcome } = await a.campaigns.raiseLineage({ ...order, dryRun: true });
+      const { outcome } = await a.runtime.raiseLineage({ ...order, dryRun: true });
       return outcome === 'would-raise';
     });
     const settled = await Promise.allSettled(
-      [a, b].map((each) => each.campaigns.raiseLineage(order)),
+      [a, b].map((each) => each.runtime.raiseLineage(order)),
     );
     const raised = settled.filter(
       (each) => each.status === 'fulfilled' && each.value.outcome === 'raised',

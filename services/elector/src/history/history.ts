@@ -16,7 +16,7 @@ import type { Clock } from '../clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, HistoryRead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import { formatLostMark, formatMark, judgeHistory, markKey, readMark } from './judge.ts';
 import type { AcceptedHistory, HistoryVerdict, KnownBefore, KnownHistory } from './judge.ts';
 import type { StateDisk } from './state-disk.ts';
@@ -29,7 +29,7 @@ export interface HistoryOptions {
   readonly electorAddress: Address;
   readonly elections: readonly ElectionName[];
   readonly etcd: Etcd;
-  readonly tier: Pick<Tier, 'leader' | 'signingKeyId'>;
+  readonly gossip: Pick<Gossip, 'leader' | 'signingKeyId'>;
   readonly id: NodeId;
   /** Folder that keeps for the next start how far etcd had come. Undefined: a restart forgets. */
   readonly stateFolder: string | undefined;
@@ -105,9 +105,9 @@ export class History {
   /** Why this elector neither campaigns nor publishes, and the way out, for people. */
   get refusal(): string | undefined {
     if (this.#refusal === undefined) return undefined;
-    const { electorAddress, tier } = this.#options;
+    const { electorAddress, gossip } = this.#options;
     // Only a cluster in plain text has no signatures.
-    const access = tier.signingKeyId === '' ? '--insecure' : '--keys keys/operator';
+    const access = gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator';
     return (
       `etcd's history was lost: ${this.#refusal.detail}. This elector neither campaigns nor publishes. ` +
       `If this etcd is the one to go on with: herald lineage raise --elector ${electorAddress} ${access} --yes`
@@ -125,10 +125,10 @@ export class History {
   }
 
   /** The newest version that the tier holds of this elector's elections. */
-  newestInTier(): Version | undefined {
+  newestInGossip(): Version | undefined {
     let newest: Version | undefined;
     for (const election of this.elections) {
-      const version = this.#options.tier.leader(election)?.sealed.record.version;
+      const version = this.#options.gossip.leader(election)?.sealed.record.version;
       if (version === undefined) continue;
       if (newest === undefined || compareVersions(version, newest) > 0) newest = version;
     }
@@ -248,15 +248,15 @@ export class History {
 
   /** What is known before a read begins, which the read is compared with. */
   #before(): KnownBefore {
-    const tier = this.newestInTier();
-    let tierRevision = 0n;
+    const gossip = this.newestInGossip();
+    let gossipRevision = 0n;
     for (const election of this.elections) {
-      const version = this.#options.tier.leader(election)?.sealed.record.version;
-      if (version === undefined || version.lineage !== tier?.lineage) continue;
-      if (version.epoch > tierRevision) tierRevision = version.epoch;
-      if (version.sequence > tierRevision) tierRevision = version.sequence;
+      const version = this.#options.gossip.leader(election)?.sealed.record.version;
+      if (version === undefined || version.lineage !== gossip?.lineage) continue;
+      if (version.epoch > gossipRevision) gossipRevision = version.epoch;
+      if (version.sequence > gossipRevision) gossipRevision = version.sequence;
     }
-    return { accepted: this.#accepted ?? this.#remembered, tier, tierRevision };
+    return { accepted: this.#accepted ?? this.#remembered, gossip, gossipRevision };
   }
 
   /** @returns the read that counts: this one, or the one that settled the doubt about it */
@@ -328,9 +328,9 @@ export class History {
   }
 
   /** Acts on a verdict that is beyond doubt. */
-  #take(read: HistoryRead, verdict: HistoryVerdict, { tier }: KnownBefore): void {
+  #take(read: HistoryRead, verdict: HistoryVerdict, { gossip }: KnownBefore): void {
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
-      if (tier?.lineage === this.lineage) void this.remember(tier.epoch);
+      if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
       if (read.markKey !== undefined) this.#noteWrite(read.markKey);
       if (read.isStatusRefused === true) this.#warnOfStatus();
       return;

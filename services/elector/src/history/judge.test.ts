@@ -38,7 +38,7 @@ const tierAt = (lineage: number, epoch: bigint): Version => ({
   sequence: epoch,
   renewal: 0,
 });
-const starting = { accepted: undefined, tier: undefined };
+const starting = { accepted: undefined, gossip: undefined };
 
 function assertLost(verdict: HistoryVerdict, says: RegExp, lineage: number): void {
   assert.ok(verdict.kind === 'lost', `lost, not ${verdict.kind}`);
@@ -51,12 +51,12 @@ test('an etcd without a mark is new when nobody knows of anything before', () =>
 });
 
 test('P2: an etcd without a mark was wiped when the tier knows something, however small', () => {
-  const verdict = judgeHistory(read(9_000n), { accepted: undefined, tier: tierAt(3, 2n) });
+  const verdict = judgeHistory(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
   assertLost(verdict, /bears no mark, but the tier knows version 3\.2\.2\.0/, 3);
 });
 
 test('P2: a mark that was there must not be gone', () => {
-  const verdict = judgeHistory(read(9_000n), { accepted: accepted(2, 8n), tier: undefined });
+  const verdict = judgeHistory(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
   assertLost(verdict, /its mark is gone/, 2);
 });
 
@@ -76,7 +76,7 @@ test("P2: a mark that is older than etcd's log came with a backup, whatever the 
   });
   assertLost(judgeHistory(at(90n, 4n), starting), /restored from a backup/, 1);
   // Running electors notice it, too, also when the revision was raised past all that they know.
-  const running = { accepted: accepted(1, 99n), tier: undefined };
+  const running = { accepted: accepted(1, 99n), gossip: undefined };
   assertLost(judgeHistory(at(1_000_090n, 4n), running), /restored from a backup/, 1);
 
   const isAccepted = (read: HistoryRead): boolean =>
@@ -111,14 +111,14 @@ test('the marks of earlier builds are accepted, and they know those of this one'
 });
 
 test('P2: lineage and revision do not go back', () => {
-  const before = { accepted: accepted(2, 8n), tier: undefined };
+  const before = { accepted: accepted(2, 8n), gossip: undefined };
   assertLost(judgeHistory(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
   assertLost(judgeHistory(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
   assert.equal(judgeHistory(read(8n, marked(2)), before).kind, 'accepted');
 });
 
 test('another cluster is another one, until its mark has a higher lineage', () => {
-  const before = { accepted: accepted(2, 8n), tier: undefined };
+  const before = { accepted: accepted(2, 8n), gossip: undefined };
   const verdict = judgeHistory(read(3n, marked(2, '8'), '8'), before);
   assertLost(verdict, /belongs to cluster 8, and was cluster 7 before/, 2);
   assert.ok(verdict.kind === 'lost' && verdict.isElsewhere);
@@ -146,12 +146,12 @@ test('P2: whatever etcd shows, what is accepted goes forward by (lineage, revisi
   );
   fc.assert(
     fc.property(reads, fc.option(fc.nat(3), { nil: undefined }), (sequence, tierLineage) => {
-      const tier = tierLineage === undefined ? undefined : tierAt(tierLineage, 5n);
+      const gossip = tierLineage === undefined ? undefined : tierAt(tierLineage, 5n);
       let last: AcceptedHistory | undefined;
       for (const [revision, mark, clusterId] of sequence) {
-        const verdict = judgeHistory(read(revision, mark, clusterId), { accepted: last, tier });
+        const verdict = judgeHistory(read(revision, mark, clusterId), { accepted: last, gossip });
         if (verdict.kind !== 'accepted') {
-          const least = Math.max(last?.lineage ?? 0, tier?.lineage ?? 0);
+          const least = Math.max(last?.lineage ?? 0, gossip?.lineage ?? 0);
           if (verdict.kind === 'lost') assert.ok(verdict.lineage >= least);
           continue;
         }

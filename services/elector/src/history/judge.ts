@@ -96,9 +96,9 @@ export interface KnownBefore {
   /** Undefined at an elector that has just started, and remembers nothing. */
   readonly accepted: KnownHistory | undefined;
   /** The newest version that the tier holds of any of this elector's elections. */
-  readonly tier: Version | undefined;
+  readonly gossip: Version | undefined;
   /** The highest revision in the tier's records of that lineage. */
-  readonly tierRevision?: bigint;
+  readonly gossipRevision?: bigint;
 }
 
 export type HistoryVerdict =
@@ -115,10 +115,10 @@ export type HistoryVerdict =
     };
 
 export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVerdict {
-  const { accepted, tier, tierRevision = 0n } = before;
+  const { accepted, gossip, gossipRevision = 0n } = before;
   const { clusterId, markKey, revision } = read;
   const mark = markKey === undefined ? undefined : readMark(markKey.value);
-  const lineage = Math.max(mark?.lineage ?? 0, accepted?.lineage ?? 0, tier?.lineage ?? 0);
+  const lineage = Math.max(mark?.lineage ?? 0, accepted?.lineage ?? 0, gossip?.lineage ?? 0);
   const lost = (detail: string, isElsewhere = false): HistoryVerdict => ({
     kind: 'lost',
     detail,
@@ -127,12 +127,12 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
   });
 
   const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): HistoryVerdict => {
-    if (tier !== undefined && tier.lineage > marked) {
-      return lost(`the tier is at lineage ${tier.lineage}, etcd at ${marked}`);
+    if (gossip !== undefined && gossip.lineage > marked) {
+      return lost(`the tier is at lineage ${gossip.lineage}, etcd at ${marked}`);
     }
-    if (tier?.lineage === marked && tierRevision > revision) {
+    if (gossip?.lineage === marked && gossipRevision > revision) {
       return lost(
-        `the tier knows of revision ${tierRevision}, but etcd is only at revision ${revision}`,
+        `the tier knows of revision ${gossipRevision}, but etcd is only at revision ${revision}`,
       );
     }
     return accept(read, marked, revisionBefore);
@@ -150,8 +150,8 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
   }
   if (markKey === undefined) {
     if (accepted !== undefined) return lost('its mark is gone, so that it was wiped');
-    if (tier === undefined) return { kind: 'unmarked' };
-    const known = `the tier knows version ${formatVersion(tier)}`;
+    if (gossip === undefined) return { kind: 'unmarked' };
+    const known = `the tier knows version ${formatVersion(gossip)}`;
     return lost(`it bears no mark, but ${known}, so that it was wiped or replaced`);
   }
   if (mark === undefined) return lost(`${markKey.key} holds what is no mark of Herald's`);

@@ -11,14 +11,14 @@ import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, HistoryRead } from '../etcd/etcd.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 import type { History } from './history.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {
   readonly history: History;
   readonly etcd: Etcd;
-  readonly tier: Pick<Tier, 'leader' | 'nowMs'>;
+  readonly gossip: Pick<Gossip, 'leader' | 'nowMs'>;
   readonly logger: Logger;
 }
 
@@ -61,7 +61,7 @@ function describe(
   const { history } = context;
   const { refusal = '', refusedLineage = 0 } = history;
   const lineageBefore = markKey === undefined ? undefined : readMark(markKey.value)?.lineage;
-  const tierLineage = Math.max(knownLineage, history.newestInTier()?.lineage ?? 0);
+  const tierLineage = Math.max(knownLineage, history.newestInGossip()?.lineage ?? 0);
   const raisedTo = Math.max(atLeast, 1 + Math.max(lineageBefore ?? 0, tierLineage, refusedLineage));
   const living = refusal === '' ? undefined : lastLeader(context);
   const facts = {
@@ -85,12 +85,12 @@ function describe(
 /** The leader, of any election, whose last record can be true for the longest; undefined: none can. */
 function lastLeader({
   history,
-  tier,
+  gossip,
 }: RaiseContext): { readonly waitMs: number; readonly waitFor: string } | undefined {
-  const nowMs = tier.nowMs();
+  const nowMs = gossip.nowMs();
   let last: { readonly waitMs: number; readonly waitFor: string } | undefined;
   for (const election of history.elections) {
-    const held = tier.leader(election);
+    const held = gossip.leader(election);
     if (held === undefined || recordStatus(held, nowMs) !== 'current') continue;
     const { record } = held.sealed;
     const waitMs = validForMs(held, nowMs);

@@ -101,7 +101,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.etcd.setBackDisks(disk);
     const b = await scene.join('b');
     assert.ok(compareTokens(tokenOf(await scene.leader()), last) < 0, 'nobody can know');
-    await b.campaigns.raiseLineage({ ...order, atLeast: last.lineage + 1 });
+    await b.runtime.raiseLineage({ ...order, atLeast: last.lineage + 1 });
     await eventually(
       'a leader of that lineage',
       () => b.candidacy.currentLeadership()?.token.lineage === 1,

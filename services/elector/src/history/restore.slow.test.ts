@@ -74,11 +74,11 @@ for (const way of ['a new token', 'the same flags'] as const) {
       await scene.etcd.restore(snapshot, way === 'a new token' ? `restored-${minute}` : 'first');
       await makeUpSurplus(scene);
       if (way === 'the same flags') await scene.etcd.ctl('put', markKey, 'restored');
-      const { campaigns } = await scene.join('b');
+      const { runtime } = await scene.join('b');
       await scene.untilAllRefuse(
         way === 'a new token' ? /marked by cluster/ : /no mark of Herald's/,
       );
-      await campaigns.raiseLineage({ ...order, atLeast: minute });
+      await runtime.raiseLineage({ ...order, atLeast: minute });
       const next = await leadingToken(scene);
       assert.ok(compareTokens(next, last) > 0);
       last = next;

@@ -47,7 +47,7 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
     reads.nextOfKeys(stale);
     await assertHealthy(scene, 0);
     await scene.etcd.advance(1);
-    const { revision } = await a.campaigns.raiseLineage({ ...order, dryRun: true });
+    const { revision } = await a.runtime.raiseLineage({ ...order, dryRun: true });
     await scene.etcd.ctl('compact', revision.toString());
     reads.nextOfKeys(stale);
     await assertHealthy(scene, 0);
@@ -56,7 +56,7 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
   await t.test("if an operator's command gets it, or it is from before the mark", async () => {
     for (const read of [stale, { ...stale, revision: 1n, markKey: undefined }]) {
       reads.nextOfMark(read);
-      assert.equal((await a.campaigns.raiseLineage(order)).outcome, 'not-needed');
+      assert.equal((await a.runtime.raiseLineage(order)).outcome, 'not-needed');
     }
   });
 
@@ -69,7 +69,7 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
   });
 
   await t.test('if it is from before the lineage was raised', async () => {
-    await (await scene.leader()).campaigns.raiseLineage({ ...order, atLeast: 1 });
+    await (await scene.leader()).runtime.raiseLineage({ ...order, atLeast: 1 });
     await eventually('the tier is at the new lineage', () => scene.version.lineage === 1);
     reads.nextOfKeys(stale);
     await assertHealthy(scene, 1);

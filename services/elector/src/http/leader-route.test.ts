@@ -6,7 +6,7 @@ import { parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { startOperationsServer } from '@herald/program/http';
 import { patienceMs } from '@herald/testbed';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { addLeaderRoute } from './leader-route.ts';
 import type { AskedCandidacy } from './leader-route.ts';
 
@@ -46,12 +46,12 @@ function candidacy(election = payments, standing: { epoch: bigint | undefined })
   };
 }
 
-async function serve(tier: MemoryTier, ...elections: readonly AskedCandidacy[]) {
+async function serve(gossip: MemoryGossip, ...elections: readonly AskedCandidacy[]) {
   const server = await startOperationsServer({
     listen: { host: '127.0.0.1', port: 0 },
     logger,
     register: (routes) => {
-      addLeaderRoute(routes, { id, elections, member: tier });
+      addLeaderRoute(routes, { id, elections, member: gossip });
     },
   });
   const ask = (path: string, init: RequestInit = {}) =>
@@ -85,7 +85,7 @@ async function serve(tier: MemoryTier, ...elections: readonly AskedCandidacy[]) 
 describe('P9: GET /leader', () => {
   test('is 200 exactly while the elector leads, with its fencing token', async () => {
     const standing: { epoch: bigint | undefined } = { epoch: 2n ** 53n + 1n };
-    await using http = await serve(new MemoryTier(id), candidacy(payments, standing));
+    await using http = await serve(new MemoryGossip(id), candidacy(payments, standing));
     const { status, body } = await http.get();
     assert.equal(status, 200);
     assert.deepEqual(body, {
@@ -103,13 +103,13 @@ describe('P9: GET /leader', () => {
   });
 
   test('names the leader that is known when it does not lead', async () => {
-    const tier = new MemoryTier(id);
-    await using http = await serve(tier, candidacy(payments, { epoch: undefined }));
+    const gossip = new MemoryGossip(id);
+    await using http = await serve(gossip, candidacy(payments, { epoch: undefined }));
     const ignorant = await http.get();
     assert.equal(ignorant.status, 503);
     assert.equal(ignorant.body['type'], 'urn:herald:problem:not-leading');
     assert.equal(ignorant.body['known'], undefined);
-    tier.publish({
+    gossip.publish({
       kind: 'leader',
       election: payments,
       version: { lineage: 0, epoch: 18n, sequence: 18n, renewal: 0 },
@@ -128,7 +128,7 @@ describe('P9: GET /leader', () => {
 
   test('asks which election is meant where there are several', async () => {
     await using http = await serve(
-      new MemoryTier(id),
+      new MemoryGossip(id),
       candidacy(payments, { epoch: 5n }),
       candidacy(reports, { epoch: undefined }),
     );

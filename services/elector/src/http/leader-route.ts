@@ -14,15 +14,15 @@ import {
 import { parsedBy } from '@herald/program';
 import type { HttpReply, HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
-import type { Candidacy } from '../campaign/candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import { retryAfterMs } from '../retry-after.ts';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 
 /** What the route looks at; an `Elector` is one. */
 export interface AskedElector {
   readonly id: NodeId;
   readonly elections: readonly AskedCandidacy[];
-  readonly member: Pick<Tier, 'answer'>;
+  readonly member: Pick<Gossip, 'answer'>;
 }
 
 export type AskedCandidacy = Pick<

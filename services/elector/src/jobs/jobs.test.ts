@@ -10,7 +10,7 @@ import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryTier } from '../testing/memory-tier.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 import type { DueRun, ScheduleOptions } from './index.ts';
 import { jobKey, readJob } from './record.ts';
 import type { Run } from './record.ts';
@@ -36,13 +36,13 @@ describe('a job', { concurrency: 4 }, () => {
   });
 
   const newJob = (prefix: string, options: ScheduleOptions = {}) => {
-    const tier = new MemoryTier(parseNodeId('tier'));
-    tier.reachable = ['a', 'b'];
+    const gossip = new MemoryGossip(parseNodeId('tier'));
+    gossip.reachable = ['a', 'b'];
     const join = async (name: string, more: Partial<ContestantOptions> = {}): Promise<Worker> => {
       const log: string[] = [];
       const destination = { write: (line: string) => log.push(line) };
       const logger = createLogger({ name, level: 'debug', destination });
-      const settings = { name, prefix, tier, logger, endpoint: etcd.endpoint, ...more };
+      const settings = { name, prefix, gossip, logger, endpoint: etcd.endpoint, ...more };
       const contestant = await newContestant(settings);
       const runs: DueRun[] = [];
       let finish: Worker['finish'] = () => undefined;
@@ -144,7 +144,7 @@ describe('a job', { concurrency: 4 }, () => {
     a.finish();
     await untilEnded(1);
     const wish = { dryRun: false, knownLineage: 0, atLeast: 1 };
-    await a.campaigns.raiseLineage(wish);
+    await a.runtime.raiseLineage(wish);
     const waiting = (): readonly string[] =>
       [a, b].flatMap(({ log }) => log.filter((line) => line.includes('waiting for the next run')));
     await eventually('the next leader to have looked', () => waiting().length > 1);
@@ -164,7 +164,7 @@ describe('a job', { concurrency: 4 }, () => {
     await eventually('the error', () => trouble() !== '');
     assert.match(trouble(), /dated in the future: 2999-.*, by the clock of db-7; here it is 20/);
     assert.match(trouble(), /herald runs payments --forget$/);
-    await a.campaigns.forgetRuns(election);
+    await a.runtime.forgetRuns(election);
     await eventually('it to go on', () => trouble() === '');
     assert.equal(a.runs.length, 0, 'due times count from now on');
     await untilEnded(0);
@@ -180,7 +180,7 @@ describe('a job', { concurrency: 4 }, () => {
     assert.throws(again, { code: 'INVALID_ARGUMENT', message: /has one already/ });
     await using other = await newContestant({
       name: 'b',
-      tier: new MemoryTier(parseNodeId('tier')),
+      gossip: new MemoryGossip(parseNodeId('tier')),
       endpoint: etcd.endpoint,
       prefix: 'thrice',
     });

@@ -113,7 +113,7 @@ export async function runOnce(
     }
     if (clock.nowMs() < here.untilMs) continue;
     if (here.isDone) return;
-    const leader = context.line()[0]?.candidate.leader.id ?? 'nobody';
+    const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
     const why = trouble === '' ? `${leader} leads ${election}` : trouble;
     throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
   }

@@ -14,7 +14,7 @@
 import { assert } from '@herald/core';
 import { aborted } from '@herald/program';
 import type { Logger } from '@herald/program/log';
-import type { Candidacy } from '../campaign/candidacy.ts';
+import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
 import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';

@@ -1,12 +1,12 @@
 /** Electors without members, around one etcd and one tier in memory, for tests of the campaign. */
 import { parseAddress, parseClusterName, parseElectionName } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
-import type { Candidacy } from '../campaign/candidacy.ts';
-import { startCampaigns } from '../campaigns.ts';
-import type { Campaigns } from '../campaigns.ts';
+import type { Candidacy } from '../candidacy.ts';
+import { startRuntime } from '../runtime.ts';
+import type { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../settings.ts';
 import type { ElectorExtras, ElectorSettings } from '../settings.ts';
-import type { MemoryTier } from './memory-tier.ts';
+import type { MemoryGossip } from './memory-gossip.ts';
 
 export const election = parseElectionName('payments');
 
@@ -17,7 +17,7 @@ export interface ContestantOptions
   readonly name: string;
   readonly endpoint: string;
   readonly moreEndpoints?: readonly string[];
-  readonly tier: MemoryTier;
+  readonly gossip: MemoryGossip;
   readonly callTimeoutMs?: number;
   readonly waitMs?: number;
   readonly access?: ElectorSettings['etcd']['access'];
@@ -26,7 +26,7 @@ export interface ContestantOptions
 /** One elector of a test, in its one election. */
 export interface Contestant extends AsyncDisposable {
   readonly name: string;
-  readonly campaigns: Campaigns;
+  readonly runtime: ElectorRuntime;
   readonly candidacy: Candidacy;
 }
 
@@ -43,7 +43,7 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
     name,
     endpoint,
     moreEndpoints = [],
-    tier,
+    gossip,
     callTimeoutMs,
     waitMs,
     access,
@@ -60,8 +60,8 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
   });
   const etcd = { ...settings.etcd, ...(access && { access }) };
   const address = parseAddress(`127.0.0.1:${++portCount}`);
-  const campaigns = await startCampaigns({ ...settings, ...others, etcd }, tier, address, others);
-  const candidacy = campaigns.candidacies.get(election);
+  const runtime = await startRuntime({ ...settings, ...others, etcd }, gossip, address, others);
+  const candidacy = runtime.candidacies.get(election);
   if (candidacy === undefined) throw new Error('the candidacy was not made');
-  return { name, campaigns, candidacy, [Symbol.asyncDispose]: () => campaigns.close() };
+  return { name, runtime, candidacy, [Symbol.asyncDispose]: () => runtime.close() };
 }

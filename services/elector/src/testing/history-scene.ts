@@ -7,7 +7,7 @@ import type { EtcdServer } from '@herald/testbed';
 import type { RaiseAnswer } from '../history/index.ts';
 import { election, newContestant } from './contest.ts';
 import type { Contestant, ContestantOptions } from './contest.ts';
-import { MemoryTier } from './memory-tier.ts';
+import { MemoryGossip } from './memory-gossip.ts';
 
 /** To raise the lineage where that is needed. */
 export const order = { dryRun: false, knownLineage: 0, atLeast: 0 };
@@ -15,7 +15,7 @@ export const order = { dryRun: false, knownLineage: 0, atLeast: 0 };
 /** An etcd of its own for each test, since each does harm to it; and a tier in memory. */
 export class Scene implements AsyncDisposable {
   readonly etcd: EtcdServer;
-  tier = new MemoryTier(parseNodeId('tier'));
+  gossip = new MemoryGossip(parseNodeId('tier'));
   readonly all: Contestant[] = [];
 
   constructor(etcd: EtcdServer) {
@@ -27,10 +27,10 @@ export class Scene implements AsyncDisposable {
   }
 
   async join(name: string, options: Partial<ContestantOptions> = {}): Promise<Contestant> {
-    const { tier, etcd } = this;
+    const { gossip, etcd } = this;
     const contestant = await newContestant({
       name,
-      tier,
+      gossip,
       endpoint: etcd.endpoint,
       // A command waits for the last leader's lease to end, and a call to etcd may take a fifth of it.
       ttlSeconds: 6,
@@ -53,7 +53,7 @@ export class Scene implements AsyncDisposable {
   }
 
   get version(): Version {
-    const held = this.tier.leader(election);
+    const held = this.gossip.leader(election);
     assert.ok(held !== undefined);
     return held.sealed.record.version;
   }
@@ -87,7 +87,7 @@ export class Scene implements AsyncDisposable {
   /** As the command does it: again, once the last leader cannot live any more. */
   raise(contestant: Contestant): Promise<RaiseAnswer> {
     return eventually('the lineage is raised', async () => {
-      const answer = await contestant.campaigns.raiseLineage(order);
+      const answer = await contestant.runtime.raiseLineage(order);
       return answer.outcome !== 'leader-lives' && answer;
     });
   }
@@ -95,11 +95,11 @@ export class Scene implements AsyncDisposable {
   /** All electors end, and the tier with them, unless it is kept: it is the one that remembers then. */
   async endAll({ keepTier = false } = {}): Promise<void> {
     await Promise.all(this.all.splice(0).map((each) => each[Symbol.asyncDispose]()));
-    if (!keepTier) this.tier = new MemoryTier(parseNodeId('tier'));
+    if (!keepTier) this.gossip = new MemoryGossip(parseNodeId('tier'));
   }
 
   assertForwardOnly(): void {
-    const versions = this.tier.published.map(({ version }) => version);
+    const versions = this.gossip.published.map(({ version }) => version);
     for (const [index, version] of versions.entries()) {
       const previous = versions[index - 1];
       assert.ok(previous === undefined || compareVersions(version, previous) > 0);

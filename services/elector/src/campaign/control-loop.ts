@@ -19,7 +19,7 @@ import type { Meter } from '../meter.ts';
 import { TroubleLog } from '../trouble.ts';
 import { Changes } from '../wait.ts';
 import { Campaign } from './campaign.ts';
-import type { CampaignDriver } from './campaign.ts';
+import type { LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
 import { isUrgent } from './decide.ts';
 import { ElectionReader } from './election-reader.ts';
@@ -30,15 +30,15 @@ import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
 import type { ReconcilerOptions } from './reconciler.ts';
 
-export interface CampaignLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
+export interface ControlLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
   readonly meter: Meter;
 }
 
-export class CampaignLoop implements CampaignDriver {
+export class ControlLoop implements LoopHandle {
   readonly campaigns: ReadonlyMap<ElectionName, Campaign>;
   readonly #all: readonly Campaign[];
   readonly #reconcilers: ReadonlyMap<ElectionName, Reconciler>;
-  readonly #options: CampaignLoopOptions;
+  readonly #options: ControlLoopOptions;
   readonly #reader: ElectionReader;
   readonly #keeper: LeaseKeeper;
   readonly #membership: MembershipCheck;
@@ -55,13 +55,13 @@ export class CampaignLoop implements CampaignDriver {
   #running: Promise<unknown> | undefined;
 
   /** @param profiles Of one elector: they differ in address and metadata only. */
-  constructor(profiles: ReadonlyMap<ElectionName, Profile>, options: CampaignLoopOptions) {
-    const { clock, history, logger, tier } = options;
+  constructor(profiles: ReadonlyMap<ElectionName, Profile>, options: ControlLoopOptions) {
+    const { clock, history, logger, gossip } = options;
     this.#options = options;
     this.#due = new Set(profiles.keys());
     this.#reader = new ElectionReader([...profiles.keys()], options);
     this.#trouble = new TroubleLog('campaigning', logger, clock);
-    this.#membership = new MembershipCheck(tier, logger, () => clock.nowMs());
+    this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
     const { cache } = this.#reader;
     this.#all = [...profiles].map(
       ([election, profile]) => new Campaign(election, profile, cache, options, this),
@@ -78,7 +78,7 @@ export class CampaignLoop implements CampaignDriver {
       if (isAccepted) cache.forgetRevisions();
       for (const campaign of this.#all) campaign.reconsider();
     });
-    tier.observers.add({
+    gossip.observers.add({
       applied: ({ sealed }, isChange) => {
         const reconciler = this.#reconcilers.get(sealed.record.election);
         if (!isChange || reconciler === undefined) return;
@@ -161,7 +161,7 @@ export class CampaignLoop implements CampaignDriver {
     }
     const nowMs = this.#options.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
-      this.#mayStand ? this.#all.filter(({ nextBidAtMs }) => nextBidAtMs <= nowMs) : [],
+      this.#mayStand ? this.#all.filter(({ nextTicketAtMs }) => nextTicketAtMs <= nowMs) : [],
     );
     if (isCreated) this.#passSoon();
   }
@@ -204,7 +204,7 @@ export class CampaignLoop implements CampaignDriver {
     const isRenewed =
       lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
 
-    const leading = isRenewed ? this.#all.filter(({ bid }) => bid?.isLeading()) : [];
+    const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeading()) : [];
     await clock.inSlices(due, (reconciler) => {
       reconciler.act();
     });
@@ -217,7 +217,7 @@ export class CampaignLoop implements CampaignDriver {
 
   /** @returns what was read, and the elections that have something to decide */
   async #read(): Promise<{ readonly read: ElectionsRead; readonly due: readonly Reconciler[] }> {
-    const { tier } = this.#options;
+    const { gossip } = this.#options;
     const due = new Set(this.#due);
     this.#due.clear();
     try {
@@ -225,8 +225,8 @@ export class CampaignLoop implements CampaignDriver {
       // What made this pass due is seen to.
       if (this.#reader.cache.isUpToDate) this.#passAtMs = Infinity;
       this.#reads.notify();
-      const hasNewSigningKey = tier.signingKeyId !== this.#signingKeyId;
-      this.#signingKeyId = tier.signingKeyId;
+      const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
+      this.#signingKeyId = gossip.signingKeyId;
       const isDue = ({ election, silentInMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || silentInMs <= 0;
       return { read, due: [...this.#reconcilers.values()].filter(isDue) };
@@ -237,8 +237,8 @@ export class CampaignLoop implements CampaignDriver {
   }
 
   #measure(outcome: 'ok' | 'failed', durationMs: number): void {
-    for (const { bid, election } of this.#all) {
-      if (bid !== undefined) this.#options.meter.renewed(election, outcome, durationMs);
+    for (const { ticket, election } of this.#all) {
+      if (ticket !== undefined) this.#options.meter.renewed(election, outcome, durationMs);
     }
   }
 
@@ -253,7 +253,10 @@ export class CampaignLoop implements CampaignDriver {
         ? lease.renewAtMs
         : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
     if (!this.#mayStand) return lookAtMs;
-    return this.#all.reduce((soonestMs, each) => Math.min(soonestMs, each.nextBidAtMs), lookAtMs);
+    return this.#all.reduce(
+      (soonestMs, each) => Math.min(soonestMs, each.nextTicketAtMs),
+      lookAtMs,
+    );
   }
 
   /** @param hasFailed Then a silent leader begins no pass: it stays silent until a read succeeds, and the back-off would be lost. */
@@ -292,8 +295,8 @@ export class CampaignLoop implements CampaignDriver {
         for await (const changes of this.#reader.watch(signal)) {
           backoff.reset();
           for (const { after, before, election } of changes) {
-            const bid = this.campaigns.get(election)?.bid;
-            this.#passSoon(isUrgent(before, after, bid) ? 0 : pace.bystanderDelayMs);
+            const ticket = this.campaigns.get(election)?.ticket;
+            this.#passSoon(isUrgent(before, after, ticket) ? 0 : pace.bystanderDelayMs);
           }
         }
       } catch (error) {

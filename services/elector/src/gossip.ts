@@ -3,7 +3,7 @@
  */
 import type { Member, MemberObserver } from '@herald/member';
 
-export interface Tier extends Pick<
+export interface Gossip extends Pick<
   Member,
   'nowMs' | 'publish' | 'leader' | 'answer' | 'introduce' | 'members' | 'signingKeyId'
 > {

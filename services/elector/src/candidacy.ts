@@ -2,19 +2,19 @@
 import { hostOf, takeTexts } from '@herald/core';
 import type { Address, ElectionName, Leader, NodeId, Version } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
-import { ElectorError } from '../errors.ts';
-import { ElectionJob } from '../jobs/index.ts';
-import type { DueRun, JobProgress, OnceOptions, ScheduleOptions } from '../jobs/index.ts';
-import { TroubleLog } from '../trouble.ts';
-import type { Campaign, CampaignOptions, CampaignState } from './campaign.ts';
-import { candidateKey, checkProfile } from './candidate.ts';
-import type { Profile } from './candidate.ts';
-import { moveToFront, successorOf } from './hand-over.ts';
-import { healthOf } from './health.ts';
-import { toLeadership } from './leadership.ts';
-import type { Leadership } from './leadership.ts';
-import type { Bid } from './lease.ts';
-import { handOverToPreferred } from './priority.ts';
+import { ElectorError } from './errors.ts';
+import { ElectionJob } from './jobs/index.ts';
+import type { DueRun, JobProgress, OnceOptions, ScheduleOptions } from './jobs/index.ts';
+import { TroubleLog } from './trouble.ts';
+import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
+import { candidateKey, checkProfile } from './campaign/candidate.ts';
+import type { Profile } from './campaign/candidate.ts';
+import { moveToFront, successorOf } from './campaign/hand-over.ts';
+import { healthOf } from './campaign/health.ts';
+import { toLeadership } from './campaign/leadership.ts';
+import type { Leadership } from './campaign/leadership.ts';
+import type { Ticket } from './campaign/lease.ts';
+import { handOverToPreferred } from './campaign/priority.ts';
 
 /** What `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
@@ -70,12 +70,12 @@ export class Candidacy {
 
   /** Epoch that it leads with, or will lead with when it is next; 0 while it is not in line. */
   get epoch(): bigint {
-    return this.#campaign.bid?.epoch ?? 0n;
+    return this.#campaign.ticket?.epoch ?? 0n;
   }
 
   /** Ids of all candidates that it knows of, the leader's first. */
   get line(): readonly NodeId[] {
-    return this.#campaign.candidates.map(({ candidate }) => candidate.leader.id);
+    return this.#campaign.candidates.map(({ proposal }) => proposal.leader.id);
   }
 
   /** Its place among them: 1 leads, 2 is next; 0 when it has none. */
@@ -134,7 +134,7 @@ export class Candidacy {
     void,
     undefined
   > {
-    let last: Bid | undefined;
+    let last: Ticket | undefined;
     while (signal?.aborted !== true) {
       const leading = this.#leading;
       if (leading !== undefined && leading !== last) {
@@ -281,8 +281,8 @@ export class Candidacy {
     }
   }
 
-  get #leading(): Bid | undefined {
-    const { bid } = this.#campaign;
-    return bid?.isLeading() === true ? bid : undefined;
+  get #leading(): Ticket | undefined {
+    const { ticket } = this.#campaign;
+    return ticket?.isLeading() === true ? ticket : undefined;
   }
 }

@@ -6,10 +6,10 @@ import type { Address, ElectionName } from '@herald/core';
 import type { JobInfo, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
-import { Candidacy } from './campaign/candidacy.ts';
-import type { CandidacyOptions } from './campaign/candidacy.ts';
-import { CampaignLoop } from './campaign/campaign-loop.ts';
-import type { CampaignLoopOptions } from './campaign/campaign-loop.ts';
+import { Candidacy } from './candidacy.ts';
+import type { CandidacyOptions } from './candidacy.ts';
+import { ControlLoop } from './campaign/control-loop.ts';
+import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './clock.ts';
 import { defaults } from './config.ts';
@@ -20,23 +20,23 @@ import { forgetRuns, readJobInfo } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './meter.ts';
 import type { ElectorExtras, ElectorSettings } from './settings.ts';
-import type { Tier } from './tier.ts';
+import type { Gossip } from './gossip.ts';
 import { waitForEtcd } from './wait-for-etcd.ts';
 
-type CampaignsOptions = CampaignLoopOptions & CandidacyOptions;
+type RuntimeOptions = ControlLoopOptions & CandidacyOptions;
 
-export class Campaigns implements AsyncDisposable {
+export class ElectorRuntime implements AsyncDisposable {
   readonly candidacies: ReadonlyMap<ElectionName, Candidacy>;
   readonly lastWill: LastWill | undefined;
-  readonly #loop: CampaignLoop;
-  readonly #options: CampaignsOptions;
+  readonly #loop: ControlLoop;
+  readonly #options: RuntimeOptions;
 
   constructor(
     profiles: ReadonlyMap<ElectionName, Profile>,
-    options: CampaignsOptions,
+    options: RuntimeOptions,
     lastWill: LastWill | undefined,
   ) {
-    const loop = new CampaignLoop(profiles, options);
+    const loop = new ControlLoop(profiles, options);
     this.candidacies = new Map(
       [...loop.campaigns].map(([name, campaign]) => [name, new Candidacy(campaign, loop, options)]),
     );
@@ -122,12 +122,12 @@ export class Campaigns implements AsyncDisposable {
  *
  * @param tier If it has others to join, an etcd without a mark is taken for new only a moment later: members may know better.
  */
-export async function startCampaigns(
+export async function startRuntime(
   settings: ElectorSettings,
-  tier: Tier,
+  gossip: Gossip,
   electorAddress: Address,
   extras: ElectorExtras = {},
-): Promise<Campaigns> {
+): Promise<ElectorRuntime> {
   const { cluster, elections, id, join, logger, prefix, ttlSeconds } = settings;
   const { endpoints, waitMs } = settings.etcd;
   const { beforeStepDown, clock = processClock, meter = noMeter, random = Math.random } = extras;
@@ -172,7 +172,7 @@ export async function startCampaigns(
     stateWaitMs: extras.stateWaitMs,
     stateDisk: extras.stateDisk,
     clock,
-    tier,
+    gossip,
   });
   const pauseKey = new PauseKey({ clusterPath, id, etcd, history, logger });
   const open = async (): Promise<void> => {
@@ -186,7 +186,7 @@ export async function startCampaigns(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
-  const options: CampaignsOptions = {
+  const options: RuntimeOptions = {
     allowForeign: settings.allowForeign,
     beforeStepDown,
     clock,
@@ -200,7 +200,7 @@ export async function startCampaigns(
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
     random,
-    tier,
+    gossip,
     ttlSeconds,
   };
   const { isMember } = extras;
@@ -216,7 +216,7 @@ export async function startCampaigns(
       return [name, { ...profile, address, metadata }] as const;
     }),
   );
-  const campaigns = new Campaigns(profiles, options, lastWill);
-  campaigns.start();
-  return campaigns;
+  const runtime = new ElectorRuntime(profiles, options, lastWill);
+  runtime.start();
+  return runtime;
 }

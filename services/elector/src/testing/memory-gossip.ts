@@ -20,9 +20,9 @@ import type { MemberObserver } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 
-export class MemoryTier implements Tier {
+export class MemoryGossip implements Gossip {
   readonly #held = new Map<ElectionName, HeldRecord>();
   readonly #nodeId: NodeId;
   /** Everything that was news, in order. */

@@ -7,9 +7,9 @@ import type { ClusterName, ElectionName, HeldRecord, LeaderRecord, NodeId } from
 import { systemClock } from '@herald/member';
 import { encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
-import type { Tier } from '../tier.ts';
+import type { Gossip } from '../gossip.ts';
 
-export class LoneTier implements Tier {
+export class LoneGossip implements Gossip {
   readonly signingKeyId = '';
   readonly observers = { add: (): void => undefined };
   readonly #cluster: ClusterName;
