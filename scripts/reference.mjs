@@ -1,7 +1,6 @@
 /**
  * `npm run reference` writes docs/REFERENCE.md from its marker on: what commands, options, metrics, limits, errors and
- * libraries say of themselves. `runbook_url`s of the alerts get the address of the documents, which is `homepage` in
- * package.json.
+ * libraries say of themselves.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -21,7 +20,6 @@ import { describeErrorCodes, describeLibraries } from './reference-of-libraries.
 
 const page = 'docs/REFERENCE.md';
 const marker = '<!-- npm run reference -->\n';
-const alertFiles = ['deploy/prometheus/alerts.yml', 'deploy/prometheus/alerts.test.yml'];
 
 /** What stands above a table. */
 const notes = {
@@ -31,7 +29,7 @@ const notes = {
   Limits: ['`packages/core/src/limits.ts` has the other bounds on what members and clients send.'],
 };
 
-/** The texts of all files that are generated, in whole or in part, by their paths. */
+/** The whole text of the page. */
 export async function generate(metrics) {
   const [written] = readFileSync(page, 'utf8').split(marker);
   const sections = {
@@ -53,13 +51,7 @@ export async function generate(metrics) {
     [`## ${title}`, ...(notes[title] ?? []), text].join('\n\n'),
   );
   const text = `${written}${marker}\n${parts.join('\n\n')}\n`;
-  const texts = { [page]: await format(text, { parser: 'markdown', printWidth: 100 }) };
-  const { homepage } = JSON.parse(readFileSync('package.json', 'utf8'));
-  for (const file of alertFiles) {
-    const address = `runbook_url: ${homepage}/trouble.html#`;
-    texts[file] = readFileSync(file, 'utf8').replaceAll(/runbook_url: [^#\n]*#/g, address);
-  }
-  return texts;
+  return format(text, { parser: 'markdown', printWidth: 100 });
 }
 
 function table(header, rows) {
@@ -155,6 +147,5 @@ const limitRows = {
 };
 
 if (import.meta.url === pathToFileURL(process.argv[1]).href) {
-  const texts = await showCluster(({ metrics }) => generate(metrics));
-  for (const [path, text] of Object.entries(texts)) writeFileSync(path, text);
+  writeFileSync(page, await showCluster(({ metrics }) => generate(metrics)));
 }

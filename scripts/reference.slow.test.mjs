@@ -79,8 +79,7 @@ describe('the reference', () => {
   });
 
   it('is what programs and libraries say; else run "npm run reference"', async () => {
-    for (const [path, text] of Object.entries(await generate(metrics)))
-      assert.equal(read(path), text, path);
+    assert.equal(read('docs/REFERENCE.md'), await generate(metrics));
   });
 
   it('promises fields of JSON that are there', () => {
@@ -118,7 +117,8 @@ describe('the reference', () => {
     );
     const sections = read('docs/TROUBLE.md').match(/(?<=^### )Herald\w+$/gm);
     assert.deepEqual(alerts.match(/(?<=alert: )\w+/g), sections);
-    const links = alerts.match(/(?<=runbook_url: https:\S+#)\w+/g);
+    assert.doesNotMatch(alerts, /https?:/);
+    const links = alerts.match(/(?<=description: .+\n +runbook: docs\/TROUBLE\.md#)\w+/g);
     assert.deepEqual(
       links,
       sections.map((section) => section.toLowerCase()),

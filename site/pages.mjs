@@ -47,6 +47,15 @@ export const sections = {
   },
 };
 
+/** Former addresses of the site, and the pages that they lead to. */
+export const redirects = {
+  '/alerts': 'docs/TROUBLE.md',
+  '/comparison': 'docs/CHOOSE.md',
+  '/metrics': 'docs/REFERENCE.md',
+  '/why': 'docs/CHOOSE.md',
+  '/adr/': 'docs/DECISIONS.md',
+};
+
 /** The anchor of a heading, as GitHub makes it. */
 export function slugOf(heading) {
   const text = heading.toLowerCase().replace(/[^\p{L}\p{N}\s_-]/gu, '');

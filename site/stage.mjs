@@ -12,13 +12,11 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
-import { sections, urlOf } from './pages.mjs';
+import { redirects, sections, urlOf } from './pages.mjs';
 
 const link = /\]\(([^)\s#:]+)(#[^)\s]*)?\)/g;
 /** Pictures for light and dark are written in HTML. */
 const picture = /(?<= (?:src|srcset)=")[^":]+(?=")/g;
-/** All that is left of a page at its old place. */
-const moved = /^Moved to \[.+\]\((.+)\)\.\n$/;
 
 export function stage(folder) {
   const listed = Object.values(sections)
@@ -47,12 +45,8 @@ export function stage(folder) {
     write(join(folder, url.endsWith('/') ? `${url}index.md` : `${url}.md`), text);
   }
 
-  for (const name of readdirSync('docs', { recursive: true })) {
-    const source = join('docs', name);
-    const [, target] = (name.endsWith('.md') && moved.exec(readFileSync(source, 'utf8'))) || [];
-    if (target === undefined) continue;
-    const [from, to] = [source, join(dirname(source), target)].map(urlOf);
-    const script = `location.replace('${to}.html' + location.hash)`;
+  for (const [from, target] of Object.entries(redirects)) {
+    const script = `location.replace('${urlOf(target)}.html' + location.hash)`;
     const file = from.endsWith('/') ? `${from}index.html` : `${from}.html`;
     write(join(folder, 'public', file), `<!doctype html><script>${script}</script>\n`);
   }

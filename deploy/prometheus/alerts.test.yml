@@ -38,7 +38,8 @@ tests:
           - exp_labels: { severity: critical, election: payments }
             exp_annotations:
               summary: Nobody leads payments
-              runbook_url: https://herald.example.com/trouble.html#heraldnoleader
+              description: Run herald status. It shows what keeps each elector from leading.
+              runbook: docs/TROUBLE.md#heraldnoleader
 
   - name: a job that is not begun, whoever leads, and one whose standby has not looked yet
     interval: 15s
@@ -67,7 +68,8 @@ tests:
           - exp_labels: { severity: critical, election: nightly }
             exp_annotations:
               summary: The job of nightly was due 6m 0s ago, and has not begun
-              runbook_url: https://herald.example.com/trouble.html#heraldjoboverdue
+              description: Run herald runs ELECTION. Check that the last run has ended and that the leader has --schedule.
+              runbook: docs/TROUBLE.md#heraldjoboverdue
 
   - name: a run that is cut off
     interval: 15s
@@ -88,7 +90,8 @@ tests:
           - exp_labels: { severity: warning, election: nightly }
             exp_annotations:
               summary: A run of the job of nightly failed, or was cut off
-              runbook_url: https://herald.example.com/trouble.html#heraldjobnotfinished
+              description: Run herald runs ELECTION to see which run it was. Only a cut-off run with --retry is repeated.
+              runbook: docs/TROUBLE.md#heraldjobnotfinished
 
   - name: an etcd that lost its history
     interval: 15s
@@ -101,7 +104,8 @@ tests:
           - exp_labels: { severity: critical, instance: a }
             exp_annotations:
               summary: Elector a does not lead, since etcd lost its history
-              runbook_url: https://herald.example.com/trouble.html#heraldetcdhistorylost
+              description: If this is the right etcd, run herald lineage raise. Otherwise correct --etcd.
+              runbook: docs/TROUBLE.md#heraldetcdhistorylost
 
   - name: trouble that stays
     interval: 15s
@@ -114,7 +118,8 @@ tests:
           - exp_labels: { severity: warning, election: payments, instance: a }
             exp_annotations:
               summary: Elector a cannot do its work in payments
-              runbook_url: https://herald.example.com/trouble.html#heraldelectorintrouble
+              description: Run herald status. The elector cannot reach etcd, or its service is unhealthy.
+              runbook: docs/TROUBLE.md#heraldelectorintrouble
 
   - name: a new leader every minute
     interval: 15s
@@ -130,7 +135,8 @@ tests:
           - exp_labels: { severity: warning, election: payments }
             exp_annotations:
               summary: payments had 15 new leaders within 15 minutes
-              runbook_url: https://herald.example.com/trouble.html#heraldleaderflapping
+              description: Read the reason of "leadership ended" in the logs of the former leaders.
+              runbook: docs/TROUBLE.md#heraldleaderflapping
 
   - name: a member that no longer hears of a leader, or still of the last one
     interval: 15s
@@ -146,14 +152,16 @@ tests:
           - exp_labels: { severity: warning, election: payments, instance: b }
             exp_annotations:
               summary: b cannot say who leads payments, and others can
-              runbook_url: https://herald.example.com/trouble.html#heraldviewexpired
+              description: Run herald members, and check the links and the CPU of this member.
+              runbook: docs/TROUBLE.md#heraldviewexpired
       - eval_time: 2m
         alertname: HeraldEpochsDiffer
         exp_alerts:
           - exp_labels: { severity: warning, election: payments }
             exp_annotations:
               summary: Members know different leaders of payments
-              runbook_url: https://herald.example.com/trouble.html#heraldepochsdiffer
+              description: Run herald trace --election ELECTION to find the members that are cut off.
+              runbook: docs/TROUBLE.md#heraldepochsdiffer
 
   - name: a member without links
     interval: 15s
@@ -166,7 +174,8 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: a has no link to any other member
-              runbook_url: https://herald.example.com/trouble.html#heraldisolated
+              description: Read the cause of "cannot join" in its log. Check --join, the firewall and its keys.
+              runbook: docs/TROUBLE.md#heraldisolated
 
   - name: a certificate that ends in a day
     interval: 15s
@@ -179,7 +188,8 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: The certificate of a ends in 1d 0h 0m 0s
-              runbook_url: https://herald.example.com/trouble.html#heraldcertificateendssoon
+              description: Run herald certs again and copy the folders. No restart is needed.
+              runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
   - name: a new certificate that cannot be used
     interval: 15s
@@ -192,7 +202,8 @@ tests:
           - exp_labels: { severity: warning, instance: a, outcome: refused }
             exp_annotations:
               summary: a cannot use its new certificate or key, and keeps the previous one
-              runbook_url: https://herald.example.com/trouble.html#heraldkeysrefused
+              description: Copy its whole folder of keys again. Its log has the reason.
+              runbook: docs/TROUBLE.md#heraldkeysrefused
 
   - name: a leader that no elector has signed
     interval: 15s
@@ -212,4 +223,5 @@ tests:
           - exp_labels: { severity: critical, instance: a, reason: unsigned }
             exp_annotations:
               summary: Somebody sent a a leader that no elector has signed
-              runbook_url: https://herald.example.com/trouble.html#heraldforgednews
+              description: Find the sender under "record refused" in the log, and treat it as compromised.
+              runbook: docs/TROUBLE.md#heraldforgednews

@@ -10,7 +10,8 @@ groups:
           severity: critical
         annotations:
           summary: Nobody leads {{ $labels.election }}
-          runbook_url: https://herald.example.com/trouble.html#heraldnoleader
+          description: Run herald status. It shows what keeps each elector from leading.
+          runbook: docs/TROUBLE.md#heraldnoleader
 
       - alert: HeraldJobOverdue
         expr: time() - max by (cluster, election) (herald_job_next_due_timestamp_seconds) > 300
@@ -18,7 +19,8 @@ groups:
           severity: critical
         annotations:
           summary: The job of {{ $labels.election }} was due {{ $value | humanizeDuration }} ago, and has not begun
-          runbook_url: https://herald.example.com/trouble.html#heraldjoboverdue
+          description: Run herald runs ELECTION. Check that the last run has ended and that the leader has --schedule.
+          runbook: docs/TROUBLE.md#heraldjoboverdue
 
       - alert: HeraldJobNotFinished
         expr: sum by (cluster, election) (increase(herald_job_runs_total{result=~"failed|cut-off"}[15m])) > 0
@@ -26,7 +28,8 @@ groups:
           severity: warning
         annotations:
           summary: A run of the job of {{ $labels.election }} failed, or was cut off
-          runbook_url: https://herald.example.com/trouble.html#heraldjobnotfinished
+          description: Run herald runs ELECTION to see which run it was. Only a cut-off run with --retry is repeated.
+          runbook: docs/TROUBLE.md#heraldjobnotfinished
 
       - alert: HeraldEtcdHistoryLost
         expr: herald_elector_history_lost == 1
@@ -34,7 +37,8 @@ groups:
           severity: critical
         annotations:
           summary: Elector {{ $labels.instance }} does not lead, since etcd lost its history
-          runbook_url: https://herald.example.com/trouble.html#heraldetcdhistorylost
+          description: If this is the right etcd, run herald lineage raise. Otherwise correct --etcd.
+          runbook: docs/TROUBLE.md#heraldetcdhistorylost
 
       - alert: HeraldElectorInTrouble
         expr: herald_elector_trouble == 1
@@ -43,7 +47,8 @@ groups:
           severity: warning
         annotations:
           summary: Elector {{ $labels.instance }} cannot do its work in {{ $labels.election }}
-          runbook_url: https://herald.example.com/trouble.html#heraldelectorintrouble
+          description: Run herald status. The elector cannot reach etcd, or its service is unhealthy.
+          runbook: docs/TROUBLE.md#heraldelectorintrouble
 
       - alert: HeraldLeaderFlapping
         expr: max by (cluster, election) (increase(herald_leader_changes_total[15m])) > 4
@@ -51,7 +56,8 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.election }} had {{ $value | printf "%.0f" }} new leaders within 15 minutes'
-          runbook_url: https://herald.example.com/trouble.html#heraldleaderflapping
+          description: Read the reason of "leadership ended" in the logs of the former leaders.
+          runbook: docs/TROUBLE.md#heraldleaderflapping
 
       - alert: HeraldViewExpired
         expr: >-
@@ -62,7 +68,8 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} cannot say who leads {{ $labels.election }}, and others can'
-          runbook_url: https://herald.example.com/trouble.html#heraldviewexpired
+          description: Run herald members, and check the links and the CPU of this member.
+          runbook: docs/TROUBLE.md#heraldviewexpired
 
       - alert: HeraldEpochsDiffer
         expr: >-
@@ -73,7 +80,8 @@ groups:
           severity: warning
         annotations:
           summary: Members know different leaders of {{ $labels.election }}
-          runbook_url: https://herald.example.com/trouble.html#heraldepochsdiffer
+          description: Run herald trace --election ELECTION to find the members that are cut off.
+          runbook: docs/TROUBLE.md#heraldepochsdiffer
 
       - alert: HeraldIsolated
         expr: herald_isolated == 1
@@ -82,7 +90,8 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} has no link to any other member'
-          runbook_url: https://herald.example.com/trouble.html#heraldisolated
+          description: Read the cause of "cannot join" in its log. Check --join, the firewall and its keys.
+          runbook: docs/TROUBLE.md#heraldisolated
 
       - alert: HeraldCertificateEndsSoon
         expr: herald_certificate_expiry_timestamp_seconds - time() < 14 * 86400
@@ -90,7 +99,8 @@ groups:
           severity: warning
         annotations:
           summary: The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
-          runbook_url: https://herald.example.com/trouble.html#heraldcertificateendssoon
+          description: Run herald certs again and copy the folders. No restart is needed.
+          runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
       - alert: HeraldKeysRefused
         expr: increase(herald_reloads_total{outcome="refused"}[1h]) > 0
@@ -98,7 +108,8 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} cannot use its new certificate or key, and keeps the previous one'
-          runbook_url: https://herald.example.com/trouble.html#heraldkeysrefused
+          description: Copy its whole folder of keys again. Its log has the reason.
+          runbook: docs/TROUBLE.md#heraldkeysrefused
 
       - alert: HeraldForgedNews
         expr: increase(herald_records_refused_total{reason=~"unsigned|bad-signature"}[10m]) > 0
@@ -106,4 +117,5 @@ groups:
           severity: critical
         annotations:
           summary: Somebody sent {{ $labels.instance }} a leader that no elector has signed
-          runbook_url: https://herald.example.com/trouble.html#heraldforgednews
+          description: Find the sender under "record refused" in the log, and treat it as compromised.
+          runbook: docs/TROUBLE.md#heraldforgednews

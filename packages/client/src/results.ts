@@ -8,8 +8,9 @@ import type { KnownRecord, Source } from './belief.ts';
 import type { Attempt } from './attempts.ts';
 
 interface RecordFacts {
-  /** The fencing token: grows with each leader, and with each term of the same one. */
+  /** Grows with each leadership of a lineage. The fencing token is `version.lineage` and the epoch together. */
   readonly epoch: bigint;
+  /** The record's lineage, epoch, sequence and renewal. */
   readonly version: Version;
   /** How long ago the record was issued, in milliseconds. */
   readonly ageMs: number;

@@ -7,7 +7,7 @@
 export interface Version {
   /** Counter of etcd histories, raised only by an operator. */
   readonly lineage: number;
-  /** etcd create revision of the leader's key: the fencing token. */
+  /** etcd create revision of the leader's key. The fencing token is (lineage, epoch). */
   readonly epoch: bigint;
   /** etcd revision of the last change within the epoch. */
   readonly sequence: bigint;

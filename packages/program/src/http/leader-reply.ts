@@ -13,7 +13,7 @@ const bigDecimal = z.string().regex(/^[0-9]{1,19}$/);
 export const versionSchema = z
   .object({
     lineage: z.int().min(0),
-    epoch: bigDecimal.describe('The fencing token, a 63-bit number in decimal'),
+    epoch: bigDecimal.describe('A 63-bit number in decimal. The fencing token is (lineage, epoch)'),
     sequence: bigDecimal,
     renewal: z.int().min(0),
   })

@@ -30,7 +30,7 @@ function copyFields(fields: object, depth: number): Record<string, unknown> {
   return copy;
 }
 
-/** Numbers and booleans are not secrets: a fencing token is an epoch, and `hasPassword` is a fact. */
+/** Numbers and booleans are not secrets: a fencing token is two numbers, and `hasPassword` is a fact. */
 function isSecret(key: string, value: unknown): boolean {
   const holdsText = typeof value === 'string' || (typeof value === 'object' && value !== null);
   return holdsText && secretKeyPattern.test(key.toLowerCase().replace(/[_-]/g, ''));

@@ -1,6 +1,6 @@
 /**
  * Decides what an elector does about an election, from one read of etcd and the record that the gossip tier holds. Pure:
- * `campaign.ts` asks here after each read, and does it.
+ * `reconciler.ts` calls it after each read, and carries out the result.
  *
  * | etcd shows                                   | the tier holds                   | then                           |
  * | -------------------------------------------- | -------------------------------- | ------------------------------ |

@@ -37,7 +37,7 @@ const leadingSchema = z.object({
   epoch: z
     .string()
     .regex(/^[0-9]{1,19}$/)
-    .describe('The fencing token, in decimal'),
+    .describe('In decimal. The fencing token is (lineage, epoch)'),
   leadingForMs: z
     .int()
     .min(0)
