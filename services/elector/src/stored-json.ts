@@ -2,9 +2,11 @@
  * Reads the small JSON values that electors keep in etcd and on disk. Others may have written them, so each field is checked.
  * A library for schemas would do this, too, but a program that embeds an elector would load it for nothing else.
  */
+import { isText } from './etcd/bytes.ts';
 
 /** @throws Error unless `text` is a JSON object */
 export function readFields(text: string): Readonly<Record<string, unknown>> {
+  if (!isText(text)) throw new Error('must be UTF-8');
   // No field is called so, and in an object of JavaScript the name means something else.
   const value: unknown = JSON.parse(text, (name, field: unknown) =>
     name === '__proto__' ? undefined : field,

@@ -9,6 +9,7 @@ import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@h
 import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';
 import { encodeRecord, printableText, WireError } from '@herald/wire';
 import { defaults, electorLimits } from '../config.ts';
+import { isText } from '../etcd/bytes.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
 import { readFields, textIn, textsIn, wholeNumberIn } from '../stored-json.ts';
 
@@ -155,7 +156,7 @@ function checkSpreadable(leader: Leader): void {
 }
 
 function readForeign(value: string, leaseId: bigint): Proposal {
-  const isAddress = printableText(value, limits.addressBytesMax) === value;
+  const isAddress = isText(value) && printableText(value, limits.addressBytesMax) === value;
   return {
     kind: 'foreign',
     leader: {

@@ -161,7 +161,7 @@ export class ControlLoop implements LoopHandle {
     }
     const nowMs = this.#options.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
-      this.#mayStand ? this.#all.filter(({ nextTicketAtMs }) => nextTicketAtMs <= nowMs) : [],
+      this.#mayStand ? this.#all.filter((each) => this.#keeper.standAtMs(each) <= nowMs) : [],
     );
     if (isCreated) this.#passSoon();
   }
@@ -254,7 +254,7 @@ export class ControlLoop implements LoopHandle {
         : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
     if (!this.#mayStand) return lookAtMs;
     return this.#all.reduce(
-      (soonestMs, each) => Math.min(soonestMs, each.nextTicketAtMs),
+      (soonestMs, each) => Math.min(soonestMs, this.#keeper.standAtMs(each)),
       lookAtMs,
     );
   }

@@ -2,7 +2,9 @@
  * What an elector holds in etcd: one lease, and on it a key for each election that it stands in. Asks for them, renews the
  * lease, and gives back what is over, since successors wait for that.
  */
+import { Backoff } from '@herald/core';
 import { pace } from '../config.ts';
+import { readable } from '../etcd/bytes.ts';
 import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
 import type { Campaign, CampaignOptions } from './campaign.ts';
 import type { ElectionCache } from './election-cache.ts';
@@ -30,6 +32,11 @@ export class LeaseKeeper {
   readonly #lapsed = new Set<bigint>();
   /** Since when keys that are over could not be deleted. */
   #stuckSinceMs: number | undefined;
+  /** Pause before the next deletion, because a key was not as the cache showed it; 0 if all were. */
+  #deleteInMs = 0;
+  readonly #deleteBackoff: Backoff;
+  /** Campaigns whose key was there already, and when they may try again unless a read shows that it is theirs. */
+  readonly #retryAtMs = new Map<Campaign, number>();
   #hasWarnedOfTtl = false;
 
   constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: LeaseKeeperOptions) {
@@ -37,6 +44,7 @@ export class LeaseKeeper {
     this.#cache = cache;
     this.#options = options;
     this.#ttlMs = options.ttlSeconds * 1_000;
+    this.#deleteBackoff = new Backoff({ ...pace.retryBackoff, random: options.random });
   }
 
   get lease(): Lease | undefined {
@@ -51,7 +59,12 @@ export class LeaseKeeper {
   /** After how long `release` has to be called again; undefined: there is nothing to give back. */
   get releaseInMs(): number | undefined {
     if (this.#overdueKeys().length === 0) return undefined;
-    return this.#stuckSinceMs === undefined ? 0 : pace.retryMsMax(this.#ttlMs);
+    return this.#stuckSinceMs === undefined ? this.#deleteInMs : pace.retryMsMax(this.#ttlMs);
+  }
+
+  /** When the campaign's key is to be created; Infinity: it needs none. */
+  standAtMs(campaign: Campaign): number {
+    return Math.max(campaign.nextTicketAtMs, this.#retryAtMs.get(campaign) ?? 0);
   }
 
   /**
@@ -72,6 +85,7 @@ export class LeaseKeeper {
         const revision = await etcd.revoke(leaseId, this.#limits);
         this.#lapsed.delete(leaseId);
         this.#options.leaseObserver?.drop(leaseId);
+        if (revision === undefined) continue;
         for (const { key } of this.#keysOn(leaseId)) {
           this.#cache.applyChange({ key, revision, isDeleted: true });
         }
@@ -112,17 +126,22 @@ export class LeaseKeeper {
    * @throws ElectorError
    */
   async stand(wanting: () => readonly Campaign[]): Promise<boolean> {
-    const { etcd, history } = this.#options;
+    const { clock, etcd, history } = this.#options;
     const { mark } = history;
     if (wanting().length === 0 || mark === undefined) return false;
     // The next pass gives back one that is over.
     if (this.#lease?.isHeld() === false) return false;
     const lease = this.#lease ?? (await this.#grant());
-    const edits = wanting().map((each): KeyEdit => ({
+    const campaigns = wanting();
+    const edits = campaigns.map((each): KeyEdit => ({
       do: 'create',
       key: each.startTicket(lease),
     }));
-    await etcd.edit(edits, mark, this.#limits);
+    const revisions = await etcd.edit(edits, mark, this.#limits);
+    const retryAtMs = clock.nowMs() + pace.retryMsMax(this.#ttlMs);
+    for (const [index, campaign] of campaigns.entries()) {
+      if (revisions[index] === undefined) this.#retryAtMs.set(campaign, retryAtMs);
+    }
     return true;
   }
 
@@ -169,12 +188,18 @@ export class LeaseKeeper {
     const { mark } = history;
     if (keys.length === 0 || mark === undefined) return;
     const edits = keys.map((key): KeyEdit => ({ do: 'delete', key }));
-    const revision = await etcd.edit(edits, mark, this.#limits);
-    for (const { key, leaseId, value } of keys) {
+    const revisions = await etcd.edit(edits, mark, this.#limits);
+    const isAllDone = !revisions.includes(undefined);
+    if (isAllDone) this.#deleteBackoff.reset();
+    this.#deleteInMs = isAllDone ? 0 : this.#deleteBackoff.nextMs();
+    for (const [index, { key, leaseId, value }] of keys.entries()) {
+      const revision = revisions[index];
+      // It was changed or deleted meanwhile, and the next read shows which.
+      if (revision === undefined) continue;
       this.#cache.applyChange({ key, revision, isDeleted: true });
       if (leaseId !== 0n) continue;
       const text = "deleted a candidate's key without a lease: nobody stood behind it";
-      logger.warn({ key, value }, text);
+      logger.warn({ key: readable(key), value: readable(value) }, text);
     }
   }
 

@@ -45,6 +45,7 @@ describe('keys', () => {
     assert.deepEqual(await keysUnder(client, 'k1/'), [created]);
     assert.equal(await client.revoke(leaseId), created.createRevision + 1n);
     assert.deepEqual(await keysUnder(client, 'k1/'), []);
+    assert.equal(await client.revoke(leaseId), undefined);
   });
 
   test('a key is not created in an etcd whose mark is another one', async () => {
@@ -108,7 +109,7 @@ describe('keys', () => {
     );
     assert.ok(first !== undefined && second !== undefined);
     await client.change(second.key, second.createRevision, 'changed');
-    const revision = await client.edit(
+    const revisions = await client.edit(
       [
         create('0', 'is there already'),
         ...[first, second].map((key) => ({ do: 'delete' as const, key })),
@@ -120,7 +121,8 @@ describe('keys', () => {
     assert.equal(keys.length, 250);
     assert.ok(!keys.some(({ key }) => key === first.key));
     assert.equal(keys.find(({ key }) => key === second.key)?.value, 'changed');
-    assert.equal(keys.find(({ key }) => key === 'k6/new')?.createRevision, revision);
+    const revision = keys.find(({ key }) => key === 'k6/new')?.createRevision;
+    assert.deepEqual(revisions, [undefined, revision, undefined, revision]);
     await assert.rejects(
       client.edit([create('late')], { key: 'k6/new', modRevision: 1n }),
       (error) => isElectorError(error, 'FENCED'),

@@ -1,12 +1,14 @@
 /**
  * All that an elector asks of etcd: its elections and their mark, read in one piece; keys that are written only if they
- * are still the ones that are meant; leases. Revisions are bigints, texts are strings, and nothing of etcd3 shows.
+ * are still the ones that are meant; leases. Revisions are bigints, bytes are strings (`bytes.ts`), and nothing of
+ * etcd3 shows.
  *
  * Leases have a connection of their own, so that a large read or a flood of watch events never stands between a
  * leader and its renewal.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { ElectorError, isElectorError } from '../errors.ts';
+import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';
 import type { RaftLog } from './connection.ts';
 import { isCompacted } from './etcd-errors.ts';
@@ -117,7 +119,7 @@ export class Etcd implements Disposable {
    * raft's log if either branch writes. The branch that writes is never taken, so the revision stays as it is.
    */
   async readHistoryThroughLog(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
-    const untaken = [{ request_delete_range: { key: Buffer.from(`${markKey}.none`) } }];
+    const untaken = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
     return this.#read(`reading ${markKey}`, markKey, [], limits, untaken);
   }
 
@@ -127,7 +129,7 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
   ): Promise<boolean | undefined> {
     const revision = modRevision.toString();
-    const read = { request_range: { key: Buffer.from(key), revision, keys_only: true } };
+    const read = { request_range: { key: toBytes(key), revision, keys_only: true } };
     try {
       const { responses } = await this.#transact(`reading ${key}`, [], [read], [], limits);
       return responses[0]?.response_range.kvs[0]?.mod_revision === revision;
@@ -160,7 +162,7 @@ export class Etcd implements Disposable {
     { key, value, leaseId }: Pick<EtcdKey, 'key' | 'value' | 'leaseId'>,
     mark: { readonly key: string; readonly modRevision: bigint },
   ): Promise<EtcdKey> {
-    const put = { key: Buffer.from(key), value: Buffer.from(value), lease: leaseId.toString() };
+    const put = { key: toBytes(key), value: toBytes(value), lease: leaseId.toString() };
     const { succeeded, header, responses } = await this.#transact(
       `creating ${key}`,
       [isAt(key, 'Create', 0n), isAt(mark.key, 'Mod', mark.modRevision)],
@@ -178,14 +180,14 @@ export class Etcd implements Disposable {
    * Creates keys that are not there, and deletes keys that were not changed since. Each counts for itself: what is
    * otherwise by now stays as it is, and the next read shows it.
    *
-   * @returns the revision at which all of it had been done
+   * @returns for each edit the revision at which it was done; undefined if its condition failed
    * @throws ElectorError `FENCED` when the mark was changed since that revision; `LEASE_LOST`
    */
   async edit(
     edits: readonly KeyEdit[],
     mark: { readonly key: string; readonly modRevision: bigint },
     limits?: CallLimits,
-  ): Promise<bigint> {
+  ): Promise<readonly (bigint | undefined)[]> {
     const parts = Array.from({ length: Math.ceil(edits.length / editsPerTransactionMax) }, (_, n) =>
       edits.slice(n * editsPerTransactionMax, (n + 1) * editsPerTransactionMax),
     );
@@ -193,18 +195,21 @@ export class Etcd implements Disposable {
     const revisions = await Promise.all(
       parts.map(async (part) => {
         const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
-        const { succeeded, header } = await this.#transact(
+        const { succeeded, header, responses } = await this.#transact(
           what,
           condition,
           part.map(toOperation),
           [],
           limits,
         );
-        if (succeeded) return BigInt(header.revision);
-        throw new ElectorError('FENCED', `${what}: ${mark.key} was changed meanwhile`);
+        if (!succeeded) {
+          throw new ElectorError('FENCED', `${readable(what)}: ${mark.key} was changed meanwhile`);
+        }
+        const revision = BigInt(header.revision);
+        return responses.map((each) => (each.response_txn.succeeded ? revision : undefined));
       }),
     );
-    return revisions.reduce((highest, each) => (each > highest ? each : highest), 0n);
+    return revisions.flat();
   }
 
   /**
@@ -214,7 +219,7 @@ export class Etcd implements Disposable {
    * @throws ElectorError `FENCED` when the key is gone or another one
    */
   async change(key: string, createRevision: bigint, value: string): Promise<bigint> {
-    const put = { key: Buffer.from(key), value: Buffer.from(value), ignore_lease: true };
+    const put = { key: toBytes(key), value: toBytes(value), ignore_lease: true };
     const condition = isAt(key, 'Create', createRevision);
     const response = await this.#transact(`changing ${key}`, [condition], [{ request_put: put }]);
     if (response.succeeded) return BigInt(response.header.revision);
@@ -227,15 +232,15 @@ export class Etcd implements Disposable {
    * @throws ElectorError `FENCED` when that other one is not
    */
   async remove(key: string, other: Condition): Promise<void> {
-    const deletion = { request_delete_range: { key: Buffer.from(key) } };
+    const deletion = { request_delete_range: { key: toBytes(key) } };
     const { succeeded } = await this.#transact(`deleting ${key}`, [stands(other)], [deletion]);
     if (!succeeded)
-      throw new ElectorError('FENCED', `${other.key} was changed, so ${key} was left`);
+      throw new ElectorError('FENCED', `${other.key} was changed, so ${readable(key)} was left`);
   }
 
   /** The key as it stands; undefined: it is not there. Linearizable. */
   async get(key: string): Promise<EtcdKey | undefined> {
-    const read = { request_range: { key: Buffer.from(key) } };
+    const read = { request_range: { key: toBytes(key) } };
     const { responses } = await this.#transact(`reading ${key}`, [], [read]);
     return responses[0]?.response_range.kvs.map(toKey)[0];
   }
@@ -249,7 +254,7 @@ export class Etcd implements Disposable {
     { key, value }: Pick<EtcdKey, 'key' | 'value'>,
     conditions: readonly Condition[],
   ): Promise<bigint | undefined> {
-    const put = { request_put: { key: Buffer.from(key), value: Buffer.from(value) } };
+    const put = { request_put: { key: toBytes(key), value: toBytes(value) } };
     const response = await this.#transact(`putting ${key}`, conditions.map(stands), [put]);
     return response.succeeded ? BigInt(response.header.revision) : undefined;
   }
@@ -260,7 +265,7 @@ export class Etcd implements Disposable {
    * @returns false, and nothing was done, when it is another one
    */
   async putMark(key: string, modRevision: bigint, value: string): Promise<boolean> {
-    const put = { key: Buffer.from(key), value: Buffer.from(value) };
+    const put = { key: toBytes(key), value: toBytes(value) };
     const conditions = [isAt(key, 'Mod', modRevision)];
     const limits = { anyCluster: true };
     const what = `putting ${key}`;
@@ -300,9 +305,9 @@ export class Etcd implements Disposable {
   /**
    * Ends a lease, and its keys with it. One that is gone already is no error.
    *
-   * @returns the revision at which its keys were deleted
+   * @returns the revision at which its keys were deleted; undefined if it was gone, so only a read can show when
    */
-  async revoke(leaseId: bigint, limits?: CallLimits): Promise<bigint> {
+  async revoke(leaseId: bigint, limits?: CallLimits): Promise<bigint | undefined> {
     try {
       const response = await this.#leases.call(
         'revoking a lease',
@@ -313,7 +318,7 @@ export class Etcd implements Disposable {
       return BigInt(response.header.revision);
     } catch (error) {
       if (!isElectorError(error, 'LEASE_LOST')) throw error;
-      return 0n;
+      return undefined;
     }
   }
 
@@ -354,7 +359,7 @@ export class Etcd implements Disposable {
     limits?: CallLimits,
     failure: IRequestOp[] = [],
   ): Promise<KeysRead> {
-    const success = [{ request_range: { key: Buffer.from(markKey) } }, ...ranges];
+    const success = [{ request_range: { key: toBytes(markKey) } }, ...ranges];
     const { header, responses, raftLog, isStatusRefused } = await this.#data.call(
       what,
       async (connection, untilMs) => {
@@ -389,7 +394,7 @@ export class Etcd implements Disposable {
   ) {
     const request = { compare, success, failure };
     return this.#data.call(
-      what,
+      readable(what),
       (connection, untilMs) => connection.call('txn', request, untilMs),
       limits,
     );
@@ -398,7 +403,7 @@ export class Etcd implements Disposable {
 
 /** A transaction inside of another one has conditions of its own, and fails alone. */
 function toOperation(edit: KeyEdit): IRequestOp {
-  const key = Buffer.from(edit.key.key);
+  const key = toBytes(edit.key.key);
   const [compare, then] =
     edit.do === 'create'
       ? [
@@ -406,7 +411,7 @@ function toOperation(edit: KeyEdit): IRequestOp {
           {
             request_put: {
               key,
-              value: Buffer.from(edit.key.value),
+              value: toBytes(edit.key.value),
               lease: edit.key.leaseId.toString(),
             },
           },
@@ -424,7 +429,7 @@ function stands(other: Condition): ICompare {
 /** The key was created, or last changed, at that revision; 0: it is not there. */
 function isAt(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare {
   const at = revision.toString();
-  const base = { result: 'Equal', key: Buffer.from(key) } as const;
+  const base = { result: 'Equal', key: toBytes(key) } as const;
   return target === 'Create'
     ? { ...base, target, create_revision: at }
     : { ...base, target, mod_revision: at };
@@ -437,8 +442,8 @@ export function formatLeaseId(leaseId: bigint): string {
 
 function toKey(raw: IKeyValue): EtcdKey {
   return {
-    key: raw.key.toString(),
-    value: raw.value.toString(),
+    key: fromBytes(raw.key),
+    value: fromBytes(raw.value),
     createRevision: BigInt(raw.create_revision),
     modRevision: BigInt(raw.mod_revision),
     leaseId: BigInt(raw.lease),

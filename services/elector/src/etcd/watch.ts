@@ -6,6 +6,7 @@
 import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
 import { isAborted } from '../wait.ts';
+import { fromBytes } from './bytes.ts';
 import type { EtcdSession } from './session.ts';
 
 /** A key was put or deleted. Its value has to be read. */
@@ -62,7 +63,7 @@ export async function* watchPrefixes(
 
 function toChange({ type, kv }: IWatchResponse['events'][number]): KeyChange {
   const isDeleted = type === 'Delete';
-  return { key: kv.key.toString(), revision: BigInt(kv.mod_revision), isDeleted };
+  return { key: fromBytes(kv.key), revision: BigInt(kv.mod_revision), isDeleted };
 }
 
 function reasonOf({ cancel_reason, compact_revision }: IWatchResponse): string {

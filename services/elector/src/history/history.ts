@@ -322,8 +322,7 @@ export class History {
   }
 
   #noteWrite({ key, modRevision }: EtcdKey): void {
-    // A name that is not UTF-8 was changed by decoding, so etcd would not find it.
-    if (modRevision <= (this.#witness?.modRevision ?? 0n) || key.includes('\uFFFD')) return;
+    if (modRevision <= (this.#witness?.modRevision ?? 0n)) return;
     this.#witness = { key, modRevision };
   }
 

@@ -1,0 +1,71 @@
+/** What other users of a real etcd leave below an election does not stop an elector. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { parseNodeId } from '@herald/core';
+import { eventually, startEtcd } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import { fromBytes } from '../etcd/bytes.ts';
+import { Etcd } from '../etcd/etcd.ts';
+import { cluster, election, newContestant } from '../testing/contest.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { readProposal } from './candidate.ts';
+
+let server: EtcdServer;
+let etcd: Etcd;
+
+before(async () => {
+  server = await startEtcd();
+  etcd = new Etcd({ endpoints: [server.endpoint], callTimeoutMs: 10_000, random: () => 0 });
+});
+after(async () => {
+  etcd[Symbol.dispose]();
+  await server[Symbol.asyncDispose]();
+});
+
+const join = (prefix: string) =>
+  newContestant({
+    name: 'a',
+    prefix,
+    endpoint: server.endpoint,
+    // Pauses are as long as the back-off allows.
+    random: () => 0.99,
+    gossip: new MemoryGossip(parseNodeId('tier')),
+  });
+
+const raw = (text: string): string => fromBytes(Buffer.from(text, 'latin1'));
+
+const countUnder = async (prefix: string): Promise<number> =>
+  (await etcd.readKeys('no-mark', [prefix])).count;
+
+test('keys without a lease are deleted although their names are not UTF-8', async () => {
+  const path = `bytes/${cluster}/${election}/`;
+  for (const name of ['\xfe', '\xff']) await etcd.putIf({ key: raw(path + name), value: '' }, []);
+  assert.equal(await countUnder(path), 2);
+  await using a = await join('bytes');
+  await eventually('a leads', () => a.candidacy.isLeader());
+  await eventually('only its key is left', async () => (await countUnder(path)) === 1);
+});
+
+test('a value that is not UTF-8 is neither an address nor a proposal of Herald', () => {
+  const ours = (address: string): string =>
+    `{"herald":1,"id":"a","address":"${address}","electorAddress":"h:1","metadata":{},"ttlSeconds":5}`;
+  assert.equal(readProposal(ours('h'), 1n).kind, 'herald');
+  assert.equal(readProposal(raw(ours('h\xff')), 1n).kind, 'foreign');
+  assert.equal(readProposal(raw('h\xff:80'), 1n).leader.address, '');
+});
+
+test('a deletion whose condition fails is repeated after a pause, and not taken for done', async (t) => {
+  await using a = await join('missed');
+  await eventually('a leads', () => a.candidacy.isLeader());
+  const timesMs: number[] = [];
+  const edit = t.mock.method(Etcd.prototype, 'edit', () => {
+    timesMs.push(performance.now());
+    return Promise.resolve([undefined]);
+  });
+  const key = `missed/${cluster}/${election}/stray`;
+  await etcd.putIf({ key, value: '' }, []);
+  await eventually('it has tried five times', () => timesMs.length >= 5);
+  assert.ok((timesMs[4] ?? 0) - (timesMs[0] ?? 0) > 100);
+  edit.mock.restore();
+  await eventually('the key is deleted', async () => (await etcd.get(key)) === undefined);
+});
