@@ -23,7 +23,7 @@ export interface EtcdOptions {
    * connection. Default: the files for etcd in the folder `keys`, else the authorities of the system.
    */
   readonly tls?: EtcdTls | (() => EtcdTls);
-  /** Where etcd asks for a user. A function is called each time that etcd wants a password. */
+  /** Where etcd asks for a user. A function is called each time that etcd wants a password, and for a last will at each renewal. */
   readonly user?: EtcdUser | (() => EtcdUser);
   /** How long one call may take, in milliseconds. Default: 2000. */
   readonly callTimeoutMs?: number;

@@ -137,6 +137,7 @@ export async function startRuntime(
     ? new LastWill({
         endpoints,
         tls: settings.etcd.access.tls,
+        user: settings.etcd.access.user,
         ttlMs: ttlSeconds * 1_000,
         random,
         logger,

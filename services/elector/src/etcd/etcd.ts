@@ -75,7 +75,7 @@ export interface LeaseLife {
   readonly ttlMs: number;
 }
 
-/** Where a lease was granted or renewed last, and the token that was shown there. */
+/** An endpoint that has just answered, and the token that was shown there. */
 export interface LeaseRoute {
   readonly endpoint: string;
   readonly token: string;
@@ -296,9 +296,9 @@ export class Etcd implements Disposable {
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
-  /** For a last will. */
+  /** For a last will. Reads keep their token alive, while renewals on older releases let theirs expire. */
   get leaseRoute(): LeaseRoute {
-    const { endpoint, token } = this.#leases.connect();
+    const { endpoint, token } = this.#data.connect();
     return { endpoint, token };
   }
 

@@ -3,7 +3,8 @@
  * 100 ms of its CPU. So a token outlives the connection that it was fetched on, and a user whom etcd has refused is
  * shown to it again only now and then, unless name or password were replaced.
  *
- * etcd can switch authentication on and off at any time. While it is off, there are no tokens, and any is accepted.
+ * etcd can switch authentication on and off at any time. While it is off it gives no tokens, and some releases (3.4.23)
+ * refuse a call that still shows one.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';

@@ -21,6 +21,7 @@ import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';
+import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Deadline } from './deadline.ts';
 
 /** How the guardian reaches etcd: as its elector does. */
@@ -30,6 +31,8 @@ interface Access {
   readonly tls: EtcdTls;
   /** Empty where etcd wants no user. */
   readonly token: string;
+  /** For when etcd refuses the token. */
+  readonly user?: EtcdUser | undefined;
 }
 
 /** All that the guardian needs. The pipe carries it, so that no secret is among arguments or in an environment. */
@@ -56,6 +59,7 @@ export interface LastWillOptions {
   readonly endpoints: readonly string[];
   /** Asked at each renewal, so that what was replaced counts. */
   readonly tls: (() => EtcdTls) | undefined;
+  readonly user?: (() => EtcdUser) | undefined;
   readonly ttlMs: number;
   readonly random: Random;
   readonly logger: Logger;
@@ -88,7 +92,7 @@ export class LastWill implements AsyncDisposable {
    * The lease was granted or renewed.
    *
    * @param untilMs When a leader with this lease has to end, on the clock of this process.
-   * @param reached The endpoint that did it, which is asked first.
+   * @param reached The endpoint that is asked first, and the token for it.
    */
   keep(leaseId: bigint, untilMs: number, reached: LeaseRoute): void {
     const { endpoint, token } = reached;
@@ -96,7 +100,7 @@ export class LastWill implements AsyncDisposable {
     this.#deadline = { since: systemClock.leads, untilMs: untilMs - systemClock.suspendedMs };
     const others = this.#options.endpoints.filter((each) => each !== endpoint);
     const tls = this.#options.tls?.() ?? {};
-    const access: Access = { endpoints: [endpoint, ...others], tls, token };
+    const access: Access = { endpoints: [endpoint, ...others], tls, token, user: this.#user() };
     const isKnown = this.#leaseIds.has(leaseId) && isDeepStrictEqual(access, this.#access);
     if (isKnown && this.#group === undefined) return;
     this.#leaseIds.add(leaseId);
@@ -129,6 +133,16 @@ export class LastWill implements AsyncDisposable {
     const ended = once(guardian, 'exit');
     guardian.kill('SIGKILL');
     await ended;
+  }
+
+  #user(): EtcdUser | undefined {
+    const { user } = this.#options;
+    try {
+      return user && { ...user() };
+    } catch {
+      // This must not fail a renewal. The elector's next sign-in reports it.
+      return this.#access?.user;
+    }
   }
 
   #start(): void {

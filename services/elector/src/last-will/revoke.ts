@@ -1,0 +1,145 @@
+/**
+ * Gives the leases of a will back to etcd. For the guardian: only Node's own modules, so the two calls that it needs of gRPC are
+ * written out here.
+ *
+ * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But nobody can know that a token is still good: it
+ * expires, and etcd forgets it at a restart or when the password changes. Then the guardian signs in itself.
+ */
+import { connect } from 'node:http2';
+import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { EtcdUser } from '../etcd/sign-in.ts';
+import type { Will } from './last-will.ts';
+
+/** For a connection to one member of etcd, and its answers. */
+const revokeMsMax = 1_000;
+/** The member has just answered, and bcrypt is slow on purpose. */
+const signInMsMax = 5_000;
+/** Each costs etcd a comparison by bcrypt, and a password that is wrong stays so. */
+const signInsMax = 3;
+const retryMs = 100;
+
+/** Of gRPC. */
+const status = { ok: 0, deadlineExceeded: 4, notFound: 5, unavailable: 14 } as const;
+
+interface Answer {
+  readonly status: number;
+  readonly message: Buffer;
+}
+
+/** Tries one member after the other, until the leases are gone or must have run out. */
+export async function revokeLeases(will: Will): Promise<void> {
+  const { endpoints, leaseIds, tls, ttlMs, user } = will;
+  if (leaseIds.length === 0) return;
+  let { token } = will;
+  let signInCount = 0;
+
+  const revokeAt = async (session: ClientHttp2Session): Promise<boolean> => {
+    for (;;) {
+      const answers = await Promise.all(leaseIds.map((id) => revoke(session, id, token)));
+      if (answers.every(isGone)) return true;
+      // Releases and proxies differ in the status by which they refuse a token.
+      if (user === undefined || signInCount === signInsMax) return false;
+      token = await signIn(session, user);
+      signInCount++;
+    }
+  };
+
+  const untilMs = performance.now() + ttlMs;
+  while (performance.now() < untilMs) {
+    for (const endpoint of endpoints) {
+      const session = connect(endpoint, tls);
+      session.on('error', () => undefined); // each call fails with it
+      // Another member may do it, or the same one a moment later.
+      const isDone = await revokeAt(session).catch(() => false);
+      session.destroy();
+      if (isDone) return;
+    }
+    await pause(retryMs);
+  }
+}
+
+function isGone(answer: Answer): boolean {
+  return answer.status === status.ok || answer.status === status.notFound;
+}
+
+function revoke(session: ClientHttp2Session, leaseId: string, token: string): Promise<Answer> {
+  // Field 1, a number.
+  const request = [0x08, ...varint(BigInt(leaseId))];
+  return call(session, 'Lease/LeaseRevoke', request, token, revokeMsMax);
+}
+
+/** @returns the token; empty if etcd gives none, as when its authentication was switched off */
+async function signIn(session: ClientHttp2Session, user: EtcdUser): Promise<string> {
+  const request = [...textField(1, user.username), ...textField(2, user.password)];
+  const { message } = await call(session, 'Auth/Authenticate', request, '', signInMsMax);
+  return readTextField(message, 2);
+}
+
+/** Rejects if this member does not answer, or cannot serve. */
+function call(
+  session: ClientHttp2Session,
+  method: string,
+  request: readonly number[],
+  token: string,
+  timeoutMs: number,
+): Promise<Answer> {
+  return new Promise((resolve, reject) => {
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': `/etcdserverpb.${method}`,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      ...(token !== '' && { token }),
+    });
+    const late = setTimeout(() => {
+      reject(new Error('no answer in time'));
+    }, timeoutMs);
+    // Before each message gRPC has "not compressed", and the length in four bytes.
+    const prefix = Buffer.alloc(5);
+    const chunks: Buffer[] = [];
+    let code: number = status.unavailable;
+    const readStatus = (headers: IncomingHttpHeaders): void => {
+      code = Number(headers['grpc-status'] ?? code);
+    };
+    stream.on('response', readStatus);
+    stream.on('trailers', readStatus);
+    stream.on('data', (chunk: Buffer) => chunks.push(chunk));
+    stream.on('error', reject);
+    stream.on('close', () => {
+      clearTimeout(late);
+      const isServed = code !== status.unavailable && code !== status.deadlineExceeded;
+      if (isServed)
+        resolve({ status: code, message: Buffer.concat(chunks).subarray(prefix.length) });
+      else reject(new Error('no answer'));
+    });
+    prefix.writeUInt32BE(request.length, 1);
+    stream.end(Buffer.from([...prefix, ...request]));
+  });
+}
+
+/** Of protobuf: seven bits a byte, the lowest first. */
+function varint(value: bigint): readonly number[] {
+  const byte = Number(value & 0x7fn);
+  return value > 0x7fn ? [byte | 0x80, ...varint(value >> 7n)] : [byte];
+}
+
+function textField(field: number, text: string): readonly number[] {
+  const bytes = Buffer.from(text);
+  return [(field << 3) | 2, ...varint(BigInt(bytes.length)), ...bytes];
+}
+
+/** Of a message whose fields all have a length; empty if it is not there. */
+function readTextField(message: Buffer, field: number): string {
+  let at = 0;
+  const readVarint = (): number => {
+    const byte = message.readUInt8(at++);
+    return byte > 0x7f ? (byte & 0x7f) + 0x80 * readVarint() : byte;
+  };
+  while (at < message.length) {
+    const [tag, length] = [readVarint(), readVarint()];
+    if (tag >> 3 === field) return message.toString('utf8', at, at + length);
+    at += length;
+  }
+  return '';
+}
