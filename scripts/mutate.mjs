@@ -1,0 +1,155 @@
+/**
+ * The mutation test: `npm run mutate -- [FILTER …]`. Breaks one safety rule at a time, by the edits in `mutations.mjs`, and
+ * reports those that no fast test notices. A filter is a promise (`P1.4`, `P11`), or a part of an edit's name or file.
+ *
+ * It works on a copy of the built tree. Exit code 1: an edit survived that the list does not explain, or could not be tried.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { parseArgs } from 'node:util';
+import ts from 'typescript';
+import { mutate, mutations } from './mutations.mjs';
+
+/** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
+const TIMEOUT_MS = 5 * 60_000;
+
+const { positionals: filters } = parseArgs({ allowPositionals: true });
+const isChosen = ({ rule, name, file }) =>
+  filters.some((filter) =>
+    /^P[\d.]+$/.test(filter)
+      ? `${rule}.`.startsWith(`${filter}.`)
+      : `${name} ${file}`.includes(filter),
+  );
+const chosen = filters.length === 0 ? mutations : mutations.filter(isChosen);
+if (chosen.length === 0) {
+  console.error(`mutate: no edit matches ${filters.join(' or ')}`);
+  process.exit(1);
+}
+// Before anything runs, so that an edit that no longer fits is reported at once.
+const mutants = chosen.map((each) => ({ ...each, code: translate(mutate(each), each.file) }));
+
+const copy = fs.mkdtempSync(join(tmpdir(), 'herald-mutate-'));
+/** The test file that runs. */
+let running;
+process.on('exit', () => {
+  running?.kill('SIGKILL');
+  fs.rmSync(copy, { recursive: true, force: true, maxRetries: 5 });
+});
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+copyTree();
+
+/** Test files that were seen to pass without an edit. */
+const sound = new Set();
+const results = [];
+for (const mutant of mutants) {
+  const result = { ...mutant, ...(await judge(mutant)) };
+  results.push(result);
+  console.log(lineOf(result));
+}
+
+const withVerdict = (wanted) => results.filter(({ verdict }) => verdict === wanted);
+const [killed, survived, invalid] = ['killed', 'survived', 'invalid'].map(withVerdict);
+const unexplained = survived.filter(({ harmless }) => harmless === undefined);
+console.log(['', ...[...survived, ...invalid].map(lineOf)].join('\n'));
+console.log(
+  `${results.length} edits: ${killed.length} killed, ${survived.length} survived ` +
+    `(${unexplained.length} without a reason), ${invalid.length} invalid`,
+);
+process.exitCode = unexplained.length + invalid.length > 0 ? 1 : 0;
+
+function lineOf({ verdict, rule, name, detail }) {
+  return `${verdict.padEnd(8)} ${rule.padEnd(5)} ${name}\n${' '.repeat(15)}${detail}`;
+}
+
+function built(path) {
+  return join(copy, path.replace('/src/', '/dist/').replace(/\.ts$/, '.js'));
+}
+
+/** As the build does, for one file. */
+function translate(source, fileName) {
+  const compilerOptions = {
+    target: 'es2023',
+    module: 'esnext',
+    verbatimModuleSyntax: true,
+    rewriteRelativeImportExtensions: true,
+  };
+  const options = { compilerOptions, fileName, reportDiagnostics: true };
+  const { outputText, diagnostics } = ts.transpileModule(source, options);
+  if (diagnostics.length === 0) return outputText;
+  const text = ts.flattenDiagnosticMessageText(diagnostics[0].messageText, '\n');
+  throw new Error(`an edit of ${fileName} does not compile: ${text}`);
+}
+
+/** Dependencies are linked. The links to workspaces are relative, so they lead into the copy. */
+function copyTree() {
+  const filter = (path) => !['.git', 'node_modules'].includes(path);
+  fs.cpSync('.', copy, { recursive: true, verbatimSymlinks: true, filter });
+  fs.mkdirSync(join(copy, 'node_modules'));
+  for (const name of fs.readdirSync('node_modules')) {
+    const path = join('node_modules', name);
+    if (name === '@herald' || fs.lstatSync(path).isSymbolicLink()) {
+      fs.cpSync(path, join(copy, path), { recursive: true, verbatimSymlinks: true });
+    } else {
+      fs.symlinkSync(resolve(path), join(copy, path));
+    }
+  }
+}
+
+/** A failure is a kill only if the mutant loads, and the same test file passes without it. */
+async function judge({ file, code, tests, harmless }) {
+  const original = fs.readFileSync(built(file));
+  fs.writeFileSync(built(file), code);
+  const loads = spawnSync(process.execPath, [built(file)], { stdio: 'ignore' }).status === 0;
+  const failure = loads ? await firstFailure(tests) : undefined;
+  fs.writeFileSync(built(file), original);
+
+  if (!loads) return { verdict: 'invalid', detail: `${file} does not load` };
+  if (failure === undefined) return { verdict: 'survived', detail: harmless ?? 'NEEDS A TEST' };
+  const detail = `${basename(failure.test)}: ${failure.title}`;
+  if (failure.isBroken) return { verdict: 'invalid', detail };
+  if (!sound.has(failure.test) && (await firstFailure([failure.test])) !== undefined) {
+    return { verdict: 'invalid', detail: `${failure.test} fails without the edit, too` };
+  }
+  sound.add(failure.test);
+  return { verdict: 'killed', detail };
+}
+
+async function firstFailure(tests) {
+  for (const test of tests) {
+    const failure = await runUntilFailure(test);
+    if (failure !== undefined) return { ...failure, test };
+  }
+  return undefined;
+}
+
+/** The testbed's watchdog ends what a test file has started when that is killed. */
+async function runUntilFailure(test) {
+  running = spawn(process.execPath, ['--test-reporter=tap', built(test)], {
+    cwd: copy,
+    // Tests shall start the program of the copy.
+    env: { ...process.env, HERALD_TEST_PROGRAM: undefined, NODE_EXTRA_CA_CERTS: undefined },
+    stdio: ['ignore', 'pipe', 'ignore'],
+    timeout: TIMEOUT_MS,
+    killSignal: 'SIGKILL',
+  });
+  const exited = once(running, 'exit');
+  let title;
+  let isBroken = false;
+  for await (const line of createInterface(running.stdout)) {
+    title ??= /^\s*not ok \d+ - (.*)/.exec(line)?.[1];
+    if (title === undefined) continue;
+    // A misspelt name in an edit fails every test, and proves nothing.
+    isBroken ||= /name: '(Reference|Syntax)Error'/.test(line);
+    if (line.trim() !== '...') continue;
+    running.kill('SIGKILL');
+    break;
+  }
+  const [code, signal] = await exited;
+  if (title !== undefined) return { title, isBroken };
+  if (code === 0) return undefined;
+  return { title: `ended with ${signal ?? code}, and no test failed`, isBroken: true };
+}

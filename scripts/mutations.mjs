@@ -1,0 +1,562 @@
+/**
+ * The edits of `npm run mutate`. Each breaks one rule of docs/SPEC.md: [rule, name, text, replacement]. The text occurs exactly
+ * once in its file. A fifth entry says why an edit that survives breaks no promise.
+ */
+import { readFileSync } from 'node:fs';
+
+/** Paths are below the elector's sources, unless they name a package. */
+const pathOf = (name) => (name.startsWith('packages/') ? name : `services/elector/src/${name}`);
+
+/** @param tests Fast test files without their ending, in the order in which they are run. */
+function editsOf(file, tests, edits) {
+  const paths = { file: pathOf(file), tests: tests.map((name) => pathOf(`${name}.test.ts`)) };
+  return edits.map(([rule, name, from, to, harmless]) => ({
+    rule,
+    name,
+    from,
+    to,
+    harmless,
+    ...paths,
+  }));
+}
+
+/** @returns the source of the file with the edit */
+export function mutate({ rule, name, file, from, to }) {
+  const parts = readFileSync(file, 'utf8').split(from);
+  if (parts.length === 2) return parts.join(to);
+  throw new Error(
+    `the text of the edit "${rule} ${name}" occurs ${parts.length - 1} times in ${file}, and must occur once: ` +
+      'adapt it in scripts/mutations.mjs',
+  );
+}
+
+const simulation = [];
+
+export const mutations = [
+  editsOf(
+    'guard/leader-guard.ts',
+    ['guard/guard'],
+    [
+      [
+        'P8.1',
+        'a call begins although the elector does not lead',
+        'isMeant && own !== undefined && !isCallerAhead',
+        'isMeant && !isCallerAhead',
+      ],
+      [
+        'P8.1',
+        'a call begins although its caller knows a later leader',
+        ' && !isCallerAhead)',
+        ')',
+      ],
+      ['P8.1', 'a call for another election begins', 'if (isMeant && ', 'if ('],
+    ],
+  ),
+  editsOf(
+    'guard/interceptor.ts',
+    ['guard/guard'],
+    [
+      [
+        'P8.1',
+        'no second check when the request is complete',
+        'if (requestStream || begins()) next();',
+        'next();',
+      ],
+      [
+        'P8.2',
+        'a refused upload reaches its handler',
+        'if (requestStream ? begins() : !refused()) next(metadata);',
+        'if (requestStream ? begins() || true : !refused()) next(metadata);',
+      ],
+      [
+        'P8.2',
+        'a refused call with one request runs',
+        'if (requestStream || begins()) next();',
+        'if (!requestStream) begins(); next();',
+      ],
+      [
+        'P8.2',
+        'a stream that ran ends with NOT_LEADER',
+        '{ code: status.ABORTED, details }',
+        'notLeaderStatus({ election })',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/not-leader.ts',
+    ['packages/wire/src/not-leader'],
+    [
+      [
+        'P8.3',
+        'a record of another election is accepted',
+        'known.sealed.record.election !== election',
+        'false',
+      ],
+      ['P8.3', 'a bad name makes the reader throw', ' || thrown instanceof InvalidValueError', ''],
+      ['P8.3', 'a refusal of another domain is accepted', ' || errorInfo.domain !== domain', ''],
+    ],
+  ),
+  editsOf(
+    'guard/fence.ts',
+    ['guard/fence'],
+    [
+      ['P8.4', 'the fence ignores the lineage', 'first.lineage !== second.lineage', 'false'],
+      [
+        'P8.4',
+        'the fence keeps its first token',
+        'this.#highest = token;',
+        'this.#highest ??= token;',
+      ],
+      ['P8.4', 'tokens are compared as they come', '[readToken(a), readToken(b)]', '[a, b]'],
+    ],
+  ),
+  editsOf(
+    'last-will/guardian.ts',
+    ['last-will/guardian'],
+    [
+      ['P1.8', 'the guardian skips the check of its parent', '(await isDead(will.pid)) && ', ''],
+      [
+        'P1.8',
+        'a parent that outlives the wait counts as dead',
+        'return process.ppid !== pid;',
+        'return true;',
+      ],
+      [
+        'P1.10',
+        'the lease is given back while the command runs',
+        ' && (await isEnded(will.group))',
+        '',
+      ],
+      [
+        'P1.10',
+        'the command of a stopped process is not killed',
+        'will.group?.leads === true',
+        'false',
+      ],
+      [
+        'P1.10',
+        'the command of a dead process outlives the deadline',
+        'if (lateMs > 0)',
+        'if (lateMs > 500)',
+      ],
+    ],
+  ),
+  editsOf(
+    'last-will/deadline.ts',
+    ['last-will/deadline', 'last-will/guardian'],
+    [
+      ['P1.3', 'the guardian does not count suspensions', '(sources, since)', '(sources)'],
+      ['P1.10', "the guardian's timer is late", 'if (leftMs > 0)', 'if (leftMs > -500)'],
+    ],
+  ),
+  editsOf(
+    'last-will/last-will.ts',
+    ['last-will/guardian'],
+    [
+      [
+        'P1.10',
+        "the guardian's deadline lies after the end of the lease",
+        'untilMs - systemClock.suspendedMs',
+        'untilMs + 1_000 - systemClock.suspendedMs',
+      ],
+      [
+        'P1.3',
+        'earlier suspensions postpone the deadline of the guardian',
+        ' - systemClock.suspendedMs',
+        '',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told of the command',
+        'this.#group = group;\n    this.#sendWill();',
+        'this.#group = group;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/clock.ts',
+    ['packages/member/src/clock'],
+    [
+      [
+        'P1.3',
+        'the clock does not count suspensions',
+        'return monotonicMs + this.#suspendedMs;',
+        'return monotonicMs;',
+      ],
+    ],
+  ),
+  editsOf(
+    'close-on-signal.ts',
+    ['create-elector'],
+    [
+      [
+        'P1.7',
+        'a signal ends the process without a step-down',
+        '(elector) => elector.close()',
+        '() => undefined',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/lease.ts',
+    ['campaign/lease', ...simulation],
+    [
+      [
+        'P1.1',
+        'isLeader() relies on the timer',
+        "this.#phase === 'leading' && this.lease.isHeld()",
+        "this.#phase === 'leading'",
+      ],
+      [
+        'P1.1',
+        'a late renewal counts',
+        'if (!this.isHeld()) return false;\n    this.#extend',
+        'this.#extend',
+      ],
+      [
+        'P1.1',
+        'tickets outlive their lease',
+        'for (const ticket of [...this.#tickets]) ticket.end(ending);',
+        '',
+      ],
+      [
+        'P1.1',
+        'a ticket begins to lead after the deadline',
+        ' || !this.lease.isHeld()) return false;',
+        ') return false;',
+      ],
+      ['P1.2', 'the deadline has no margin', ' - pace.marginMs(ttlMs)', ''],
+      [
+        'P4.3',
+        'a lease is valid for its whole TTL at any time',
+        'Math.max(0, this.#endsAtMs - this.clock.nowMs())',
+        'this.ttlMs',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/decide.ts',
+    ['campaign/decide', ...simulation],
+    [
+      ['P1.4', 'the second in line leads', 'position === 0 ?', 'position <= 1 ?'],
+      [
+        'P1.4',
+        'a leader whose key is gone leads on',
+        "if (position < 0) return [{ do: 'resign', why: 'key-lost' }];",
+        '',
+      ],
+      ['P1.12', 'a candidate leads past a key without a lease', 'view.strays.length > 0', 'false'],
+      ['P2.4', 'a key of an earlier lineage counts', 'view.lineage !== own.lineage', 'false'],
+      [
+        'P2.4',
+        'an election that went back is accepted',
+        'if (detail !== undefined) {',
+        'if (false) {',
+      ],
+      [
+        'P4.3',
+        'a lease that etcd prolonged by itself is vouched for',
+        "kind === 'herald' && !isRenewed",
+        'false',
+      ],
+      [
+        'P4.3',
+        'a leader is vouched for with the whole TTL',
+        'Math.min(remainingMs, limits',
+        'Math.min(ttlMs, limits',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/election-cache.ts',
+    ['campaign/election-cache', ...simulation],
+    [
+      ['P1.4', 'a missed deletion goes unnoticed', 'this.#known.size !== count', 'false'],
+      [
+        'P1.6',
+        'deeper keys are candidates',
+        "this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1))",
+        '[...this.#elections].find(([prefix]) => key.startsWith(prefix))?.[1]',
+      ],
+      ['P1.12', 'a key without a lease is a candidate', 'leaseId !== 0n', 'true'],
+    ],
+  ),
+  editsOf(
+    'campaign/candidate.ts',
+    ['campaign/candidate', 'create-elector'],
+    [['P1.6', 'clusters share their keys', '`${prefix}/${cluster}`', '`${prefix}/default`']],
+  ),
+  editsOf(
+    'campaign/membership-check.ts',
+    ['campaign/membership-check'],
+    [
+      [
+        'P1.13',
+        'a refusal after the first look is ignored',
+        'wasRefused || this.#nowMs() - this.#startedMs > provingMs',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'history/judge.ts',
+    ['history/judge'],
+    [
+      ['P2.4', 'a revision that went back is accepted', 'revision < last.revision', 'false'],
+      [
+        'P2.4',
+        'a restore under a new token is accepted',
+        'mark.clusterId !== read.clusterId',
+        'false',
+      ],
+      ['P2.4', 'an etcd behind the members is accepted', 'gossipRevision > revision', 'false'],
+    ],
+  ),
+  editsOf(
+    'jobs/decide-run.ts',
+    ['jobs/decide-run', ...simulation],
+    [
+      [
+        'P11.3',
+        'the last due time is claimed again',
+        'dueMs > (last?.dueMs',
+        'dueMs >= (last?.dueMs',
+      ],
+      ['P11.3', 'due times before the schedule are made up for', 'dueMs >= record.sinceMs && ', ''],
+      ['P11.4', 'a run is repeated without a request', '!retry || ', ''],
+      [
+        'P11.4',
+        'a run is begun four times',
+        'last.attempt >= attemptsMax',
+        'last.attempt > attemptsMax',
+      ],
+      ['P11.4', 'a leader begins its own run again', 'isBegun ? {', 'false ? {'],
+      ['P11.1', "a leader begins another leader's claim", 'last.epoch === token.epoch', 'true'],
+    ],
+  ),
+  editsOf(
+    'jobs/etcd-job-store.ts',
+    ['jobs/etcd-job-store', ...simulation],
+    [
+      [
+        'P11.1',
+        "a claim does not require the leader's key",
+        '{ key: leader.key, createRevision: epoch },',
+        '',
+      ],
+      [
+        'P11.1',
+        'a claim does not require the record that was read',
+        '{ key: this.#key, modRevision: readAt },',
+        '',
+      ],
+      [
+        'P11.1',
+        'a claim does not require the mark',
+        '{ key: markKey, modRevision: accepted.markRevision },',
+        '',
+      ],
+      [
+        'P11.1',
+        'a leader of an earlier lineage claims',
+        'accepted?.lineage === lineage',
+        'accepted !== undefined',
+      ],
+    ],
+  ),
+  editsOf(
+    'jobs/job.ts',
+    [...simulation],
+    [
+      [
+        'P11.2',
+        'a run begins without a check of the deadline',
+        'if (!leadership.isLeader()) return;',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'etcd/etcd.ts',
+    ['etcd/etcd', ...simulation],
+    [
+      [
+        'P1.4',
+        'reads are serializable',
+        '{ compare: [], success, failure }',
+        '{ compare: [], success: success.map((op) => ({ request_range: { ...op.request_range, serializable: true } })), failure }',
+      ],
+      [
+        'P1.5',
+        'a value is changed without its condition',
+        '[condition], [{ request_put: put }]',
+        '[], [{ request_put: put }]',
+      ],
+      [
+        'P1.5',
+        'a key that was changed since is deleted',
+        "isAt(edit.key.key, 'Mod', edit.key.modRevision)",
+        "isAt('none', 'Mod', 0n)",
+      ],
+      ['P1.9', 'a key is removed without its condition', '[stands(other)]', '[]'],
+      [
+        'P2.4',
+        'keys are created in an etcd with another mark',
+        "const condition = [isAt(mark.key, 'Mod', mark.modRevision)];",
+        'const condition = [];',
+      ],
+      [
+        'P2.4',
+        'the mark is replaced without its condition',
+        "[isAt(key, 'Mod', modRevision)]",
+        '[]',
+      ],
+    ],
+  ),
+  editsOf(
+    'etcd/lease-calls.ts',
+    ['etcd/etcd', ...simulation],
+    [
+      [
+        'P1.2',
+        'a renewal counts for longer than etcd granted',
+        'TTL: Number(TTL) }',
+        'TTL: Number(TTL) > 0 ? Number(TTL) + 1 : 0 }',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/hand-over.ts',
+    [...simulation, 'campaign/hand-over'],
+    [
+      [
+        'P1.9',
+        "the hand-over deletes without requiring the leader's key",
+        'etcd.remove(key, leader)',
+        "etcd.remove(key, { key: 'none', createRevision: 0n })",
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/lease-keeper.ts',
+    [...simulation],
+    [
+      [
+        'P1.1',
+        'the deadline counts from the reply to the grant',
+        'new Lease(granted, sentAtMs, clock)',
+        'new Lease(granted, clock.nowMs(), clock)',
+      ],
+      [
+        'P1.1',
+        'the deadline counts from the reply to the renewal',
+        'return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };',
+        'return { ttlMs: await this.#options.etcd.renew(id, this.#limits), sentAtMs: this.#options.clock.nowMs() };',
+      ],
+      [
+        'P1.10',
+        'the last will is given a later deadline',
+        'keep(id, untilMs, ',
+        'keep(id, untilMs + 1_000, ',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/control-loop.ts',
+    [...simulation],
+    [
+      [
+        'P1.4',
+        'a renewal counts although its read failed',
+        "if (reading.status === 'rejected') throw reading.reason;",
+        "if (reading.status === 'rejected') { if (renewal.value) this.#keeper.extend(lease, renewal.value); throw reading.reason; }",
+      ],
+      ['P1.11', 'a successor that gossip names is ignored', 'reconciler.endIfSucceeded();', ''],
+      [
+        'P1.11',
+        'a lease that etcd has lost is kept',
+        "this.#keeper.lease?.end('lease-lost');",
+        ';',
+      ],
+      [
+        'P1.13',
+        'a refused elector stands',
+        'return this.#membership.refusal === undefined;',
+        'return true;',
+      ],
+      ['P1.13', 'a refused elector keeps its lease', "this.#keeper.lease?.end('refused');", ';'],
+      [
+        'P2.4',
+        'a lease lasts into another history',
+        "this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');",
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/reconciler.ts',
+    [...simulation],
+    [
+      [
+        'P1.11',
+        'a candidate begins to lead although its successor is known',
+        'if (!this.#isSucceeded()) this',
+        'this',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/campaign.ts',
+    [...simulation, 'history/remember'],
+    [
+      [
+        'P4.3',
+        'a record is valid for the whole TTL',
+        'ticket.lease.validityMs()',
+        'ticket.lease.ttlMs',
+      ],
+      [
+        'P4.3',
+        'a step-down is not published if etcd does not answer',
+        'if (!isReleased) this.publisher.retract(ticket.version);',
+        '',
+      ],
+      [
+        'P2.4',
+        'an epoch leads before the state folder holds it',
+        ' || ticket === this.#unsavedTicket',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/publisher.ts',
+    [...simulation],
+    [
+      [
+        'P2.4',
+        'records are published after a loss of history',
+        'if (history.refusal !== undefined) return;',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'history/history.ts',
+    [...simulation, 'history/history'],
+    [
+      [
+        'P2.4',
+        'a refusal ends without a higher lineage',
+        'refusal !== undefined && !isRaised && !refusal.isElsewhere',
+        'false',
+      ],
+      [
+        'P2.4',
+        'one stale read makes the loss final',
+        'const isDoubtful = this.#isDoubtful(verdict);',
+        'const isDoubtful = false;',
+      ],
+    ],
+  ),
+].flat();
