@@ -1,4 +1,4 @@
-/** What the libraries say of themselves: functions, types and error codes, from their declarations and comments. */
+/** Functions, types and error codes of the libraries, from their declarations and comments. */
 import ts from 'typescript';
 
 const libraries = {
@@ -9,7 +9,7 @@ const libraries = {
   '@herald/client/testing': 'packages/client/dist/memory/index.d.ts',
 };
 
-const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
+const options = { module: ts.ModuleKind.NodeNext, lib: ['lib.es5.d.ts'], types: [] };
 const host = ts.createCompilerHost(options);
 // Types of other packages are only named here, and take seconds to read.
 host.resolveModuleNameLiterals = (literals, from) =>
@@ -41,21 +41,45 @@ const textOf = ({ declarations: [declaration] }) =>
     .replaceAll(/\s+/g, ' ')
     .replace(/;$/, '');
 
-/** For each library: functions, and members of types, with what is said of them. A type is told of once. */
+const isOurs = ({ declarations: [declaration] = [] }) =>
+  declaration !== undefined &&
+  !/node_modules\/(?!@herald\/)/.test(declaration.getSourceFile().fileName);
+
+const isPublic = (symbol) =>
+  isOurs(symbol) &&
+  !/^(#|__@)/.test(symbol.name) &&
+  !symbol.getJsDocTags(checker).some(({ name }) => name === 'internal');
+
+/** With those that the type inherits. */
+const membersOf = (symbol) =>
+  checker.getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol)).filter(isPublic);
+
+/** Interfaces that a program fills in as the value of an option, such as `etcd.user`, whether exported or not. */
+function nestedOptionsOf(symbol) {
+  if (!symbol.name.endsWith('Options')) return [];
+  return membersOf(symbol)
+    .map((member) => checker.getTypeOfSymbol(member))
+    .flatMap((type) => (type.isUnion() ? type.types : [type]))
+    .filter((type) => type.isClassOrInterface() && !type.isClass() && isOurs(type.symbol))
+    .map((type) => type.symbol);
+}
+
+function rowsOf(symbol) {
+  const { Class, Interface, Variable } = ts.SymbolFlags;
+  if (symbol.flags & Variable) return [[symbol.name, aboutOf(symbol)]];
+  if (!(symbol.flags & (Class | Interface))) return [[textOf(symbol), aboutOf(symbol)]];
+  return membersOf(symbol).map((each) => [`${symbol.name}.${textOf(each)}`, aboutOf(each)]);
+}
+
+/** For each library: functions, constants and members of types, with their comments. Each type appears once. */
 export function describeLibraries() {
   const described = new Set();
   return Object.entries(libraries).map(([library, file]) => {
-    const symbols = exportsOf(file).filter((each) => !described.has(each) && !isErrorCode(each));
+    const exported = exportsOf(file).filter((each) => !isErrorCode(each));
+    const all = new Set([...exported, ...exported.flatMap(nestedOptionsOf)]);
+    const symbols = [...all].filter((each) => !described.has(each));
     for (const symbol of symbols) described.add(symbol);
-    const rows = symbols.flatMap((symbol) => {
-      const { Constructor, Function, TypeAlias } = ts.SymbolFlags;
-      if (symbol.flags & (Function | TypeAlias)) return [[textOf(symbol), aboutOf(symbol)]];
-      const members = [...(symbol.members?.values() ?? [])].filter(
-        ({ flags }) => (flags & Constructor) === 0,
-      );
-      return members.map((each) => [`${symbol.name}.${textOf(each)}`, aboutOf(each)]);
-    });
-    return [library, rows.filter(([, about]) => about !== '')];
+    return [library, symbols.flatMap(rowsOf)];
   });
 }
 
@@ -63,12 +87,14 @@ const isErrorCode = ({ name }) => name.endsWith('ErrorCode');
 
 /** From the lists above the types of error codes: `- CODE: meaning.` */
 export function describeErrorCodes() {
-  const types = [libraries.herald, libraries['@herald/client']]
-    .flatMap(exportsOf)
-    .filter(isErrorCode);
-  return types.flatMap((type) =>
-    [...aboutOf(type).matchAll(/^- `(\w+)`: (.*?)\.?$(?=\n- |(?![^]))/gms)].map(
-      ([, code, meaning]) => [code, type.name.replace(/Code$/, ''), meaning],
-    ),
-  );
+  return [libraries.herald, libraries['@herald/client']].map(exportsOf).flatMap((symbols) => {
+    const type = symbols.find(isErrorCode);
+    const error = symbols.find(({ members }) => {
+      const code = members?.get('code');
+      return code !== undefined && textOf(code) === `code: ${type.name}`;
+    });
+    return [...aboutOf(type).matchAll(/^- `(\w+)`: (.*?)\.?$(?=\n- |(?![^]))/gms)].map(
+      ([, code, meaning]) => [code, error.name, meaning],
+    );
+  });
 }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { before, describe, it } from 'node:test';
 import { createGrpcTransport } from '@herald/client';
+import { createTestTier } from '@herald/client/testing';
 import { runCommandLine } from '@herald/program';
 import { showCluster } from '../integration-tests/dist/support/shown-cluster.js';
 import { overGrpc } from '../packages/cli/dist/ask/asking.js';
@@ -80,6 +81,37 @@ describe('the reference', () => {
 
   it('is what programs and libraries say; else run "npm run reference"', async () => {
     assert.equal(read('docs/REFERENCE.md'), await generate(metrics));
+  });
+
+  it('has every option and field of the libraries, also inherited ones, and no plumbing', async () => {
+    const declaredIn = (path, type) => {
+      const [body] = new RegExp(`interface ${type}\\b.*?\\n}`, 's').exec(read(path));
+      return body.match(/(?<=^ {2}readonly )\w+/gm);
+    };
+    const tier = createTestTier({ election: 'payments' });
+    const client = tier.createClient();
+    tier.elect({ address: 'one:80' });
+    const fields = {
+      ElectorOptions: [
+        ...declaredIn('services/elector/src/options.ts', 'ElectorOptions'),
+        ...declaredIn('services/elector/src/protection.ts', 'ProtectionOptions'),
+      ],
+      EtcdUser: declaredIn('services/elector/src/etcd/sign-in.ts', 'EtcdUser'),
+      ClientOptions: [
+        ...declaredIn('packages/client/src/client-options.ts', 'ClientOptions'),
+        ...declaredIn('packages/client/src/grpc/grpc-security.ts', 'SecurityOptions'),
+      ],
+      LeaderResult: Object.keys(await client.getLeader()),
+      ClientStats: Object.keys(client.stats()),
+    };
+    await client.close();
+    const page = read('docs/REFERENCE.md');
+    const missing = Object.entries(fields)
+      .flatMap(([type, names]) => names.map((name) => `${type}.${name}`))
+      .filter((name) => !new RegExp(`^\\| \`${name}\\b`, 'm').test(page));
+    assert.deepEqual(missing, []);
+    assert.match(page, /`NO_LEADER` +\| HeraldClientError /);
+    assert.doesNotMatch(page, /Candidacy\.(move|start)\(/);
   });
 
   it('promises fields of JSON that are there', () => {

@@ -224,7 +224,7 @@ export class Candidacy {
   }
 
   /**
-   * Changes the address of its elector, and that of its service if it has the same host.
+   * @internal Changes the address of its elector, and that of its service if it has the same host.
    *
    * @throws ElectorError when etcd does not take it now: the next renewal writes it
    */
@@ -237,7 +237,7 @@ export class Candidacy {
   }
 
   /**
-   * Applies `Elector.pause` and `resume`. After a pause this resolves when its key was given back and, if it led and others
+   * @internal Applies `Elector.pause` and `resume`. After a pause this resolves when its key was given back and, if it led and others
    * wait, when one of them leads.
    */
   async reconsider(): Promise<void> {
