@@ -96,3 +96,31 @@ it('an unknown host, a web server and a silent port have different explanations'
   silent.close();
   for (const socket of sockets) socket.destroy();
 });
+
+it('a graceful stop of the only other member causes warnings only if its address was configured', async () => {
+  for (const isConfigured of [false, true]) {
+    const levels = new Map<string, string>();
+    const keep = (level: string) => (_fields: object, message: string) => {
+      if (levels.get(message) !== 'warn') levels.set(message, level);
+    };
+    const logger = {
+      ...silentLogger,
+      debug: keep('debug'),
+      info: keep('info'),
+      warn: keep('warn'),
+    };
+    await using other = await startMember('other');
+    const seeds = isConfigured ? [other.address] : [];
+    await using survivor = await startMember('survivor', { seeds, logger });
+    survivor.introduce([other.address], 'elector');
+    await eventually('both know each other', () =>
+      [other, survivor].every((member) => member.memberCounts().live === 2),
+    );
+    levels.clear();
+    await other.close();
+    const logged = () => [levels.get('cannot join'), levels.get('isolated')];
+    await eventually('both messages', () => !logged().includes(undefined));
+    if (isConfigured) await eventually('both warnings', () => logged().join() === 'warn,warn');
+    else assert.deepEqual(logged(), ['debug', 'info']);
+  }
+});

@@ -3,7 +3,7 @@
  * and again only after another cause, or after a link to that address.
  */
 import { limits } from '@herald/core';
-import type { Address, CloseCause, Effect, LinkId } from '@herald/core';
+import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
@@ -48,6 +48,8 @@ export class JoinLog {
   /** Addresses to join by: configured ones, and those found in etcd. */
   readonly #joinAddresses: Set<Address>;
   readonly #configuredAddresses: Set<Address>;
+  /** Addresses of members that left gracefully and that no operator has named. Nobody expects an answer there. */
+  readonly #vacatedAddresses = new Set<Address>();
   /** Dials without a result so far. */
   readonly #dials = new Map<LinkId, Address>();
   readonly #loggedCauses = new Map<Address, string>();
@@ -81,7 +83,7 @@ export class JoinLog {
   /** Logs the last cause for each address, because those lines may be far above. */
   isolated(isIsolated: boolean): void {
     const tried = Object.fromEntries(this.#loggedCauses);
-    if (isIsolated) this.#logger.warn({ tried }, 'isolated');
+    if (isIsolated) this.#logger[this.#isLastMember ? 'info' : 'warn']({ tried }, 'isolated');
     else this.#logger.info({}, 'isolated no more');
   }
 
@@ -92,6 +94,14 @@ export class JoinLog {
       for (const address of addresses) known.add(address);
       dropOldest(known, limits.addressesMax);
     }
+  }
+
+  memberChanged({ state: { contact, status } }: MemberView): void {
+    const { address } = contact;
+    if (status === 'left' && !this.#configuredAddresses.has(address)) {
+      this.#vacatedAddresses.add(address);
+      dropOldest(this.#vacatedAddresses, limits.addressesMax);
+    } else this.#vacatedAddresses.delete(address);
   }
 
   dialled(link: LinkId, address: Address): void {
@@ -144,7 +154,8 @@ export class JoinLog {
     if (isAnswered || explanation === endedAtOnce) {
       this.#addRefusal(address, explanation ?? reason);
     } else this.#expireRefusal(address);
-    if (isAnswered || (!this.#isLinked && this.#joinAddresses.has(address))) {
+    const isExpected = this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
+    if (isAnswered || (!this.#isLinked && isExpected)) {
       const isNormal = !this.#hasJoined && notRunning.test(reason);
       const note = isNormal ? '; normal for the first member of a cluster' : '';
       this.#logCause(address, (explanation ?? reason) + note);
@@ -155,6 +166,16 @@ export class JoinLog {
 
   get #isLinked(): boolean {
     return this.#engine.links().length > 0;
+  }
+
+  /** Whether all others have left gracefully, and no address to join was configured. */
+  get #isLastMember(): boolean {
+    const { live, unreachable } = this.#engine.memberCounts;
+    return (
+      live + unreachable === 1 &&
+      this.#vacatedAddresses.size > 0 &&
+      [...this.#joinAddresses].every((address) => this.#vacatedAddresses.has(address))
+    );
   }
 
   #addRefusal(address: Address, cause: string): void {
