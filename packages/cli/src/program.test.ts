@@ -480,8 +480,8 @@ test('status: the whole cluster, asked through one member', async () => {
   assert.deepEqual(stdout.split('\n'), [
     'cluster prod, as node-1 sees it',
     '',
-    'ELECTION  LEADER     LEADS FOR  EPOCH  LEASE LEFT  KNOWN TO  ADDRESS',
-    'payments  elector-a  4 min      17     2.1 s       1 of 1    10.0.0.1:9000',
+    'ELECTION  LEADER     HAS LED  EPOCH  LEASE LEFT  KNOWN TO  ADDRESS',
+    'payments  elector-a  4 min    17     2.1 s       1 of 1    10.0.0.1:9000',
     '',
     'ELECTOR    STATE                  ELECTION  ADDRESS',
     'elector-a  leading                payments  elector-a:1',

@@ -87,7 +87,7 @@ function formatElections(elections: readonly ElectionState[], screen: Screen): s
     each.news === undefined ? 'not counted' : `${each.news.informed} of ${each.news.members}`,
     each.address ?? '',
   ]);
-  const header = ['ELECTION', 'LEADER', 'LEADS FOR', 'EPOCH', 'LEASE LEFT', 'KNOWN TO', 'ADDRESS'];
+  const header = ['ELECTION', 'LEADER', 'HAS LED', 'EPOCH', 'LEASE LEFT', 'KNOWN TO', 'ADDRESS'];
   return formatTable(header, rows, screen);
 }
 

@@ -1,6 +1,7 @@
 /** The lab's page in a real browser, under the policy that the node sends with it. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import type { Route } from 'playwright-core';
 import { createLogger } from '@herald/program/log';
 import { startLab } from '../lab.ts';
 import { howToGetBrowser, launchBrowser } from '../testing/browser.ts';
@@ -34,7 +35,13 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       page.on('console', (message) => {
         if (message.type() === 'error') troubles.push(message.text());
       });
+      const heldStream = new Promise<Route>((resolve) => {
+        void page.route('**/v1/overview', resolve, { times: 1 });
+      });
       await page.goto(served.url);
+      await page.getByText('connecting').waitFor();
+      assert.equal(await page.getByText(/no election|Nothing since/).count(), 0);
+      await (await heldStream).continue();
 
       const elections = page.getByLabel('Elections');
       const { leading } = lab.electors;

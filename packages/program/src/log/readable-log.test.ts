@@ -31,3 +31,10 @@ test('a readable line has time, level, message and fields, and no field can brea
   );
   assert.match(failed, /^\S+ {2}error {2}failed\n {4}TypeError: x is undefined\n {3} {4,}at .*/);
 });
+
+test('a readable line leaves out readings of the monotonic clock', () => {
+  const to = sink(false);
+  const logger = createLogger({ name: 'herald', level: 'info', destination: readableLog(to) });
+  logger.info({ epoch: 3n, leaderUntilMs: 1683921.066167, monotonicMs: 1681221.5 }, 'started');
+  assert.match(to.lines[0] ?? '', /started {2}epoch=3\n$/);
+});

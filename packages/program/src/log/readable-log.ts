@@ -27,13 +27,16 @@ export function readableLog(to: LogDestination): LogDestination {
 
 const colours = { warn: 'yellow', error: 'red', fatal: 'red' } as const;
 
+/** Only JSON lines have these. A reading of the monotonic clock means nothing to a person. */
+const fieldsForPrograms = new Set(['name', 'pid', 'monotonicMs', 'leaderUntilMs']);
+
 function readableLine(line: string, isTerminal: boolean): string {
   const { level, time, msg, err, ...rest } = JSON.parse(line) as Record<string, unknown>;
-  const { name: _program, pid: _pid, ...fields } = rest;
+  const fields = Object.entries(rest).filter(([key]) => !fieldsForPrograms.has(key));
   const style = (tone: 'dim' | 'red' | 'yellow' | undefined, text: string): string =>
     isTerminal && tone !== undefined ? styleText(tone, text) : text;
   const word = String(level);
-  const values = Object.entries(fields).map(([key, value]) => `${key}=${formatValue(value)}`);
+  const values = fields.map(([key, value]) => `${key}=${formatValue(value)}`);
   const parts = [
     style('dim', timeOfDay(new Date(String(time)))),
     style(colours[word as keyof typeof colours], word.padEnd(5)),

@@ -30,26 +30,28 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
         </h1>
         <Connection nodeId={node?.nodeId} lostSinceMs={lostSinceMs} />
       </header>
-      <main class={isLost ? 'old' : ''}>
-        <Elections
-          elections={elections}
-          jobs={jobs}
-          isLost={isLost}
-          choose={choose}
-          updatedAtMs={electionsAtMs}
-          chosen={election?.election}
-        />
-        <TreePanel
-          members={members}
-          query={query}
-          facts={election}
-          key={election?.election ?? ''}
-        />
-        <aside>
-          {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
-          <Timeline events={timeline} election={election?.election} />
-        </aside>
-      </main>
+      {!news.isConnecting && (
+        <main class={isLost ? 'old' : ''}>
+          <Elections
+            elections={elections}
+            jobs={jobs}
+            isLost={isLost}
+            choose={choose}
+            updatedAtMs={electionsAtMs}
+            chosen={election?.election}
+          />
+          <TreePanel
+            members={members}
+            query={query}
+            facts={election}
+            key={election?.election ?? ''}
+          />
+          <aside>
+            {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
+            <Timeline events={timeline} election={election?.election} />
+          </aside>
+        </main>
+      )}
     </>
   );
 }

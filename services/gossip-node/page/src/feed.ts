@@ -23,6 +23,8 @@ export interface News {
   readonly jobs: readonly JobFacts[];
   readonly members: readonly MemberSummary[];
   readonly timeline: readonly PastEvent[];
+  /** Whether the node has yet to send its first state. Until then the empty lists say nothing about it. */
+  readonly isConnecting: boolean;
   /** When the node was last heard. Undefined while connected. */
   readonly lostSinceMs?: number | undefined;
 }
@@ -33,6 +35,7 @@ export const noNews: News = {
   jobs: [],
   members: [],
   timeline: [],
+  isConnecting: true,
 };
 
 /** Calls `onNews` until the returned function is called. */
@@ -62,7 +65,14 @@ export function followNode(onNews: (news: News) => void): () => void {
       source.addEventListener(part, ({ data }: MessageEvent<string>) => {
         lastSignMs = lastEventMs = performance.now();
         const at = part === 'elections' ? { electionsAtMs: lastSignMs } : {};
-        update({ [part]: JSON.parse(data) as unknown, ...at, lostSinceMs: undefined });
+        // The timeline is the last part of a state.
+        const isConnecting = news.isConnecting && part !== 'timeline';
+        update({
+          [part]: JSON.parse(data) as unknown,
+          ...at,
+          isConnecting,
+          lostSinceMs: undefined,
+        });
       });
     }
   };

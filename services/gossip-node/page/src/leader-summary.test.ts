@@ -39,6 +39,6 @@ describe('P9: the state of an election', () => {
     const { leaseLeft, leaseText, detail } = leaderSummary(facts, 1_000, false);
     assert.equal(leaseLeft, 0.5);
     assert.equal(leaseText, '1.5 s left');
-    assert.equal(detail, 'leads for 1 min 1 s');
+    assert.equal(detail, 'has led for 1 min 1 s');
   });
 });

@@ -48,7 +48,7 @@ export function leaderSummary(
   return {
     tone: 'good',
     headline: leader.id,
-    detail: `leads for ${formatSpan(lastedMs)}`,
+    detail: `has led for ${formatSpan(lastedMs)}`,
     leaseLeft: validForMs / (ageMs + validForMs),
     leaseText: `${(validForMs / 1_000).toFixed(1)} s left`,
   };
