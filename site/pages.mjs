@@ -2,6 +2,7 @@
 export const sections = {
   Start: {
     'What it is': 'README.md',
+    Install: 'docs/INSTALL.md',
     Walkthrough: 'docs/START.md',
     Example: 'examples/three-replicas/README.md',
   },

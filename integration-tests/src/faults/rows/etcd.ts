@@ -44,7 +44,7 @@ export const etcdRows: readonly FaultRow[] = [
   },
   {
     id: 'etcd-leader-lost',
-    fault: 'etcd changes its own leader (that member is killed)',
+    fault: 'etcd changes its Raft leader (that member is killed)',
     run: async (cluster) => {
       const before = await raftLeader(cluster);
       const sinceMs = monotonicNowMs();
@@ -56,7 +56,7 @@ export const etcdRows: readonly FaultRow[] = [
   },
   {
     id: 'etcd-leader-paused',
-    fault: "etcd's own leader stands still for longer than a lease, and goes on",
+    fault: "etcd's Raft leader is paused for longer than a lease",
     isCountedFromEnd: true,
     etcdErrs: true,
     run: async (cluster) => {
