@@ -9,6 +9,7 @@ import { TroubleLog } from './trouble.ts';
 import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
 import { candidateKey, checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
+import type { ControlLoop } from './campaign/control-loop.ts';
 import { moveToFront, successorOf } from './campaign/hand-over.ts';
 import { healthOf } from './campaign/health.ts';
 import { toLeadership } from './campaign/leadership.ts';
@@ -37,13 +38,13 @@ export interface CandidacyOptions extends CampaignOptions {
 export class Candidacy {
   readonly election: ElectionName;
   readonly #campaign: Campaign;
-  readonly #loop: { readonly trouble: string };
+  readonly #loop: Pick<ControlLoop, 'troubleIn'>;
   readonly #options: CandidacyOptions;
   readonly #healthTrouble: TroubleLog;
   readonly #job: ElectionJob;
 
   /** Use `createElector`. */
-  constructor(campaign: Campaign, loop: { readonly trouble: string }, options: CandidacyOptions) {
+  constructor(campaign: Campaign, loop: Pick<ControlLoop, 'troubleIn'>, options: CandidacyOptions) {
     const { election } = campaign;
     this.election = election;
     this.#campaign = campaign;
@@ -88,7 +89,11 @@ export class Candidacy {
 
   /** What is wrong now, for people; empty when nothing is. */
   get trouble(): string {
-    return this.#loop.trouble || this.#healthTrouble.text || (this.#job.current?.trouble ?? '');
+    return (
+      this.#loop.troubleIn(this.election) ||
+      this.#healthTrouble.text ||
+      (this.#job.current?.trouble ?? '')
+    );
   }
 
   /** Another elector in line that has the id or the address of this one, by mistake. */

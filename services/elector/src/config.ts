@@ -52,6 +52,8 @@ export const pace = {
   callTimeoutMs: (ttlMs: number): number => clamp(ttlMs / 5, 200, 5_000),
   /** Pause after a turn that failed, or a watch that broke. */
   retryBackoff: { baseMs: 50, capMs: 3_000 },
+  /** Pause before an election that etcd has refused is tried again. A refused read can cost etcd as much as the largest answer. */
+  probeBackoff: { baseMs: 1_000, capMs: 30_000 },
   /**
    * Pause before etcd is shown a user again that it has refused. It costs etcd up to 100 ms of CPU each time; so an elector
    * with a wrong password takes less than 2 % of a processor, and one whose password was put right in etcd is back within

@@ -11,6 +11,7 @@ import { encodeRecord, printableText, WireError } from '@herald/wire';
 import { defaults, electorLimits } from '../config.ts';
 import { isText } from '../etcd/bytes.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
+import type { KeyHead } from '../etcd/etcd.ts';
 import { readFields, textIn, textsIn, wholeNumberIn } from '../stored-json.ts';
 
 /** Prefix of all clusters: no slash at either end, nothing that a terminal could stumble over. */
@@ -34,6 +35,11 @@ export function formatClusterPath(prefix: string, cluster: ClusterName): string 
 /** What all keys of the election start with. Without its last slash `etcdctl elect` takes it. */
 export function candidatesPrefix(clusterPath: string, election: ElectionName): string {
   return `${clusterPath}/${election}/`;
+}
+
+/** Of the keys under an election's prefix, those directly below it. Deeper ones belong to other users. */
+export function directlyBelow(prefix: string, keys: readonly KeyHead[]): readonly KeyHead[] {
+  return keys.filter(({ key }) => !key.includes('/', prefix.length));
 }
 
 /** The key of the candidate that holds the lease. */

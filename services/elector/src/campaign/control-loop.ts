@@ -59,7 +59,9 @@ export class ControlLoop implements LoopHandle {
     const { clock, history, logger, gossip } = options;
     this.#options = options;
     this.#due = new Set(profiles.keys());
-    this.#reader = new ElectionReader([...profiles.keys()], options);
+    this.#reader = new ElectionReader([...profiles.keys()], options, (election) => {
+      this.#setAside(election);
+    });
     this.#trouble = new TroubleLog('campaigning', logger, clock);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
     const { cache } = this.#reader;
@@ -89,13 +91,19 @@ export class ControlLoop implements LoopHandle {
     });
   }
 
-  /** What is wrong between this elector and etcd, for people; empty when nothing is. */
-  get trouble(): string {
-    return this.#options.history.refusal ?? this.#membership.refusal ?? this.#trouble.text;
+  /** What is wrong between this elector and etcd, in all elections or in this one, for people; empty when nothing is. */
+  troubleIn(election: ElectionName): string {
+    const shared = this.#options.history.refusal ?? this.#membership.refusal ?? this.#trouble.text;
+    return (
+      shared || (this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election) ?? '')
+    );
   }
 
   start(): void {
-    this.#running = Promise.all([this.#run(), this.#keepWatching()]);
+    const probing = this.#reader.keepProbing(this.#closing.signal, () => {
+      this.#passSoon();
+    });
+    this.#running = Promise.all([this.#run(), this.#keepWatching(), probing]);
   }
 
   /** Steps down everywhere, and stops. Resolves when all keys were given back, or etcd did not answer. */
@@ -157,11 +165,11 @@ export class ControlLoop implements LoopHandle {
     try {
       await this.#readAndAct();
     } finally {
-      for (const campaign of ending) campaign.leave(isReleased);
+      for (const campaign of ending) campaign.leave(isReleased && !this.#isSetAside(campaign));
     }
     const nowMs = this.#options.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
-      this.#mayStand ? this.#all.filter((each) => this.#keeper.standAtMs(each) <= nowMs) : [],
+      this.#mayStand ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
     );
     if (isCreated) this.#passSoon();
   }
@@ -229,11 +237,29 @@ export class ControlLoop implements LoopHandle {
       this.#signingKeyId = gossip.signingKeyId;
       const isDue = ({ election, silentInMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || silentInMs <= 0;
-      return { read, due: [...this.#reconcilers.values()].filter(isDue) };
+      // These stay due until a read shows them again.
+      for (const election of this.#reader.setAside.keys()) this.#due.add(election);
+      const shown = [...this.#reconcilers.values()].filter((each) => !this.#isSetAside(each));
+      return { read, due: shown.filter(isDue) };
     } catch (error) {
       for (const election of due) this.#due.add(election);
       throw error;
     }
+  }
+
+  /** No renewal counts for an election that cannot be read, and its key would keep other electors from leading. */
+  #setAside(election: ElectionName): void {
+    this.#reconcilers.get(election)?.suspend();
+    const campaign = this.campaigns.get(election);
+    if (campaign !== undefined) this.#keeper.withdraw(campaign);
+  }
+
+  #isSetAside({ election }: { readonly election: ElectionName }): boolean {
+    return this.#reader.setAside.has(election);
+  }
+
+  #standAtMs(campaign: Campaign): number {
+    return this.#isSetAside(campaign) ? Infinity : this.#keeper.standAtMs(campaign);
   }
 
   #measure(outcome: 'ok' | 'failed', durationMs: number): void {
@@ -254,7 +280,7 @@ export class ControlLoop implements LoopHandle {
         : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
     if (!this.#mayStand) return lookAtMs;
     return this.#all.reduce(
-      (soonestMs, each) => Math.min(soonestMs, this.#keeper.standAtMs(each)),
+      (soonestMs, each) => Math.min(soonestMs, this.#standAtMs(each)),
       lookAtMs,
     );
   }

@@ -32,7 +32,7 @@ class Store {
     return true;
   }
 
-  read(since: bigint): KeysRead {
+  read(since: bigint): KeysRead<EtcdKey> {
     const keys = [...this.keys.values()].filter(({ modRevision }) => modRevision >= since);
     const { revision } = this;
     return {

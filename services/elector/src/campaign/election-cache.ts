@@ -9,8 +9,9 @@
  * one transaction show one revision. Progress notifications of a watch would be cheaper, but they can overtake events
  * (etcd-io/etcd#15220).
  */
+import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import type { EtcdKey, KeysRead } from '../etcd/etcd.ts';
+import type { EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
 import type { KeyChange } from '../etcd/watch.ts';
 import { readProposal } from './candidate.ts';
 import type { Proposal } from './candidate.ts';
@@ -89,11 +90,14 @@ export class ElectionCache {
   }
 
   /**
-   * Takes a read that asked for what was changed from `since` on.
+   * Takes a read that asked for what was changed from `since` on, with the values of the candidates' keys.
    *
    * @returns the elections whose keys have changed since the last call; undefined when everything has to be read
    */
-  applyRead(read: KeysRead, since: bigint): ReadonlySet<ElectionName> | undefined {
+  applyRead(
+    read: KeysRead<EtcdKey | KeyHead>,
+    since: bigint,
+  ): ReadonlySet<ElectionName> | undefined {
     const { clusterId, count, keys, markKey, raftTerm, revision } = read;
     const markRevision = markKey?.modRevision;
     const proof = { clusterId, raftTerm, revision, markRevision };
@@ -181,10 +185,11 @@ export class ElectionCache {
     for (const key of this.#known.keys()) if (!names.has(key)) this.#remove(key);
   }
 
-  #put(key: EtcdKey): void {
+  #put(key: EtcdKey | KeyHead): void {
     this.#known.set(key.key, key.modRevision);
     const election = this.electionOf(key.key);
     if (election === undefined) return;
+    assert('value' in key, 'the value of a candidate was fetched');
     const keys = this.#keys.get(election) ?? new Map<string, CandidateKey>();
     this.#keys.set(election, keys);
     const { createRevision, modRevision, value } = keys.get(key.key) ?? {};

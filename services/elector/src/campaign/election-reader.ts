@@ -1,16 +1,25 @@
 /**
  * Reads and watches the elections of an elector in etcd: one read and one watch for all of them. A watch only reports *that*
  * something has changed. What holds is then read, linearizably and in one piece. So a watch that breaks, is compacted away or
- * falls silent costs one more read, and nothing else.
+ * falls silent costs one more read, and nothing else. Elections that etcd refuses are left out of both (`read-plan.ts`).
  */
+import { isDeepStrictEqual } from 'node:util';
+import { Backoff } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
-import { electorLimits, pace } from '../config.ts';
-import type { LeaseLife } from '../etcd/etcd.ts';
+import { pace } from '../config.ts';
+import { ElectorError } from '../errors.ts';
+import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
+import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';
+import type { CallLimits } from '../etcd/session.ts';
 import type { KeyChange } from '../etcd/watch.ts';
+import { Changes, isAborted } from '../wait.ts';
 import type { CampaignOptions } from './campaign.ts';
 import { candidatesPrefix } from './candidate.ts';
+import { CandidateValues } from './candidate-values.ts';
 import { ElectionCache } from './election-cache.ts';
 import type { CandidateKey } from './election-cache.ts';
+import { findPlan, fullPlan } from './read-plan.ts';
+import type { ReadPlan } from './read-plan.ts';
 
 /** All elections as one linearizable read of etcd showed them. Their keys are in the cache. */
 export interface ElectionsRead {
@@ -35,57 +44,113 @@ export class ElectionReader {
   readonly cache: ElectionCache;
   readonly #elections: readonly ElectionName[];
   readonly #options: CampaignOptions;
-  /** What is read and watched: each election, or the whole cluster where that is less to ask for. */
-  readonly #prefixes: readonly string[];
+  readonly #values: CandidateValues;
+  readonly #onSetAside: (election: ElectionName) => void;
+  /** What is read and watched. */
+  #plan: ReadPlan;
+  /** Found by a probe. The next read takes it, since a read must not change its plan halfway. */
+  #nextPlan: ReadPlan | undefined;
+  readonly #planChanges = new Changes();
+  /** Ends the watch of the present plan. */
+  #watching: AbortController | undefined;
+  /** After a search that found nothing to read, the next one waits until then. */
+  #searchAtMs = 0;
+  readonly #searchBackoff: Backoff;
   readonly #lives = new Map<bigint, Promise<LeaseLife>>();
   /** etcd's raft term, and since when the reads show it. */
   #term = { raftTerm: '', sinceMs: 0 };
 
-  constructor(elections: readonly ElectionName[], options: CampaignOptions) {
-    const { clusterPath } = options;
+  /** @param onSetAside Called before the cache forgets the keys of that election. */
+  constructor(
+    elections: readonly ElectionName[],
+    options: CampaignOptions,
+    onSetAside: (election: ElectionName) => void,
+  ) {
+    const { clusterPath, etcd, random } = options;
     this.#elections = elections;
     this.#options = options;
     const prefixes = new Map(elections.map((each) => [candidatesPrefix(clusterPath, each), each]));
     this.cache = new ElectionCache(prefixes);
-    const isFew = prefixes.size <= electorLimits.rangesPerReadMax;
-    this.#prefixes = isFew ? [...prefixes.keys()] : [`${clusterPath}/`];
+    this.#values = new CandidateValues(etcd, (key) => this.cache.electionOf(key) !== undefined);
+    this.#onSetAside = onSetAside;
+    this.#plan = fullPlan(clusterPath, elections);
+    this.#searchBackoff = new Backoff({ ...pace.probeBackoff, random });
+  }
+
+  /** Elections that reads leave out, each with etcd's reason. */
+  get setAside(): ReadonlyMap<ElectionName, string> {
+    return this.#plan.setAside;
   }
 
   /**
-   * Shows all that was committed before this call.
+   * Shows all that was committed before this call, in the elections that are not set aside.
    *
    * @throws ElectorError
    */
   async read(): Promise<ElectionsRead> {
-    const { clock, etcd, history, gossip } = this.#options;
-    const { cache } = this;
+    if (this.#nextPlan !== undefined) this.#adopt(this.#nextPlan);
     try {
-      for (;;) {
-        const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
-        const { since } = cache;
-        const read = await history.verify(
-          () => etcd.readKeys(history.markKey, this.#prefixes, since, this.#limits),
-          this.#limits,
-        );
-        // The lineage was raised meanwhile, so what was read is over.
-        if (read === undefined) continue;
-        const changed = cache.applyRead(read, since);
-        if (changed === undefined) continue;
-        const { lineage, raftTerm, revision } = read;
-        if (raftTerm !== this.#term.raftTerm) this.#term = { raftTerm, sinceMs: clock.nowMs() };
-        return { lineage, revision, changed, gossipBefore };
-      }
+      return await this.#read();
     } catch (error) {
-      cache.invalidate();
-      throw error;
+      const { clock } = this.#options;
+      if (!isRefusedForKeys(error) || clock.nowMs() < this.#searchAtMs) throw error;
+      const plan = await this.#findPlan(this.#limits);
+      if (plan.calls.length === 0) {
+        this.#searchAtMs = clock.nowMs() + this.#searchBackoff.nextMs();
+        throw error;
+      }
+      this.#searchBackoff.reset();
+      this.#adopt(plan);
+      return this.#read();
     }
   }
 
-  /** Reports what happens after the last read, until `signal` aborts. */
+  /** Reports what happens after the last read, until `signal` aborts or other ranges have to be watched. */
   async *watch(signal: AbortSignal): AsyncGenerator<readonly ElectionChange[], void, undefined> {
-    const from = this.cache.revision + 1n;
-    for await (const changes of this.#options.etcd.watch(this.#prefixes, from, signal)) {
-      yield this.#apply(changes);
+    if (signal.aborted) return;
+    const watching = new AbortController();
+    this.#watching = watching;
+    const stop = (): void => {
+      watching.abort();
+    };
+    signal.addEventListener('abort', stop);
+    try {
+      const [ranges, from] = [this.#plan.calls.flat(), this.cache.revision + 1n];
+      for await (const changes of this.#options.etcd.watch(ranges, from, watching.signal)) {
+        yield this.#apply(changes);
+      }
+    } finally {
+      signal.removeEventListener('abort', stop);
+    }
+  }
+
+  /**
+   * While etcd refuses a part of the full read, tries it again with back-off. This runs beside the reads, so no renewal waits.
+   *
+   * @param onFound Called when the next read will have another plan.
+   */
+  async keepProbing(signal: AbortSignal, onFound: () => void): Promise<void> {
+    const { clock, clusterPath, logger, random } = this.#options;
+    const full = fullPlan(clusterPath, this.#elections);
+    const backoff = new Backoff({ ...pace.probeBackoff, random });
+    while (!signal.aborted) {
+      if (isDeepStrictEqual(this.#plan, full)) {
+        backoff.reset();
+        await this.#planChanges.next(signal);
+      }
+      await clock.sleep(backoff.nextMs(), signal);
+      if (isAborted(signal)) return;
+      const before = this.#plan;
+      try {
+        const plan = await this.#findPlan();
+        const isNews = plan.calls.length > 0 && !isDeepStrictEqual(plan.calls, before.calls);
+        if (!isNews || this.#plan !== before) continue;
+        this.#nextPlan = plan;
+        onFound();
+      } catch (error) {
+        // If it concerns the other elections too, their read reports it.
+        logger.debug({ err: error }, 'elections that are set aside were not probed');
+      }
     }
   }
 
@@ -104,6 +169,76 @@ export class ElectionReader {
     const life = await reading;
     const isOfTerm = life.raftTerm === this.#term.raftTerm;
     return { ...life, termAgeMs: isOfTerm ? clock.nowMs() - this.#term.sinceMs : 0 };
+  }
+
+  async #read(): Promise<ElectionsRead> {
+    const { clock, history, gossip } = this.#options;
+    const { cache } = this;
+    try {
+      for (;;) {
+        const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
+        const { since } = cache;
+        const read = await history.verify(
+          () => this.#fetch(this.#plan.calls, since, this.#limits),
+          this.#limits,
+        );
+        // The lineage was raised meanwhile, so what was read is over.
+        if (read === undefined) continue;
+        const changed = cache.applyRead(read, since);
+        if (changed === undefined) continue;
+        if (changed.size > 0) this.#values.keepOnly((key) => cache.has(key));
+        const { lineage, raftTerm, revision } = read;
+        if (raftTerm !== this.#term.raftTerm) this.#term = { raftTerm, sinceMs: clock.nowMs() };
+        return { lineage, revision, changed, gossipBefore };
+      }
+    } catch (error) {
+      cache.invalidate();
+      throw error;
+    }
+  }
+
+  /** The first call is linearizable, and all others read at its revision. */
+  async #fetch(
+    [first = [], ...others]: ReadPlan['calls'],
+    since: bigint,
+    limits?: CallLimits,
+  ): Promise<KeysRead<EtcdKey | KeyHead>> {
+    const { etcd, history } = this.#options;
+    let read = await etcd.readKeys(history.markKey, first, since, limits);
+    const { revision } = read;
+    const parts = await Promise.all(
+      others.map((ranges) => etcd.readKeys(history.markKey, ranges, since, limits, revision)),
+    );
+    for (const { clusterId, count, keys, markKey } of parts) {
+      if (clusterId !== read.clusterId || markKey?.modRevision !== read.markKey?.modRevision) {
+        throw new ElectorError('ETCD_UNREACHABLE', 'etcd was exchanged during a read');
+      }
+      read = { ...read, count: read.count + count, keys: [...read.keys, ...keys] };
+    }
+    return this.#values.addTo(read, limits);
+  }
+
+  #findPlan(limits?: CallLimits): Promise<ReadPlan> {
+    const { clusterPath } = this.#options;
+    return findPlan(clusterPath, this.#elections, (ranges) => this.#fetch([ranges], 0n, limits));
+  }
+
+  #adopt(plan: ReadPlan): void {
+    const { logger } = this.#options;
+    const before = this.setAside;
+    this.#plan = plan;
+    this.#nextPlan = undefined;
+    this.cache.invalidate();
+    this.#watching?.abort();
+    this.#planChanges.notify();
+    for (const [election, trouble] of plan.setAside) {
+      if (before.has(election)) continue;
+      logger.warn({ election, trouble }, 'election set aside, because etcd refuses to show it');
+      this.#onSetAside(election);
+    }
+    for (const election of before.keys()) {
+      if (!plan.setAside.has(election)) logger.info({ election }, 'election can be read again');
+    }
   }
 
   #apply(changes: readonly KeyChange[]): readonly ElectionChange[] {

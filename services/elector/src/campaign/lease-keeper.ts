@@ -3,13 +3,25 @@
  * lease, and gives back what is over, since successors wait for that.
  */
 import { Backoff } from '@herald/core';
+import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
+import { describeTrouble, isElectorError } from '../errors.ts';
+import type { ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';
+import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
 import type { Campaign, CampaignOptions } from './campaign.ts';
+import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from './lease.ts';
 import type { Renewal } from './lease.ts';
+import { halves } from './read-plan.ts';
+
+/** The revision at which an edit was done; undefined if its condition failed; or etcd's refusal of this very edit. */
+type Outcome = bigint | undefined | ElectorError;
+
+/** The names of other users' keys can be as long as a request. */
+const loggedKeyLengthMax = 1_024;
 
 /** Knows of every lease that this process holds: a last will does. */
 export interface LeaseObserver {
@@ -37,6 +49,12 @@ export class LeaseKeeper {
   readonly #deleteBackoff: Backoff;
   /** Campaigns whose key was there already, and when they may try again unless a read shows that it is theirs. */
   readonly #retryAtMs = new Map<Campaign, number>();
+  /** Why etcd refuses to create the key of an election. */
+  readonly #refusals = new Map<ElectionName, string>();
+  /** Keys on the lease in elections that cannot be read. They are deleted by name. */
+  readonly #withdrawn = new Map<ElectionName, string>();
+  /** Strays that etcd refuses to delete. They keep nobody from leading. */
+  readonly #undeletable = new WeakSet<EtcdKey>();
   #hasWarnedOfTtl = false;
 
   constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: LeaseKeeperOptions) {
@@ -58,13 +76,29 @@ export class LeaseKeeper {
 
   /** After how long `release` has to be called again; undefined: there is nothing to give back. */
   get releaseInMs(): number | undefined {
-    if (this.#overdueKeys().length === 0) return undefined;
+    if (this.#withdrawn.size === 0 && this.#overdueKeys().length === 0) return undefined;
     return this.#stuckSinceMs === undefined ? this.#deleteInMs : pace.retryMsMax(this.#ttlMs);
   }
 
   /** When the campaign's key is to be created; Infinity: it needs none. */
   standAtMs(campaign: Campaign): number {
+    if (this.#withdrawn.has(campaign.election)) return Infinity;
     return Math.max(campaign.nextTicketAtMs, this.#retryAtMs.get(campaign) ?? 0);
+  }
+
+  refusalOf(election: ElectionName): string | undefined {
+    return this.#refusals.get(election);
+  }
+
+  /** Ends the campaign's ticket. The next `release` deletes its key, although no read shows it. */
+  withdraw(campaign: Campaign): void {
+    const { candidates, election, ticket } = campaign;
+    const id = this.#lease?.id;
+    if (id === undefined) return;
+    if (ticket !== undefined || candidates.some(({ leaseId }) => leaseId === id)) {
+      this.#withdrawn.set(election, candidateKey(this.#options.clusterPath, election, id));
+    }
+    ticket?.end('set-aside');
   }
 
   /**
@@ -79,6 +113,7 @@ export class LeaseKeeper {
       this.#lapsed.add(this.#lease.id);
       this.#lease.end('closing');
       this.#lease = undefined;
+      this.#withdrawn.clear();
     }
     try {
       for (const leaseId of this.#lapsed) {
@@ -91,6 +126,7 @@ export class LeaseKeeper {
         }
       }
       await this.#deleteKeys(this.#overdueKeys());
+      await this.#deleteWithdrawn();
       this.#stuckSinceMs = undefined;
     } catch (error) {
       this.#stuckSinceMs ??= clock.nowMs();
@@ -126,8 +162,7 @@ export class LeaseKeeper {
    * @throws ElectorError
    */
   async stand(wanting: () => readonly Campaign[]): Promise<boolean> {
-    const { clock, etcd, history } = this.#options;
-    const { mark } = history;
+    const { mark } = this.#options.history;
     if (wanting().length === 0 || mark === undefined) return false;
     // The next pass gives back one that is over.
     if (this.#lease?.isHeld() === false) return false;
@@ -137,12 +172,44 @@ export class LeaseKeeper {
       do: 'create',
       key: each.startTicket(lease),
     }));
-    const revisions = await etcd.edit(edits, mark, this.#limits);
-    const retryAtMs = clock.nowMs() + pace.retryMsMax(this.#ttlMs);
-    for (const [index, campaign] of campaigns.entries()) {
-      if (revisions[index] === undefined) this.#retryAtMs.set(campaign, retryAtMs);
-    }
+    const outcomes = await this.#edit(edits, mark);
+    const refusals = outcomes.filter((each) => isElectorError(each));
+    if (refusals[0] !== undefined && refusals.length === this.#campaigns.length) throw refusals[0];
+    for (const [index, campaign] of campaigns.entries())
+      this.#noteCreation(campaign, outcomes[index]);
     return true;
+  }
+
+  #noteCreation(campaign: Campaign, outcome: Outcome): void {
+    const { clock, logger } = this.#options;
+    const { election } = campaign;
+    if (!isElectorError(outcome)) {
+      this.#refusals.delete(election);
+      const pauseMs = outcome === undefined ? pace.retryMsMax(this.#ttlMs) : 0;
+      this.#retryAtMs.set(campaign, clock.nowMs() + pauseMs);
+      return;
+    }
+    const trouble = describeTrouble(outcome);
+    if (!this.#refusals.has(election)) {
+      logger.warn({ election, trouble }, "etcd refuses this elector's key in an election");
+    }
+    this.#refusals.set(election, trouble);
+    this.#retryAtMs.set(campaign, clock.nowMs() + pace.probeBackoff.capMs);
+    campaign.ticket?.end('set-aside');
+  }
+
+  /** If etcd refuses the edits together, bisection finds those that cause it, and the others are done. */
+  async #edit(
+    edits: readonly KeyEdit[],
+    mark: Pick<EtcdKey, 'key' | 'modRevision'>,
+  ): Promise<readonly Outcome[]> {
+    try {
+      return await this.#options.etcd.edit(edits, mark, this.#limits);
+    } catch (error) {
+      if (!isElectorError(error) || !isRefusedForKeys(error)) throw error;
+      if (edits.length === 1) return [error];
+      return (await Promise.all(halves(edits).map((half) => this.#edit(half, mark)))).flat();
+    }
   }
 
   async #grant(): Promise<Lease> {
@@ -179,28 +246,47 @@ export class LeaseKeeper {
     return this.#campaigns.flatMap((campaign) => {
       const { candidates, strays } = this.#cache.of(campaign.election);
       const own = candidates.filter((key) => key.leaseId === leaseId && !campaign.isOfTicket(key));
-      return [...strays, ...own];
+      return [...strays.filter((key) => !this.#undeletable.has(key)), ...own];
     });
   }
 
   async #deleteKeys(keys: readonly EtcdKey[]): Promise<void> {
-    const { etcd, history, logger } = this.#options;
+    const { history, logger } = this.#options;
     const { mark } = history;
     if (keys.length === 0 || mark === undefined) return;
     const edits = keys.map((key): KeyEdit => ({ do: 'delete', key }));
-    const revisions = await etcd.edit(edits, mark, this.#limits);
-    const isAllDone = !revisions.includes(undefined);
-    if (isAllDone) this.#deleteBackoff.reset();
-    this.#deleteInMs = isAllDone ? 0 : this.#deleteBackoff.nextMs();
-    for (const [index, { key, leaseId, value }] of keys.entries()) {
-      const revision = revisions[index];
+    const outcomes = await this.#edit(edits, mark);
+    const isAnyMissed = outcomes.includes(undefined);
+    if (!isAnyMissed) this.#deleteBackoff.reset();
+    this.#deleteInMs = isAnyMissed ? this.#deleteBackoff.nextMs() : 0;
+    for (const [index, each] of keys.entries()) {
+      const outcome = outcomes[index];
       // It was changed or deleted meanwhile, and the next read shows which.
-      if (revision === undefined) continue;
-      this.#cache.applyChange({ key, revision, isDeleted: true });
-      if (leaseId !== 0n) continue;
+      if (outcome === undefined) continue;
+      const isStray = each.leaseId === 0n;
+      const key = readable(each.key.slice(0, loggedKeyLengthMax));
+      if (isElectorError(outcome)) {
+        if (!isStray) throw outcome;
+        this.#undeletable.add(each);
+        logger.warn({ key }, "etcd refuses to delete a candidate's key without a lease");
+        continue;
+      }
+      this.#cache.applyChange({ key: each.key, revision: outcome, isDeleted: true });
       const text = "deleted a candidate's key without a lease: nobody stood behind it";
-      logger.warn({ key: readable(key), value: readable(value) }, text);
+      if (isStray) logger.warn({ key, value: readable(each.value) }, text);
     }
+  }
+
+  async #deleteWithdrawn(): Promise<void> {
+    const { etcd, history } = this.#options;
+    const { mark } = history;
+    if (this.#withdrawn.size === 0 || mark === undefined) return;
+    const edits = [...this.#withdrawn.values()].map((key): KeyEdit => ({
+      do: 'clear',
+      key: { key },
+    }));
+    await etcd.edit(edits, mark, this.#limits);
+    this.#withdrawn.clear();
   }
 
   get #limits(): { readonly timeoutMs: number } {

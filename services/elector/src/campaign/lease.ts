@@ -21,6 +21,7 @@ const endings = {
   'lease-lost': 'etcd no longer knows the lease',
   'key-lost': 'the key is gone from etcd',
   'key-stays': 'etcd does not delete keys that are over, so the lease is given up',
+  'set-aside': 'etcd refuses this election',
   'history-lost': "etcd's history was lost",
   'lineage-raised': 'the lineage was raised',
   succeeded: 'a successor leads',

@@ -69,6 +69,12 @@ export class Reconciler {
     });
   }
 
+  /** The election cannot be read, so nothing is decided, and nobody is vouched for, until the next `decide`. */
+  suspend(): void {
+    this.#view = undefined;
+    this.#steps = [];
+  }
+
   /** Does what was decided last. */
   act(): void {
     const steps = this.#steps;

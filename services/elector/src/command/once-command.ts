@@ -12,7 +12,12 @@ import {
   ProcessError,
 } from '@herald/program';
 import type { CommandContext } from '@herald/program';
-import { candidatesPrefix, formatClusterPath, readProposal } from '../campaign/candidate.ts';
+import {
+  candidatesPrefix,
+  directlyBelow,
+  formatClusterPath,
+  readProposal,
+} from '../campaign/candidate.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
@@ -167,6 +172,9 @@ function settingsOf(
   };
 }
 
+/** Any elector in line will do, and so many of etcd's largest values fit into one answer. */
+const candidatesAskedMax = 32;
+
 interface FirstLook {
   /** Whether another machine has begun the run. */
   readonly isBegun: boolean;
@@ -183,11 +191,13 @@ async function lookAtEtcd(
   const { prefix, signal = new AbortController().signal } = more;
   using etcd = new Etcd({ endpoints, access, callTimeoutMs, random: Math.random });
   const clusterPath = formatClusterPath(prefix, cluster);
-  const prefixes = [candidatesPrefix(clusterPath, election)];
+  const path = candidatesPrefix(clusterPath, election);
   let found: FirstLook = { isBegun: false, electorAddress: nowhere };
   const look = async (): Promise<void> => {
     const isBegun = await hasBegun({ clusterPath, election, etcd }, schedule, startedMs);
-    const { keys } = await etcd.readKeys(markKey(clusterPath), prefixes);
+    const read = await etcd.readKeys(markKey(clusterPath), [path]);
+    const heads = directlyBelow(path, read.keys).slice(0, candidatesAskedMax);
+    const keys = await etcd.readValues(heads, read);
     const others = keys.map(({ leaseId, value }) => readProposal(value, leaseId).leader);
     const other = others.find((each) => each.electorAddress !== undefined);
     found = { isBegun, electorAddress: other?.electorAddress ?? nowhere };

@@ -50,7 +50,7 @@ const refusals = {
   request: [
     'database space exceeded',
     'request is too large',
-    'Received message larger than max', // grpc-js, of an answer
+    'message larger than max', // grpc-js of an answer, etcd's gRPC of a request
   ],
 } as const;
 
@@ -78,6 +78,16 @@ export function refusalKindOf(error: unknown): RefusalKind | undefined {
 /** etcd knows the user, who lacks the right. Unlike other refusals, this one does not pass by itself. */
 export function isPermissionDenied(error: unknown): boolean {
   return messageOf(error).includes('permission denied');
+}
+
+/** The request or its answer is larger than etcd or this client takes. */
+export function isTooLarge(error: unknown): boolean {
+  return /request is too large|message larger than max/.test(messageOf(error));
+}
+
+/** etcd refuses a call because of the keys that it covers, so a call for fewer keys may succeed. */
+export function isRefusedForKeys(error: unknown): boolean {
+  return isPermissionDenied(error) || isTooLarge(error);
 }
 
 /** The revision that was asked for is older than etcd's last compaction. */

@@ -31,7 +31,9 @@ const open = (...of: Parameters<typeof optionsOf>): Etcd => new Etcd(optionsOf(.
 const noMark = { key: 'no-mark', modRevision: 0n };
 
 async function keysUnder(client: Etcd, prefix: string): Promise<readonly EtcdKey[]> {
-  return (await client.readKeys(noMark.key, [prefix])).keys;
+  const read = await client.readKeys(noMark.key, [prefix]);
+  const batches = [0, 100, 200].map((from) => read.keys.slice(from, from + 100));
+  return (await Promise.all(batches.map((each) => client.readValues(each, read)))).flat();
 }
 
 describe('keys', () => {
@@ -79,7 +81,9 @@ describe('keys', () => {
     await etcdctl(etcd.endpoint, 'put', 'k30', 'not below k3/');
     await etcdctl(etcd.endpoint, 'put', 'k5/deeper/x', 'x');
     const read = async (since?: bigint) => {
-      const { count, keys, revision } = await client.readKeys(noMark.key, ['k3/', 'k5/'], since);
+      const named = await client.readKeys(noMark.key, ['k3/', 'k5/'], since);
+      const { count, revision } = named;
+      const keys = await client.readValues(named.keys, named);
       return { count, revision, values: keys.map(({ value }) => value).toSorted() };
     };
     const all = await read();

@@ -7,6 +7,7 @@
  * leader and its renewal.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
+import { electorLimits } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';
@@ -16,7 +17,7 @@ import { grantLease, renewLease } from './lease-calls.ts';
 import { EtcdSession } from './session.ts';
 import type { CallLimits, EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes } from './watch.ts';
-import type { KeyChange } from './watch.ts';
+import type { KeyChange, KeyRange } from './watch.ts';
 
 export interface EtcdKey {
   readonly key: string;
@@ -26,6 +27,9 @@ export interface EtcdKey {
   /** 0 when the key hangs on no lease. */
   readonly leaseId: bigint;
 }
+
+/** A key without what it holds. */
+export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 
 /** What one read shows of etcd itself. */
 export interface HistoryRead {
@@ -40,11 +44,11 @@ export interface HistoryRead {
 }
 
 /** What lies under some prefixes, and the etcd that it is in, as they were at one revision. */
-export interface KeysRead extends HistoryRead {
+export interface KeysRead<Key extends KeyHead = KeyHead> extends HistoryRead {
   /** Counts etcd's own leaders: with each, all leases are given their full time again. */
   readonly raftTerm: string;
   /** Those that were asked for, in no order. */
-  readonly keys: readonly EtcdKey[];
+  readonly keys: readonly Key[];
   /** Of all keys under the prefixes. */
   readonly count: number;
 }
@@ -56,7 +60,9 @@ export type Condition =
 /** A key to be created or deleted together with others. */
 export type KeyEdit =
   | { readonly do: 'create'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'leaseId'> }
-  | { readonly do: 'delete'; readonly key: Pick<EtcdKey, 'key' | 'modRevision'> };
+  | { readonly do: 'delete'; readonly key: Pick<EtcdKey, 'key' | 'modRevision'> }
+  /** Deletes it however it stands. */
+  | { readonly do: 'clear'; readonly key: Pick<EtcdKey, 'key'> };
 
 /** etcd takes 128 operations in a transaction (`--max-txn-ops`), and counts those inside of others, too. */
 const editsPerTransactionMax = 100;
@@ -101,17 +107,50 @@ export class Etcd implements Disposable {
     return this.#read(`reading ${markKey}`, markKey, [], limits);
   }
 
-  /** The same, with the keys under the prefixes that were changed at `since` or later. At most 100 prefixes. */
+  /**
+   * The same, with the names of the keys in the ranges that were changed at `since` or later. At most 100 ranges.
+   *
+   * @param revision At which the ranges are read; 0: the present one.
+   */
   async readKeys(
     markKey: string,
-    prefixes: readonly string[],
+    ranges: readonly KeyRange[],
     since = 0n,
     limits?: CallLimits,
+    revision = 0n,
   ): Promise<KeysRead> {
-    const ranges = prefixes.map((prefix) => ({
-      request_range: { ...prefixRange(prefix), min_mod_revision: since.toString() },
+    const filter = { min_mod_revision: since.toString(), revision: revision.toString() };
+    const reads = ranges.map((range) => ({
+      request_range: { ...prefixRange(range), ...filter, keys_only: true },
     }));
-    return this.#read('reading the elections', markKey, ranges, limits);
+    return this.#read('reading the elections', markKey, reads, limits);
+  }
+
+  /**
+   * The keys of candidates that a read has named, as they were at its revision. At most 100. A value that is too long for a
+   * proposal is cut, and is still too long then.
+   */
+  async readValues(
+    heads: readonly KeyHead[],
+    read: Pick<KeysRead, 'clusterId' | 'revision'>,
+    limits?: CallLimits,
+  ): Promise<readonly EtcdKey[]> {
+    if (heads.length === 0) return [];
+    const revision = read.revision.toString();
+    const reads = heads.map(({ key }) => ({ request_range: { key: toBytes(key), revision } }));
+    const what = 'reading the candidates';
+    const anywhere = { ...limits, anyCluster: true };
+    const { header, responses } = await this.#transact(what, [], reads, [], anywhere);
+    return heads.map(({ modRevision }, index) => {
+      const [raw] = responses[index]?.response_range.kvs ?? [];
+      if (header.cluster_id !== read.clusterId || raw?.mod_revision !== modRevision.toString()) {
+        throw new ElectorError('ETCD_UNREACHABLE', `${what}: another etcd has answered`);
+      }
+      return toKey({
+        ...raw,
+        value: raw.value.subarray(0, electorLimits.candidateValueBytesMax + 1),
+      });
+    });
   }
 
   /**
@@ -335,7 +374,7 @@ export class Etcd implements Disposable {
 
   /** See `watchPrefixes`. */
   watch(
-    prefixes: readonly string[],
+    prefixes: readonly KeyRange[],
     startRevision: bigint,
     signal: AbortSignal,
   ): AsyncIterable<readonly KeyChange[]> {
@@ -380,7 +419,7 @@ export class Etcd implements Disposable {
       raftTerm: header.raft_term,
       revision: BigInt(header.revision),
       markKey: mark?.kvs.map(toKey)[0],
-      keys: found.flatMap(({ kvs }) => kvs.map(toKey)),
+      keys: found.flatMap(({ kvs }) => kvs.map(toHead)),
       count: found.reduce((sum, { count }) => sum + Number(count), 0),
     };
   }
@@ -404,6 +443,11 @@ export class Etcd implements Disposable {
 /** A transaction inside of another one has conditions of its own, and fails alone. */
 function toOperation(edit: KeyEdit): IRequestOp {
   const key = toBytes(edit.key.key);
+  if (edit.do === 'clear') {
+    return {
+      request_txn: { compare: [], success: [{ request_delete_range: { key } }], failure: [] },
+    };
+  }
   const [compare, then] =
     edit.do === 'create'
       ? [
@@ -440,12 +484,14 @@ export function formatLeaseId(leaseId: bigint): string {
   return BigInt.asUintN(64, leaseId).toString(16);
 }
 
-function toKey(raw: IKeyValue): EtcdKey {
+function toHead(raw: IKeyValue): KeyHead {
   return {
     key: fromBytes(raw.key),
-    value: fromBytes(raw.value),
     createRevision: BigInt(raw.create_revision),
     modRevision: BigInt(raw.mod_revision),
-    leaseId: BigInt(raw.lease),
   };
+}
+
+function toKey(raw: IKeyValue): EtcdKey {
+  return { ...toHead(raw), value: fromBytes(raw.value), leaseId: BigInt(raw.lease) };
 }

@@ -9,6 +9,9 @@ import { isAborted } from '../wait.ts';
 import { fromBytes } from './bytes.ts';
 import type { EtcdSession } from './session.ts';
 
+/** All keys that start with a prefix; or those with the prefix `first`, those with `last`, and all in between. */
+export type KeyRange = string | { readonly first: string; readonly last: string };
+
 /** A key was put or deleted. Its value has to be read. */
 export interface KeyChange {
   readonly key: string;
@@ -24,13 +27,14 @@ export interface KeyChange {
  */
 export async function* watchPrefixes(
   session: EtcdSession,
-  prefixes: readonly string[],
+  prefixes: readonly KeyRange[],
   startRevision: bigint,
   signal: AbortSignal,
 ): AsyncGenerator<readonly KeyChange[], void, undefined> {
   if (signal.aborted) return;
   const connection = session.connect();
-  const what = `watching ${prefixes.length === 1 ? (prefixes[0] ?? '') : 'elections'}`;
+  const [only] = prefixes;
+  const what = `watching ${prefixes.length === 1 && typeof only === 'string' ? only : 'elections'}`;
   // The stream has no deadline, since a quiet watch is a good one; but its creation must be answered.
   const over = new AbortController();
   const stop = (): void => {
@@ -42,7 +46,8 @@ export async function* watchPrefixes(
   });
   try {
     await connection.signIn(session.callTimeoutMs);
-    const start = { start_revision: startRevision.toString() };
+    // Events carry values, also those of other users. Without `fragment`, an answer could be larger than this client takes.
+    const start = { start_revision: startRevision.toString(), fragment: true };
     const requests = prefixes.map((prefix) => ({ ...prefixRange(prefix), ...start }));
     let missing = prefixes.length;
     for await (const answer of connection.watch(requests, over.signal)) {
@@ -72,10 +77,10 @@ function reasonOf({ cancel_reason, compact_revision }: IWatchResponse): string {
   return `cancelled: ${cancel_reason || 'etcd gave no reason'}`;
 }
 
-/** The range of all keys that start with `prefix`. */
-export function prefixRange(prefix: string): { readonly key: Buffer; readonly range_end: Buffer } {
-  const key = Buffer.from(prefix);
-  const end = Buffer.from(key);
+/** The range as etcd takes it. */
+export function prefixRange(range: KeyRange): { readonly key: Buffer; readonly range_end: Buffer } {
+  const { first, last } = typeof range === 'string' ? { first: range, last: range } : range;
+  const [key, end] = [Buffer.from(first), Buffer.from(last)];
   // UTF-8 never ends in 0xff, so the last byte can always be raised.
   end[end.length - 1] = (end[end.length - 1] ?? 0) + 1;
   return { key, range_end: end };

@@ -14,7 +14,7 @@ import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../clock.ts';
 import { ElectorError } from '../errors.ts';
-import type { Etcd, EtcdKey, HistoryRead } from '../etcd/etcd.ts';
+import type { Etcd, EtcdKey, HistoryRead, KeyHead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { Gossip } from '../gossip.ts';
 import { formatLostMark, formatMark, judgeHistory, markKey, readMark } from './judge.ts';
@@ -142,7 +142,7 @@ export class History {
    * @returns the read with its lineage; undefined when a later read has shown a higher one meanwhile
    * @throws ElectorError `HISTORY_LOST`; `ETCD_UNREACHABLE` if the read was stale
    */
-  async verify<Read extends HistoryRead & { readonly keys?: readonly EtcdKey[] }>(
+  async verify<Read extends HistoryRead & { readonly keys?: readonly KeyHead[] }>(
     perform: () => Promise<Read>,
     limits?: CallLimits,
   ): Promise<(Read & { readonly lineage: number }) | undefined> {
@@ -321,7 +321,7 @@ export class History {
     return { kind: 'lost', detail, isElsewhere: false, lineage };
   }
 
-  #noteWrite({ key, modRevision }: EtcdKey): void {
+  #noteWrite({ key, modRevision }: KeyHead): void {
     if (modRevision <= (this.#witness?.modRevision ?? 0n)) return;
     this.#witness = { key, modRevision };
   }

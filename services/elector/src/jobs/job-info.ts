@@ -4,7 +4,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
-import { candidatesPrefix } from '../campaign/candidate.ts';
+import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey, readMark } from '../history/index.ts';
@@ -29,7 +29,8 @@ export async function readJobInfo({ clusterPath, election, etcd }: AskedJob): Pr
   if (record === undefined) return noJob;
   const prefix = candidatesPrefix(clusterPath, election);
   const { keys } = await etcd.readKeys(markKey(clusterPath), [prefix]);
-  return toJobInfo(record, (epoch) => keys.some((key) => key.createRevision === epoch));
+  const candidates = directlyBelow(prefix, keys);
+  return toJobInfo(record, (epoch) => candidates.some((key) => key.createRevision === epoch));
 }
 
 /** @param isAlive Whether a leadership goes on. A run that ended with one may not be recorded as such yet. */

@@ -17,6 +17,7 @@ export interface ContestantOptions
   readonly name: string;
   readonly endpoint: string;
   readonly moreEndpoints?: readonly string[];
+  readonly moreElections?: readonly string[];
   readonly gossip: MemoryGossip;
   readonly callTimeoutMs?: number;
   readonly waitMs?: number;
@@ -43,6 +44,7 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
     name,
     endpoint,
     moreEndpoints = [],
+    moreElections = [],
     gossip,
     callTimeoutMs,
     waitMs,
@@ -54,7 +56,7 @@ export async function newContestant(options: ContestantOptions): Promise<Contest
     insecure: true,
     id: name,
     cluster,
-    elections: [election],
+    elections: [election, ...moreElections],
     ttlSeconds: ttlSecondsDefault,
     etcd: { endpoints, ...(callTimeoutMs && { callTimeoutMs }), waitMs: waitMs ?? patienceMs },
   });
