@@ -51,12 +51,13 @@ const options = defineOptions({
     flag: '--days <count>',
     schema: wholeNumber({ min: 1, max: 3_650 }),
     default: '365',
-    description: 'How long new certificates are good; run it again in the last third to renew them',
+    description:
+      'Validity of new certificates in days. Run the command again in the last third to renew them',
   },
   json: {
     flag: '--json',
     schema: onOff(),
-    description: 'A line of JSON for each folder instead of text for people',
+    description: 'Print one line of JSON for each folder',
   },
 });
 

@@ -485,7 +485,7 @@ test('status: the whole cluster, asked through one member', async () => {
     '',
     'ELECTOR    STATE                  ELECTION  ADDRESS',
     'elector-a  leading                payments  elector-a:1',
-    'elector-b  waiting, next in line  payments  elector-b:1',
+    'elector-b  standby, next to lead  payments  elector-b:1',
     '',
     '3 members: 3 live',
     '',
@@ -596,7 +596,7 @@ test('status: of a thousand elections the members are asked about those that cha
   assert.equal(code, exitCodes.ok, stdout.slice(-500));
   assert.match(stdout, /^e999 .* 1 of 1 /m);
   assert.match(stdout, /^e995 .* not counted /m);
-  assert.match(stdout, /^elector-b +waiting, next in line +1000 elections +elector-b:1$/m);
+  assert.match(stdout, /^elector-b +standby, next to lead +1000 elections +elector-b:1$/m);
   assert.equal(c.network.questions.filter(({ what }) => what === 'convergence').length, 4);
 });
 
@@ -664,7 +664,7 @@ test('top: without a terminal, a line for each change', async () => {
   assert.equal(code, exitCodes.ok);
   assert.deepEqual(stdout.split('\n'), [
     '12:00:00  payments: elector-a; all is well',
-    '12:00:00  payments: elector-a; nobody would take over from the leader of payments: no elector stands in line',
+    '12:00:00  payments: elector-a; nobody would take over from the leader of payments: no elector is on standby',
     '',
   ]);
 });

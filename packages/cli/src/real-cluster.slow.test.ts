@@ -40,7 +40,7 @@ test('status: all is well, until an elector is paused; then it says how to go on
   await untilStatus(
     'all to be well',
     exitCodes.ok,
-    /next in line[^]*5 members: 5 live\n\nAll is well/,
+    /next to lead[^]*5 members: 5 live\n\nAll is well/,
   );
   const paused = await herald('operator', 'pause', 'elector-2');
   assert.equal(paused.exit, exitCodes.ok, paused.stderr);

@@ -55,9 +55,9 @@ export class AttemptLog {
   /** Questions without an answer yet, as they would stand here now. */
   readonly open = new Set<() => Attempt>();
   readonly #onAttempt: ((attempt: Attempt) => void) | undefined;
-  /** Hints followed. */
+  /** Redirects that the call followed. */
   redirects = 0;
-  /** Questions after the first that no hint led to. */
+  /** Further requests, not counting redirects. */
   retries = 0;
   /** Whether anybody answered, with good news or bad. */
   isAnswered = false;

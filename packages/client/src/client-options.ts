@@ -27,11 +27,11 @@ export interface ClientOptions extends SecurityOptions {
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
-  /** How long a call may take, in milliseconds, if it does not say. Default: 5000. */
+  /** Default time limit of a call, in milliseconds. Default: 5000. */
   readonly timeoutMs?: number;
   /**
-   * `getLeader` answers from what is known if a node has confirmed that within this many milliseconds; 0: it asks each
-   * time. While calls are made, a node is watched, which sends something every second. Default: 1500.
+   * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
+   * each time. While calls are made, a watched node confirms it every second. Default: 1500.
    */
   readonly cacheMs?: number;
   /** How long one node may take to answer, in milliseconds. Default: 1000. */
@@ -51,13 +51,13 @@ export interface ClientOptions extends SecurityOptions {
   /** Called as things happen, for metrics and traces. */
   readonly hooks?: ClientHooks;
   /**
-   * Reads errors that the work of `withLeader` throws, for protocols that say "I do not lead" or "nothing was
-   * sent" in their own way. Default: those of gRPC and of sockets are known.
+   * Classifies errors of `withLeader`'s work, for protocols with their own way to report "not the leader" or "nothing
+   * was sent". Default: errors of gRPC and sockets are recognised.
    */
   readonly readFailure?: FailureReader;
   /**
-   * Instead of gRPC, or of a connection of its own: then `keys`, `tls` and `insecure` have no meaning. Several
-   * clients can share it, and its creator disposes of it. Default: gRPC.
+   * A custom or shared transport, which its creator disposes of. With it, `keys`, `tls` and `insecure` are ignored.
+   * Default: gRPC.
    */
   readonly transport?: Transport;
   /** For tests. Default: the monotonic clock of the platform. */
@@ -82,8 +82,8 @@ export interface GetLeaderOptions extends CallOptions {
   /** Waits for a leader of this epoch or a later one. */
   readonly minEpoch?: WholeNumber;
   /**
-   * Takes no record older than this, in milliseconds. Records are renewed every third of the lease's TTL: a
-   * shorter time waits for the next renewal.
+   * Maximum age of the record, in milliseconds. Records are renewed every third of the lease time, so a lower value may
+   * wait for the next renewal.
    */
   readonly maxAgeMs?: number;
   /**

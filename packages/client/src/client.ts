@@ -24,13 +24,13 @@ import { firstOf, readSocketFailure } from './work-failure.ts';
 
 /** Counters since the client was created, and what it holds now. */
 export interface ClientStats extends Readonly<ClientCounters> {
-  /** Times an endpoint was left alone for a while. */
+  /** How often an endpoint was temporarily ejected. */
   readonly ejections: number;
-  /** Calls that wait now. */
+  /** Pending calls. */
   readonly waiting: number;
-  /** Open `watchLeader`. */
+  /** Open `watchLeader` iterators. */
   readonly openWatches: number;
-  /** Why a node was left that was watched, for people. */
+  /** Why the last watch of a node ended, for display. */
   readonly watchTrouble: string | undefined;
   readonly endpoints: readonly EndpointInfo[];
 }
@@ -45,7 +45,7 @@ export interface Client extends Election, AsyncDisposable {
   election(name: string): Election;
   /** The members that one of the nodes knows, with their own facts, and which of them are unreachable. */
   listMembers(options?: CallOptions): Promise<MemberList>;
-  /** Of all elections together. */
+  /** Counters for all elections together. */
   stats(): ClientStats;
   /** Ends all calls with `CLOSED` and all watches, and frees every timer and connection. */
   close(): Promise<void>;

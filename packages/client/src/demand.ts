@@ -16,7 +16,7 @@ export class Demand {
   #askedSinceMs = 0;
   #askedAtMs = -Infinity;
 
-  /** Calls that wait now. */
+  /** Pending calls. */
   get waiting(): number {
     return this.#waiting.size;
   }

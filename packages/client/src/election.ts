@@ -12,21 +12,23 @@ import type { HeardRecord, Work } from './work.ts';
 
 export interface Election {
   readonly electionName: ElectionName;
-  /** What is known now, without asking; `undefined` while nothing is. Never older than before. */
+  /**
+   * The latest known state, without a request; `undefined` if there is none yet. It never goes back to an older one.
+   */
   readonly leader: LeaderUpdate | undefined;
   readonly isClosed: boolean;
   /**
-   * The leader. Returns at once while what is known is fresh (`cacheMs`); else asks nodes until there is a leader that
-   * meets the options, or the time is up. Never returns a version older than one it returned before (P2).
+   * Returns the leader: at once if the cached record is fresh (`cacheMs`), or else after asking nodes until a leader
+   * meets the options or the deadline passes. Never returns an older version than before.
    *
    * @throws HeraldClientError (as a rejection) with the attempts, before the deadline.
    */
   getLeader(options?: GetLeaderOptions): Promise<LeaderResult>;
   /**
-   * Does `work` at the leader, and again at its successor where that is safe: when it was refused before it ran, because
-   * the server does not lead (a refusal of Herald's guard, or a `NotLeaderError`) or could not be reached; and, if it is
-   * declared `idempotent`, also when it may have run. Follows refusals forward only, backs off in between, and ends at its
-   * deadline, whatever the work does.
+   * Runs `work` at the leader. Retries with back-off, at the successor if there is one, when the work did not run: the
+   * server was unreachable, or refused by Herald's guard or a `NotLeaderError`. Work that is `idempotent` is also
+   * retried if it may have run. Other errors of the work are rethrown. The call ends at its deadline, even if the work
+   * does not.
    *
    * All other errors of the work are rethrown as they are.
    *
@@ -35,14 +37,14 @@ export interface Election {
    */
   withLeader<T>(work: Work<T>, options?: WithLeaderOptions): Promise<T>;
   /**
-   * Calls `listener` whenever `leader` changes, and its status with it, in the turn in which that becomes known; and when
-   * the client is closed. Nodes are watched until the returned function is called.
+   * Calls `listener` synchronously whenever `leader` or its status changes, and when the client is closed. Call the
+   * returned function to stop watching.
    */
   follow(listener: () => void): () => void;
   /**
-   * What is known, at once if anything is, and then each change: another leader, a vacancy, a record that expired or is
-   * current again. The latest wins: a slow reader skips what was overtaken. Goes from node to node by itself. Open from
-   * the call on until its reader breaks off, its signal aborts, or the client is closed.
+   * Yields the known state, if any, and then each change: a new leader, a vacancy, or a record that expired or is
+   * current again. A slow reader gets only the latest. The watch fails over between nodes, and lasts until the reader
+   * stops, its signal aborts, or the client is closed.
    */
   watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**

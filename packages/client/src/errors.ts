@@ -9,17 +9,14 @@ import type { Attempt } from './attempts.ts';
  * - `NO_LEADER`: nodes answered, but no leader is known: nobody was elected, the leader resigned,
  *   or no leader of the epoch that was asked for is known yet.
  * - `EXPIRED`: a leader is known, but its record is too old.
- * - `NOT_LEADER`: the leader that is known, or the elector beside it, says that it does not lead.
- * - `UNREACHABLE`: nobody who could answer was reached, or the connection was lost during the work.
- * - `DEADLINE_EXCEEDED`: those who were asked had not answered, or the work had not ended, when the
- *   time was up.
- * - `ABORTED`: the caller's signal ended the call; or the leader was overtaken during work that is not
- *   idempotent.
- * - `REJECTED`: the request was refused as it stands, or the leader is no allowed target; to repeat it
- *   will not help.
+ * - `NOT_LEADER`: the known leader, or its elector, reports that it does not lead.
+ * - `UNREACHABLE`: no node was reachable, or the connection was lost during the work.
+ * - `DEADLINE_EXCEEDED`: the deadline passed before a node answered or the work ended.
+ * - `ABORTED`: the caller's signal aborted, or the leader was replaced during work that is not idempotent.
+ * - `REJECTED`: the request was refused, or the leader is not an allowed target; a retry will not help.
  * - `UNTRUSTED`: the answers carried records that no trusted key has signed.
  * - `CLOSED`: the client was disposed.
- * - `INVALID_ARGUMENT`: an option breaks its rule; nothing was asked.
+ * - `INVALID_ARGUMENT`: an option is invalid; no request was sent.
  */
 export type ClientErrorCode =
   | 'NO_LEADER'
@@ -47,14 +44,11 @@ export class HeraldClientError extends Error {
   readonly code: ClientErrorCode;
   /** The newest attempts of the call, oldest first; bounded by `clientLimits.attemptsKeptMax`. */
   readonly attempts: readonly Attempt[];
-  /** Hints that the call followed: *behind* of a node and NOT_LEADER of an elector. */
+  /** Redirects that the call followed, from a node that was behind or an elector that did not lead. */
   readonly redirects: number;
-  /** Questions after the first that no hint led to: after a failure, a delay, or a wait. */
+  /** Further requests after a failure or a delay, not counting redirects. */
   readonly retries: number;
-  /**
-   * Whether the work of `withLeader` may have run, wholly or in part, however it looks from here. When
-   * false nothing of it has, and it can safely be done again.
-   */
+  /** Whether the work of `withLeader` may have run, wholly or in part. If false, it is safe to retry. */
   readonly mayHaveRun: boolean;
   /** How long the server asks to wait before the next question, in milliseconds; 0: it did not ask. */
   readonly retryAfterMs: number;

@@ -223,7 +223,7 @@ export class FollowedElection implements Election {
     const { clock, closing, delays, hooks } = this.#parts;
     const { waitingCallsMax } = clientLimits;
     if (this.#followed.monitor.waiting >= waitingCallsMax) {
-      throw new HeraldClientError('REJECTED', `${String(waitingCallsMax)} calls wait already`);
+      throw new HeraldClientError('REJECTED', `too many pending calls (limit ${waitingCallsMax})`);
     }
     return new PendingCall({
       clock,

@@ -56,7 +56,7 @@ export class Monitor {
     });
   }
 
-  /** Calls that wait now. */
+  /** Pending calls. */
   get waiting(): number {
     return this.#demand.waiting;
   }

@@ -47,15 +47,16 @@ export interface StatusOptions extends CallOptions {
 }
 
 export interface StepDownOptions extends CallOptions {
+  /** Name of the election. */
   readonly election: string;
-  /** For the elector's log and for people. */
+  /** Shown in the elector's log. */
   readonly reason?: string;
-  /** Id of the elector that shall lead next. Refused if it does not stand in line, or does not answer. */
+  /** Id of the elector to lead next. Refused if it is not on standby, or does not answer. */
   readonly to?: string;
 }
 
 export interface RaiseLineageOptions extends CallOptions {
-  /** Only says what is found, and what would be done. Default: false. */
+  /** Only reports what was found and what would be done. Default: false. */
   readonly dryRun?: boolean;
   /** The highest lineage that is known of from elsewhere; the new one will be above it. */
   readonly knownLineage?: WholeNumber;
@@ -64,26 +65,27 @@ export interface RaiseLineageOptions extends CallOptions {
 }
 
 export interface JobOptions extends CallOptions {
+  /** Name of the election that has the job. */
   readonly election: string;
 }
 
 export interface Operator extends AsyncDisposable {
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
-   * Ends the elector's leadership, if it leads; it campaigns again behind the others. With `to`, the answer says who
-   * leads then: if `to` failed at that moment, it is the next in line.
+   * Ends the elector's leadership, if it leads, and makes it the last standby. With `to`, the response names the new
+   * leader, which is the first standby if `to` failed at that moment.
    */
   stepDown(options: StepDownOptions): Promise<StepDownResponse>;
   /**
-   * Keeps the elector out of all its elections, restarts included: where it leads, the next in line takes over. The
-   * answer says who leads now. Can be repeated.
+   * Keeps the elector out of all its elections, even after a restart. If it leads, a standby takes over. The response
+   * names the current leaders. Idempotent.
    */
   pause(options?: CallOptions): Promise<StatusResponse>;
-  /** Ends a pause: the elector stands in line again, behind the others. Can be repeated. */
+  /** Ends a pause. The elector becomes the last standby. Idempotent. */
   resume(options?: CallOptions): Promise<StatusResponse>;
   /**
-   * The way on when etcd's history was lost: a higher lineage, under which all electors go on. Done only
-   * where the elector finds it needed, or `atLeast` asks for it, and no former leader can still lead.
+   * Raises the lineage, so that electors continue after etcd lost its history. It does so only if that is needed or
+   * `atLeast` requires it, and only when no former leader can still lead.
    */
   raiseLineage(options?: RaiseLineageOptions): Promise<RaiseLineageResponse>;
   /** When the job of an election is due, and its last runs. Any elector of the cluster knows. */

@@ -14,7 +14,7 @@ interface RecordFacts {
   readonly version: Version;
   /** How long ago the record was issued, in milliseconds. */
   readonly ageMs: number;
-  /** Links that it crossed between its elector and the node that answered. */
+  /** Hops between the issuing elector and the node that answered. */
   readonly hops: number;
   /** Where it came from. */
   readonly source: Source;
@@ -22,12 +22,15 @@ interface RecordFacts {
 
 /** A leader; `expired` if the record is no longer valid. */
 export interface LeaderFacts extends RecordFacts {
+  /** `expired` if the lease may have ended. */
   readonly status: 'current' | 'expired';
+  /** Id of the elector that leads. */
   readonly leaderId: NodeId;
   /** Where the service that leads is reached: Herald's electors publish `host:port`. */
   readonly address: string;
   /** Where the elector beside it answers; `undefined` for a leader that is not Herald's. */
   readonly electorAddress: Address | undefined;
+  /** The leader's metadata, such as a zone or a version. */
   readonly metadata: Readonly<Record<string, string>>;
   /** For how long this can still be true, in milliseconds; 0 when expired. */
   readonly validForMs: number;
@@ -48,13 +51,13 @@ export type LeaderUpdate = LeaderFacts | VacancyFacts;
 export interface LeaderResult extends LeaderFacts {
   /** The elector of the leader has confirmed, during this call, that it leads. */
   readonly verified: boolean;
-  /** Answered from what was known; nobody was asked. */
+  /** True if the answer came from the cache, without a request. */
   readonly cached: boolean;
   /** The newest attempts of this call, oldest first; those of a shared lookup are in all its calls. */
   readonly attempts: readonly Attempt[];
-  /** Hints followed. */
+  /** Redirects that the call followed. */
   readonly redirects: number;
-  /** Questions after the first that no hint led to. */
+  /** Further requests, not counting redirects. */
   readonly retries: number;
 }
 

@@ -44,7 +44,7 @@ test('patterns that are none are refused with their place', () => {
   }
   assert.throws(() => parseAllowTargets(Array.from({ length: 65 }, () => 'a:1')), {
     code: 'INVALID_ARGUMENT',
-    message: /^allowTargets: must be at most 64/,
+    message: /^allowTargets: must have at most 64 entries/,
   });
 });
 

@@ -62,7 +62,7 @@ export type WorkFailure =
   | { readonly kind: 'cancelled' };
 
 /**
- * What `thrown` says; `undefined`: nothing that the client understands.
+ * Classifies `thrown`; returns `undefined` for an error that it does not recognise.
  *
  * @param address Where the work was done.
  */

@@ -23,8 +23,8 @@ import type { WorkFailure } from './work-failure.ts';
 /** What the work is given beside the leader. */
 export interface WorkContext {
   /**
-   * Aborts when a newer epoch is known or the leader has resigned, and when the call ends. Pass it on to whatever the
-   * work does: until the work ends nothing is repeated, and after its deadline nobody listens to it.
+   * Aborts when the leader is replaced or resigns, and when the call ends. Pass it on, because the work is not retried
+   * until it has ended, and its result is discarded after the deadline.
    */
   readonly signal: AbortSignal;
   /**

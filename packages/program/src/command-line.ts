@@ -1,5 +1,5 @@
 /**
- * Reads a command line. A flag counts before its variable, and a variable before the default. Every value is checked,
+ * Reads a command line. Flags override environment variables, and variables override defaults. Every value is checked,
  * and all problems are reported together, under the names that the user wrote.
  */
 import { assert, describeGiven, splitAtCommas } from '@herald/core';

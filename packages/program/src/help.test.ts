@@ -78,13 +78,13 @@ test('help shows neither secret defaults nor --no- forms', () => {
 
 test('help ends with examples, and says where to read what applies to all commands', () => {
   assert.match(section('Examples:'), /herald sample --ttl 3s HERALD_TTL=3s herald sample/);
-  assert.match(help(), /\n\nherald --help tells exit codes and variables\.\n$/);
+  assert.match(help(), /\n\nherald --help explains exit codes and variables\.\n$/);
   assert.doesNotMatch(help(), /Exit codes:/);
 });
 
 test('the help of a program explains variables and exit codes, also for a single command', () => {
   for (const text of [programHelp('herald', '', [{ name: 'a', summary: '' }]), help('')]) {
-    assert.match(text, /A flag counts before its variable/);
+    assert.match(text, /Flags override environment variables/);
     for (const code of [0, 1, 2, 3, 4]) assert.match(text, new RegExp(`^  ${code}  `, 'm'));
   }
 });

@@ -26,7 +26,7 @@ export function programHelp(
     `Usage: ${program} <command> [options]`,
     wrap(summary, 0),
     ['Commands:', ...commands.map((each) => formatRow(each.name, each.summary, width))].join('\n'),
-    `${program} <command> --help tells the options of a command.`,
+    `Run "${program} <command> --help" for its options.`,
     ...generalHelp,
   ]);
 }
@@ -47,15 +47,17 @@ export function commandHelp(program: string, command: Command): string {
     ...[...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n')),
     ...(examples.length === 0 ? [] : [['Examples:', ...examples].join('\n')]),
     // A program that is one command has no other help.
-    ...(command.name === '' ? generalHelp : [`${program} --help tells exit codes and variables.`]),
+    ...(command.name === ''
+      ? generalHelp
+      : [`${program} --help explains exit codes and variables.`]),
   ]);
 }
 
 /** Applies to every command. */
 const generalHelp = [
   wrap(
-    'A flag counts before its variable, a variable before the default. What is repeatable takes several values ' +
-      'with commas between them. --no-<switch> turns off what a variable turned on.',
+    'Flags override environment variables. Repeatable options also take ' +
+      'comma-separated values. --no-<switch> turns off what a variable turned on.',
     0,
   ),
   exitCodeHelp,

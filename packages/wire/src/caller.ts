@@ -42,8 +42,8 @@ export function callerMetadata(caller: Caller, onto: Metadata = new Metadata()):
 }
 
 /**
- * What a caller says that it knows, or undefined when it says nothing, or not all of it in the way that
- * `callerMetadata` does: such a caller is treated like any that knows nothing of Herald. Never throws.
+ * Reads the election and token that a caller sent. Returns undefined if they are missing or malformed, as for a caller
+ * that does not use Herald. Never throws.
  *
  * @param from Metadata of a gRPC call, or headers of an HTTP request.
  */

@@ -64,12 +64,12 @@ export class Candidacy {
     });
   }
 
-  /** `waiting` in line, `leading`, or why it is in neither. */
+  /** `leading`, `waiting` (on standby), or the reason why it is neither. */
   get state(): CampaignState {
     return this.#campaign.state;
   }
 
-  /** Epoch that it leads with, or will lead with when it is next; 0 while it is not in line. */
+  /** The epoch with which it leads or would lead; 0 while it neither leads nor is on standby. */
   get epoch(): bigint {
     return this.#campaign.ticket?.epoch ?? 0n;
   }
@@ -79,7 +79,7 @@ export class Candidacy {
     return this.#campaign.candidates.map(({ proposal }) => proposal.leader.id);
   }
 
-  /** Its place among them: 1 leads, 2 is next; 0 when it has none. */
+  /** Its position in `line`: 1 leads, 2 is the first standby; 0 if it has none. */
   get place(): number {
     const { epoch } = this;
     return (
@@ -87,7 +87,7 @@ export class Candidacy {
     );
   }
 
-  /** What is wrong now, for people; empty when nothing is. */
+  /** The current problem, for display; empty if there is none. */
   get trouble(): string {
     return (
       this.#loop.troubleIn(this.election) ||
@@ -96,7 +96,7 @@ export class Candidacy {
     );
   }
 
-  /** Another elector in line that has the id or the address of this one, by mistake. */
+  /** Another candidate with the same id or address, which is a configuration error. */
   get double(): Leader | undefined {
     return this.#campaign.duplicate;
   }
@@ -106,20 +106,22 @@ export class Candidacy {
     return this.#leading?.version;
   }
 
-  /** What clients learn of it while it leads. */
+  /** The address and metadata that clients see while it leads. */
   get profile(): Profile {
     return this.#campaign.profile;
   }
 
   /**
-   * Whether it leads now. This is true for at most one elector of an election at any moment. Looks at the clock and waits
-   * for nothing. To write safely use the leadership's token as well.
+   * Whether it leads now. This is true for at most one elector of an election at any moment. It only reads the clock.
+   * To write safely, also use the leadership's token.
    */
   isLeader(): boolean {
     return this.#leading !== undefined;
   }
 
-  /** How long it leads if no more renewal succeeds, in milliseconds; 0 while it does not lead. */
+  /**
+   * Time left if no further renewal succeeds, in milliseconds; 0 while it does not lead. `ledForMs` is the time so far.
+   */
   leadingForMs(): number {
     return this.#leading?.lease.remainingMs() ?? 0;
   }
@@ -154,9 +156,9 @@ export class Candidacy {
   }
 
   /**
-   * Runs `work` at its time, and on one machine: on the one that leads then. All electors of the election need the schedule.
-   * A due time is begun at most once. One that comes while nobody leads, or while the last run goes on, is begun as soon as
-   * that is over; of several only the latest.
+   * Runs `work` on schedule, on the elector that leads at that time. All electors of the election need the schedule.
+   * Each due time starts at most one run. If nobody leads or the last run is still going, the run starts as soon as
+   * possible. Of several missed times only the latest is run.
    *
    * @param when Five fields, as in a crontab: `0 3 * * *`.
    * @param work Ends with a promise. Ask `isLeader()` before each piece of work: see `Leadership.signal`.
@@ -189,10 +191,10 @@ export class Candidacy {
   }
 
   /**
-   * Ends its leadership, lets the next in line take over, and then stands in line again.
+   * Ends its leadership, so that the first standby takes over. This elector becomes the last standby.
    *
    * @param reason For the log.
-   * @param to The elector that shall lead next. Default: the next in line.
+   * @param to The elector that shall lead next. Default: the first standby.
    * @returns undefined when it did not lead
    * @throws ElectorError `HAND_OVER_REFUSED` when `to` cannot lead next: then this one leads on
    */

@@ -23,8 +23,8 @@ import { takeEtcd, takeSettings } from './settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './settings.ts';
 
 /**
- * Starts an elector: it campaigns in its elections and publishes to all nodes who leads. When the promise resolves, it
- * listens, etcd has answered, and it stands in line, unless it is paused.
+ * Starts an elector, which campaigns in its elections and publishes the leader to all nodes. Resolves when it listens,
+ * etcd has answered, and it leads or is on standby, unless it is paused.
  *
  * @throws ElectorError `INVALID_ARGUMENT` when an option breaks its rule; `LISTEN_FAILED` when it cannot listen;
  *   `ETCD_UNREACHABLE` when etcd does not answer in time

@@ -60,7 +60,7 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * One of them.
+   * The election with this name.
    *
    * @throws ElectorError `UNKNOWN_ELECTION` when this elector does not campaign in it.
    */
@@ -77,8 +77,8 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Keeps this elector out of all its elections until `resume`, for maintenance. Where it leads, the next in line takes
-   * over, and this waits for that. A restart under the same id does not end the pause.
+   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, this waits until a
+   * standby has taken over. The pause survives a restart with the same id.
    *
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
    */
@@ -87,7 +87,7 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Ends a pause: this elector stands in line again, behind the others.
+   * Ends a pause. This elector becomes the last standby.
    *
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: it is still paused, and the call can be repeated
    */

@@ -6,22 +6,22 @@ import { WireError } from '@herald/wire';
  * - `ETCD_UNREACHABLE`: no connection, no quorum, a member that cannot serve (a learner, for one), or the connection
  *   broke; whether a write was done is unknown.
  * - `ETCD_TIMEOUT`: no answer in time; whether a write was done is unknown.
- * - `ETCD_REFUSED`: etcd answered that it will not (permission, space, a bad request).
- * - `WATCH_ENDED`: a watch ended; what happened since must be read.
+ * - `ETCD_REFUSED`: etcd rejected the request (permission, space, a bad request).
+ * - `WATCH_ENDED`: a watch of etcd ended, so changes may have been missed.
  * - `LEASE_LOST`: etcd does not know the lease: it expired or was revoked.
- * - `FENCED`: the own key is gone or another one, so the write was not done.
- * - `HISTORY_LOST`: this etcd is not the one, or not the history, that the tier's records come from.
+ * - `FENCED`: this elector's key is gone or was replaced, so etcd rejected the write.
+ * - `HISTORY_LOST`: etcd was restored, wiped or replaced since the cluster's records were made.
  * - `LEADERSHIP_ENDED`: reason of the signal of a leadership that is over.
- * - `UNHEALTHY`: the application's health check keeps the candidate out of line.
- * - `UNKNOWN_ELECTION`: this elector does not take part in it.
+ * - `UNHEALTHY`: the health check failed, so this elector is not on standby.
+ * - `UNKNOWN_ELECTION`: this elector does not take part in that election.
  * - `HAND_OVER_REFUSED`: the candidate that was named cannot lead next; nothing was changed.
- * - `PAUSE_REFUSED`: etcd did not take the pause of this elector, or its end.
+ * - `PAUSE_REFUSED`: the pause or resume could not be written to etcd.
  * - `STALE_EPOCH`: a fence has admitted a later leadership, so this one's write is refused.
  * - `JOB_REFUSED`: the record of a job's runs cannot be continued; the message has the reason and the remedy.
  * - `LINEAGE_EXHAUSTED`: no higher lineage can be written.
  * - `CLOSED`: the elector was closed.
- * - `INVALID_ARGUMENT`: an option breaks its rule; the message begins with its name and has the rule.
- * - `LISTEN_FAILED`: the address to listen on is taken, or is none of this machine.
+ * - `INVALID_ARGUMENT`: an option is invalid; the message names it and its rule.
+ * - `LISTEN_FAILED`: the address to listen on is in use, or does not belong to this machine.
  */
 export type ElectorErrorCode =
   | 'ETCD_UNREACHABLE'

@@ -8,6 +8,7 @@ import type { ProtectionOptions } from './protection.ts';
 
 /** One election to campaign in. */
 export interface ElectionOptions {
+  /** Name of the election, such as `payments`. */
   readonly name: string;
   /** Where others reach the service while it leads. Default: the address of the elector. */
   readonly address?: string;
@@ -19,11 +20,11 @@ export interface EtcdOptions {
   /** Client URLs of etcd's members: `http://host:port` or `https://host:port`. */
   readonly endpoints: string | readonly string[];
   /**
-   * For `https`: accepted authorities, own certificate and key, as PEM texts. A function is called for each new
-   * connection. Default: the files for etcd in the folder `keys`, else the authorities of the system.
+   * For `https`: CA, client certificate and key as PEM text. A function is called for each new connection. Default: the
+   * files for etcd in the folder `keys`, or else the system's CAs.
    */
   readonly tls?: EtcdTls | (() => EtcdTls);
-  /** Where etcd asks for a user. A function is called each time that etcd wants a password, and for a last will at each renewal. */
+  /** User and password, if etcd requires them. A function is called for each login. */
   readonly user?: EtcdUser | (() => EtcdUser);
   /** How long one call may take, in milliseconds. Default: 2000. */
   readonly callTimeoutMs?: number;
@@ -44,7 +45,7 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly id?: string;
   /** Members of other clusters are refused. Default: the cluster in its certificate; `default` with `insecure`. */
   readonly cluster?: string;
-  /** URL or URLs of etcd, or more about it. Default: `http://127.0.0.1:2379`. */
+  /** One or more URLs of etcd, or an object with further options. Default: `http://127.0.0.1:2379`. */
   readonly etcd?: string | readonly string[] | EtcdOptions;
   /**
    * `host:port` to listen on, for other members and clients; port 0 takes a free one.
@@ -58,24 +59,24 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly advertise?: string;
   /** `host:port` of some members to join. Electors of one election also find each other through etcd. */
   readonly join?: readonly string[];
-  /** The elections lie in etcd under `PREFIX/CLUSTER/ELECTION/`. Default: `herald`. */
+  /** Prefix of the keys in etcd: `PREFIX/CLUSTER/ELECTION/`. Default: `herald`. */
   readonly prefix?: string;
-  /** How long its lease lives without a renewal, in whole seconds: how soon a crashed leader is replaced. Default: 3. */
+  /** Lease time in whole seconds. A crashed leader is replaced after it. Default: 3. */
   readonly ttlSeconds?: number;
   /**
-   * The elector with the highest priority shall lead: others hand over to it when it has stood in line for
-   * `preemptDelayMs`. A whole number from 0 to 100. Default: 0.
+   * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once that has been on
+   * standby for `preemptDelayMs`. Default: 0.
    */
   readonly priority?: number;
   /**
-   * While this elector leads: how long one with a higher priority must have stood in line, without interruption, before
-   * it takes over, in milliseconds. Default: 300000 (5 min).
+   * How long an elector with a higher priority must be on standby without interruption before this one hands over to
+   * it, in milliseconds. Default: 300000 (5 min).
    */
   readonly preemptDelayMs?: number;
   /**
-   * Whether the service can lead in an election, `({ election, address, signal }) => …`; asked every second. False,
-   * or an error, ends its leadership at once, and so do three answers in a row that take longer than 1 s. After
-   * three good ones it stands in line again.
+   * Health check, `({ election, address, signal }) => …`, called every second. False or an error ends the leadership at
+   * once, and so do three checks in a row that take longer than 1 s. After three good checks the elector is on standby
+   * again.
    */
   readonly health?: HealthCheck;
   /**
@@ -90,18 +91,17 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly handleSignals?: boolean;
   /**
-   * What happens when this process is killed (`kill -9`, a crash, no memory left): a small process beside it
-   * gives its leases back to etcd, so that a successor leads after some 60 ms instead of `ttlSeconds`. Only for a process
-   * that does the leader's work itself: neither in child processes, which can outlive it, nor in a service beside it.
-   * Default: false.
+   * Starts a small process that revokes the lease if this one crashes or is killed, so that a standby takes over
+   * without waiting for `ttlSeconds`. Use it only if this process does the leader's work itself, because child
+   * processes and services beside it can outlive it. Default: false.
    */
   readonly lastWill?: boolean;
   /**
-   * Folder in which it remembers how far etcd's history had come. A restart then notices when etcd's data was set back
-   * meanwhile, e.g. with the disk of its machine. Made if it is not there; electors may share it. Default: none.
+   * Folder that records etcd's latest revision, so that a restarted elector notices if etcd's data was set back. It is
+   * created if necessary, and electors may share it. Default: none.
    */
   readonly state?: string;
-  /** Ends the start. To end the elector later, call `close`. */
+  /** Aborts the start. To stop the elector later, call `close`. */
   readonly signal?: AbortSignal;
   /** A pino logger. Default: none. */
   readonly logger?: Logger;

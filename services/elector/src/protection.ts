@@ -18,7 +18,7 @@ export interface ProtectionOptions {
   readonly trustedKeys?: string | RecordCheck | undefined;
   /** Own private key (Ed25519) as a PEM text, or what `createRecordSigner` returned, to replace it later. */
   readonly signingKey?: string | RecordSigner | undefined;
-  /** Plain text, and records that anybody can forge: for trials on one machine. */
+  /** Plain text, and signatures are not checked. For trials on one machine. */
   readonly insecure?: boolean | undefined;
 }
 

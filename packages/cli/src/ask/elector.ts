@@ -32,7 +32,7 @@ const stepDownOptions = {
     flag: '--to <elector>',
     schema: parsedBy(parseNodeId),
     optional: true,
-    description: 'Id of the elector to lead next; default: the next in line',
+    description: 'Id of the elector to lead next; default: the first standby',
   },
   requireStandby: {
     flag: '--require-standby',
@@ -55,7 +55,7 @@ export const stepDownCommand = (asking: Asking) =>
   askCommand({
     name: 'step-down',
     description:
-      'Asks the leader of an election to step down. The next in line, or the elector in --to, takes over at once. ' +
+      'Asks the leader of an election to step down. The first standby, or the elector in --to, takes over at once. ' +
       'Needs the certificate of an operator.',
     options: stepDownOptions,
     examples: ['herald step-down --election payments --to elector-2 --keys keys/operator'],
@@ -126,7 +126,7 @@ function checkAnswers(id: string, address: string, { electorId }: StatusResponse
 
 function describeSuccessor(to: string, { successor }: StepDownResponse): string {
   if (successor === to) return `, ${to} leads`;
-  const leads = successor === undefined ? 'the next in line will lead' : `${successor} leads`;
+  const leads = successor === undefined ? 'the first standby will lead' : `${successor} leads`;
   return `, but ${to} did not take over: ${leads}`;
 }
 
@@ -150,7 +150,7 @@ export const pauseCommand = (asking: Asking) =>
   askElector(asking, {
     name: 'pause',
     description:
-      'Keeps an elector out of all elections until "herald resume", even if it is restarted. If it leads, the next in line ' +
+      'Keeps an elector out of all elections until "herald resume", even if it is restarted. If it leads, the first standby ' +
       'takes over at once. Needs the certificate of an operator.',
     format: formatPaused,
     isDone: (status) => namesakesIn(status).length === 0,
@@ -160,7 +160,7 @@ export const resumeCommand = (asking: Asking) =>
   askElector(asking, {
     name: 'resume',
     description:
-      'Ends the pause of an elector, which is then the last in line. Needs the certificate of an operator.',
+      'Ends the pause of an elector, which is then the last standby. Needs the certificate of an operator.',
     format: ({ electorId }) => `${electorId} is not paused: it stands for election\n`,
     isDone: () => true,
   });

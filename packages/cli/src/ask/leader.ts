@@ -36,7 +36,7 @@ export const leaderCommand = (asking: Asking) =>
         flag: '--max-age <duration>',
         schema: durationMs({}),
         optional: true,
-        description: 'Reject older news',
+        description: 'Reject a leader record that is older than this',
       },
       timeoutMs: timeout('5s'),
       json,

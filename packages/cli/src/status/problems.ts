@@ -125,7 +125,7 @@ function remedyOfVacancy(
     return `bring back its electors, or start another: herald elector --election ${election}=HOST:PORT`;
   }
   if (standings.some(({ state }) => state === 'waiting')) {
-    return 'wait: the next in line takes over when the lease of the last leader ends, usually within 3 s';
+    return 'wait: a standby takes over when the lease of the last leader ends, usually within 3 s';
   }
   const paused = standings.filter(({ state }) => state === 'paused');
   const [first] = paused;
@@ -301,7 +301,7 @@ function withoutSuccessor(state: ClusterState): readonly Problem[] {
       : isMendable
         ? 'bring back the electors that are in trouble or do not answer'
         : `start another elector beside another replica: herald elector --election ${first}=HOST:PORT`;
-  const problem = `nobody would take over from the leader of ${listNames(lonely)}: no elector stands in line`;
+  const problem = `nobody would take over from the leader of ${listNames(lonely)}: no elector is on standby`;
   return [{ problem, remedy }];
 }
 

@@ -147,7 +147,7 @@ function formatCandidacy({ place, state, trouble }: CandidacyState, { tone }: Sc
     case 'leading':
       return `${tone('leading', 'good')}${hint}`;
     case 'waiting':
-      return `waiting${place < 2 ? '' : place === 2 ? ', next in line' : `, place ${place}`}${hint}`;
+      return `standby${place < 2 ? '' : place === 2 ? ', next to lead' : `, place ${place}`}${hint}`;
     case 'refusing':
       return tone(state, 'bad');
     case 'joining':

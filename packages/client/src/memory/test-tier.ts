@@ -20,17 +20,18 @@ import type { Clock } from '../clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 export interface TestTierOptions {
+  /** Name of the election. */
   readonly election: string;
   /** How many nodes there are, at `node-1.test:7400` and so on; 3 unless given. */
   readonly nodes?: number;
-  /** The platform's unless given; a `VirtualClock` for tests that wait for nothing. */
+  /** Default: the system's clock. Pass a `VirtualClock` to control the time. */
   readonly clock?: Clock;
 }
 
 export interface TestLeader {
   /** `host:port` of the service that leads. */
   readonly address: string;
-  /** Its name; made from the epoch unless given. */
+  /** Its id. Default: derived from the epoch. */
   readonly id?: string;
   readonly metadata?: Readonly<Record<string, string>>;
   /** For how long it is valid without a renewal, in milliseconds; an hour unless given. */
@@ -94,7 +95,7 @@ export class TestTier {
     return epoch;
   }
 
-  /** The leader resigns or dies, and nobody follows. All nodes know it at once. */
+  /** Removes the leader without a successor. All nodes know it at once. */
   vacate(): void {
     this.#depose();
     this.#version = { ...this.#version, sequence: this.#version.sequence + 1n, renewal: 0 };

@@ -88,8 +88,8 @@ test('lists: one value alone, a set, and a text with commas', () => {
   assert.deepEqual(results(take, 'a', ['a'], new Set(['a']), 'a,'), Array(4).fill(['a']));
   assert.deepEqual(results(take, 'a, b', ['a,b'], ['a', 'b']), Array(3).fill(['a', 'b']));
   assert.deepEqual(results(take, [], 'a,b,c,d', ['a', {}], {}, ''), [
-    'x: must be 1 to 3 in number, got 0',
-    'x: must be 1 to 3 in number, got 4',
+    'x: must have 1 to 3 entries, got 0',
+    'x: must have 1 to 3 entries, got 4',
     'x[1]: must be text, got an object',
     'x: must be text, got an object',
     'x: must not be empty',

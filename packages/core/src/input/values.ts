@@ -150,7 +150,7 @@ export function takeList<Item>(
   if (items.length < min || items.length > max) {
     const range =
       max === Infinity ? `${min} or more` : min === 0 ? `at most ${max}` : `${min} to ${max}`;
-    throw new InvalidValueError(field, `must be ${range} in number, got ${items.length}`);
+    throw new InvalidValueError(field, `must have ${range} entries, got ${items.length}`);
   }
   const isOne = !isList && items.length === 1;
   return items.map((item, index) => takeItem(item, isOne ? field : `${field}[${index}]`));

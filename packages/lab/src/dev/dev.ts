@@ -57,7 +57,7 @@ const options = defineOptions({
     flag: '--ttl <duration>',
     schema: durationMs({ minMs: 1_000, maxMs: 60_000 }),
     default: `${labDefaults.ttlSeconds}s`,
-    description: 'Lease of the leader, in whole seconds: it decides when a whole machine is gone',
+    description: 'Lease time in whole seconds: a leader whose machine fails is replaced after it',
   },
   etcd: etcdOption,
   insecure: {

@@ -19,7 +19,7 @@ export function withLogOptions(command: Command): Command {
       env: 'HERALD_LOG_LEVEL',
       schema: oneOf(logLevels),
       default: command.service?.level ?? 'info',
-      description: `Least severe lines to log: ${logLevels.join(', ')}`,
+      description: `Lowest level to log: ${logLevels.join(', ')}`,
       group: 'Log',
     },
     logFormat: {
@@ -27,7 +27,7 @@ export function withLogOptions(command: Command): Command {
       env: 'HERALD_LOG_FORMAT',
       schema: oneOf(logFormats),
       default: 'auto',
-      description: 'json, text for people, or auto: text on a terminal outside of containers',
+      description: 'json, text, or auto: text on a terminal outside of containers',
       group: 'Log',
     },
   });

@@ -33,7 +33,7 @@ export class RecordSigner {
   }
 
   /**
-   * From now on signs with this key. All who are to believe the records must trust it before.
+   * Signs with this key from now on. All members and clients must already trust it.
    *
    * @throws WireError when it is no such key; the one before stays.
    */

@@ -33,7 +33,7 @@ export class TlsKeeper {
     this.#checked = checkTlsMaterial(material, nowMs());
   }
 
-  /** Who we are, by our own certificate. Its cluster is the one whose members we talk to. */
+  /** The identity in this process's certificate. Only members of the same cluster are accepted. */
   get identity(): PeerIdentity {
     return this.#checked.identity;
   }

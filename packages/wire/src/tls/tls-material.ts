@@ -15,9 +15,9 @@ import type { PeerIdentity } from './peer-identity.ts';
 
 /** What one end shows and trusts, as PEM texts. */
 export interface TlsMaterial {
-  /** Certificates of the authorities whose word counts; several while one replaces another. */
+  /** Certificates of the trusted CAs; several during a rotation. */
   readonly ca: string;
-  /** The own certificate, and those between it and an authority, if there are any. */
+  /** This process's certificate, followed by any intermediate certificates. */
   readonly cert: string;
   /** The private key of `cert`, without a passphrase. */
   readonly key: string;

@@ -14,7 +14,7 @@ export function createMeter(registry: Registry): Meter {
   const registers = [registry];
   const renewals = new Histogram({
     name: 'herald_elector_renewal_duration_seconds',
-    help: 'From asking etcd for a renewal of the lease to its confirmation, or to its failure',
+    help: 'Duration of lease renewals in etcd, including failed ones',
     labelNames: ['election', 'outcome'],
     buckets: durationBucketsSeconds,
     registers,
@@ -53,13 +53,11 @@ export function exposeCandidacies(registry: Registry, candidacies: readonly Cand
   show('leading', '1 while this elector leads, by its own deadline', (each) =>
     Number(each.isLeader()),
   );
-  show('waiting', '1 while this elector stands in line', (each) =>
-    Number(each.state === 'waiting'),
-  );
+  show('waiting', '1 while this elector is on standby', (each) => Number(each.state === 'waiting'));
   show('paused', '1 while this elector is paused by an operator', (each) =>
     Number(each.state === 'paused'),
   );
-  show('trouble', '1 while something is wrong; "herald status" says what', (each) =>
+  show('trouble', '1 while this elector has a problem; "herald status" shows it', (each) =>
     Number(each.trouble !== ''),
   );
 }
@@ -81,7 +79,7 @@ export function exposeJobs(registry: Registry, candidacies: readonly Candidacy[]
   });
   new Counter({
     name: 'herald_job_runs_total',
-    help: 'Runs of jobs that ended while this elector led; cut-off: whoever ran it had died, or led no more',
+    help: 'Runs of jobs that ended while this elector led; cut-off: its elector crashed or lost the leadership',
     labelNames: ['election', 'result'],
     registers: [registry],
     collect() {
@@ -102,7 +100,7 @@ export function exposeHistory(
 ): void {
   new Gauge({
     name: 'herald_elector_history_lost',
-    help: '1 while this elector stands in no line, since etcd lost its history',
+    help: '1 while this elector stays out of all elections because etcd lost its history',
     registers: [registry],
     collect() {
       this.set(Number(history.refusal !== undefined));

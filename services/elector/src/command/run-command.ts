@@ -152,7 +152,7 @@ export const runCommand = defineCommand({
     // On a terminal it would look as if nothing happened.
     if (process.stderr.isTTY) {
       const when = schedule === undefined ? 'it leads' : `it is due (${schedule}) and leads`;
-      context.note(`herald run: in line for ${election}; the command starts when ${when}\n`);
+      context.note(`herald run: on standby for ${election}; the command starts when ${when}\n`);
     }
     if (schedule === undefined) return runner.run(elector, signal);
     const work = (run: DueRun): Promise<void> => runner.runDue(elector, run);

@@ -53,8 +53,8 @@ export class LeaderGuard {
   }
 
   /**
-   * Undefined when a call may begin now, else why not: hand it to `notLeaderStatus` to refuse a gRPC call, or
-   * put it into an answer of the server's own protocol. Waits for nothing.
+   * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it
+   * in the server's own protocol. Does not block.
    *
    * @param caller What the caller knows. Default: nothing; then only this elector's own standing counts.
    * @throws InvalidValueError when the caller's election is no name; ElectorError `INVALID_ARGUMENT` when its lineage and
@@ -70,8 +70,8 @@ export class LeaderGuard {
   }
 
   /**
-   * What to refuse a call with that did not run, e.g. when a fence refused its write. Has the newest leader that is known, or
-   * when to ask again.
+   * The refusal for a call that did not run, for example because a fence rejected its write. It names the newest known
+   * leader, or when to retry.
    */
   refusal(caller?: CallerLike): NotLeader {
     // A caller that means another election gets the leader of that one, as far as the tier knows.
@@ -82,10 +82,7 @@ export class LeaderGuard {
     return { election, known: best.carried, retryAfterMs: waitMs === 0 ? undefined : waitMs };
   }
 
-  /**
-   * The leadership that goes on now, for a handler that begins: write with its token, and stop when its signal
-   * aborts. Undefined when there is none.
-   */
+  /** The current leadership, or undefined. A handler writes with its token, and stops when its signal aborts. */
   leadership(): Leadership | undefined {
     return this.#candidacy.currentLeadership();
   }

@@ -35,13 +35,13 @@ export class LeaderMeter {
     const shared = { labelNames: ['kind'], registers: [registry] };
     this.#hops = new Histogram({
       name: 'herald_news_hops',
-      help: 'Links that news of a leader had crossed when this member learnt it',
+      help: 'Hops that leader records took to reach this member',
       buckets: hopsBuckets,
       ...shared,
     });
     this.#age = new Histogram({
       name: 'herald_news_age_seconds',
-      help: 'Age of news of a leader when this member learnt it',
+      help: 'Age of leader records on arrival at this member',
       buckets: ageBucketsSeconds,
       ...shared,
     });
@@ -91,12 +91,12 @@ export class LeaderMeter {
     });
     addGauge(
       'valid_seconds',
-      'For how long the leader known can still lead; 0: none is known',
+      'Remaining validity of the leader record; 0 if no leader is known',
       (held) => {
         return validForMs(held, member.nowMs()) / 1_000;
       },
     );
-    addGauge('news_age_seconds', 'How long ago the last news of the leader was issued', (held) => {
+    addGauge('news_age_seconds', 'Age of the latest leader record', (held) => {
       return ageMs(held, member.nowMs()) / 1_000;
     });
 

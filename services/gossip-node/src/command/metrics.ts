@@ -27,7 +27,7 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
   });
   new Gauge({
     name: 'herald_links',
-    help: 'Links to other members, by who dialled',
+    help: 'Links to other members, by direction',
     labelNames: ['direction'],
     registers,
     collect() {
@@ -46,7 +46,7 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
   });
   new Gauge({
     name: 'herald_watches',
-    help: 'Elections that clients follow here, each one counted',
+    help: 'Open client watches, one for each client and election',
     registers,
     collect() {
       this.set(member.stats().watchers);
@@ -63,21 +63,31 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
       read(member.stats()),
     );
   };
-  addCounter('frames', 'Frames on links', 'direction', ({ framesReceived, framesSent }) => ({
-    received: framesReceived,
-    sent: framesSent,
-  }));
-  addCounter('frame_bytes', 'Bytes of these frames, before HTTP/2', 'direction', (stats) => ({
-    received: stats.bytesReceived,
-    sent: stats.bytesSent,
-  }));
-  addCounter('frames_refused', 'Frames that could not be used', 'reason', (stats) => ({
+  addCounter(
+    'frames',
+    'Gossip frames sent and received',
+    'direction',
+    ({ framesReceived, framesSent }) => ({
+      received: framesReceived,
+      sent: framesSent,
+    }),
+  );
+  addCounter(
+    'frame_bytes',
+    'Bytes of gossip frames, without HTTP/2 overhead',
+    'direction',
+    (stats) => ({
+      received: stats.bytesReceived,
+      sent: stats.bytesSent,
+    }),
+  );
+  addCounter('frames_refused', 'Gossip frames that were rejected', 'reason', (stats) => ({
     malformed: stats.framesMalformed,
     unknown: stats.framesUnknown,
   }));
   addCounter(
     'turned_away',
-    'Connections and calls without the right certificate',
+    'Connections and calls rejected for a missing or wrong certificate',
     'reason',
     (stats) => {
       return stats.certificateRefusals;
@@ -85,7 +95,7 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
   );
   addCounter(
     'records_refused',
-    'News of leaders that no trusted key has signed',
+    'Leader records rejected because no trusted key has signed them',
     'reason',
     (stats) => {
       return stats.recordsRefused;
@@ -93,7 +103,7 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
   );
   addCounter(
     'peers_limited',
-    'Connections and links refused or closed because a peer asked too much',
+    'Connections and links refused or closed because a peer exceeded a limit',
     'what',
     (stats) => ({
       connections: stats.connectionsRefused,

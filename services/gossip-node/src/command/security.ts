@@ -71,7 +71,7 @@ function createFileReport(
 function exposeKeys(registry: Registry, { signer, trust }: KeyFiles, tls: TlsKeeper): void {
   new Gauge({
     name: 'herald_certificate_expiry_timestamp_seconds',
-    help: 'When the certificate in use ends, in seconds since 1970',
+    help: 'When the certificate in use expires, in seconds since 1970',
     registers: [registry],
     collect() {
       this.set(tls.expiresAtMs / 1_000);
@@ -89,7 +89,7 @@ function exposeKeys(registry: Registry, { signer, trust }: KeyFiles, tls: TlsKee
       },
     });
   };
-  addGauge('trusted_key', '1 for each key whose records are believed', () => trust?.keyIds ?? []);
+  addGauge('trusted_key', '1 for each trusted signing key', () => trust?.keyIds ?? []);
   if (signer !== undefined) {
     addGauge('signing_key', '1 for the key that records are signed with', () => [signer.keyId]);
   }
