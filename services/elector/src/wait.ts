@@ -36,6 +36,17 @@ export class Changes {
   }
 }
 
+/** Lets calls that share state take turns, in the order in which they were made. */
+export class Turns {
+  #last: Promise<unknown> = Promise.resolve();
+
+  take<T>(act: () => Promise<T>): Promise<T> {
+    const acting = this.#last.then(act);
+    this.#last = acting.catch(() => undefined);
+    return acting;
+  }
+}
+
 interface Deferred {
   readonly promise: Promise<void>;
   readonly resolve: () => void;

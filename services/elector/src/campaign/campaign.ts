@@ -13,8 +13,8 @@ import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
 import type { Gossip } from '../gossip.ts';
-import { Changes } from '../wait.ts';
-import { candidateKey, formatProposal, toLeader } from './candidate.ts';
+import { Changes, Turns } from '../wait.ts';
+import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 import type { ElectionView } from './decide.ts';
 import { DuplicateDetector } from './duplicate.ts';
@@ -63,9 +63,14 @@ export class Campaign {
   #isStopped = false;
   #isHealthy: boolean;
   #profile: Profile;
-  /** The value that its key has to have, and the one that it has. */
+  /** The value that its key has to have. */
   #value: string;
-  #writtenValue = '';
+  /** The value that its key had at that revision. Only what etcd holds is published. */
+  #stored = { value: '', revision: 0n };
+  /** Whom the version of its ticket names. */
+  #named: Leader;
+  readonly #writes = new Turns();
+  #isRepairing = false;
   /** Stays after its end until its key was given back, or etcd did not answer. */
   #ticket: Ticket | undefined;
   /** The last key that a ticket had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
@@ -86,6 +91,7 @@ export class Campaign {
     this.publisher = new Publisher(election, profile, options);
     this.#profile = profile;
     this.#value = formatProposal(profile);
+    this.#named = toLeader(profile);
     this.#cache = cache;
     this.#options = options;
     this.#loop = loop;
@@ -150,7 +156,7 @@ export class Campaign {
   async proclaim(profile: Profile): Promise<void> {
     this.#profile = profile;
     this.#value = formatProposal(profile);
-    await this.writeProfile();
+    await this.#writeProfile();
   }
 
   /** Applies a pause, and its end. */
@@ -187,6 +193,7 @@ export class Campaign {
 
   /** Begins a ticket on the lease. @returns the key to create, which may be there already */
   startTicket(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
+    if (this.#ticket === undefined) this.#named = toLeader(this.#profile);
     this.#ticket ??= new Ticket(lease, this.#onEnd);
     return { key: this.#keyOn(lease), leaseId: lease.id, value: this.#value };
   }
@@ -201,22 +208,19 @@ export class Campaign {
     return this.#lastKey?.lease !== ticket.lease || createRevision > this.#lastKey.epoch;
   }
 
-  /** The first read that shows its key gives its ticket an epoch. */
+  /** The first read that shows its key gives its ticket an epoch. Later ones show what the key holds. */
   findOwnKey({ candidates, lineage }: ElectionView): void {
     const { ticket } = this;
-    const { clock, history } = this.#options;
+    const { clock } = this.#options;
     this.#duplicates.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());
-    if (ticket?.phase !== 'entering') return;
+    if (ticket === undefined) return;
     const key = candidates.find(
       (each) => each.leaseId === ticket.lease.id && this.isOfTicket(each),
     );
     if (key === undefined) return;
-    ticket.enter(lineage, key);
-    this.#lastKey = { lease: ticket.lease, epoch: key.createRevision };
-    this.#writtenValue = key.value;
-    this.#changes.notify();
-    const saving = history.remember(ticket.epoch);
-    if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));
+    if (ticket.phase === 'entering') this.#enter(ticket, lineage, key);
+    this.#noteStored(ticket, key.value, key.modRevision);
+    this.repairProfile();
   }
 
   /** Its key is the lowest. So it leads, unless its lease has run out or its epoch is not saved yet. */
@@ -232,28 +236,14 @@ export class Campaign {
   publishRenewal(): void {
     const ticket = this.#ticket;
     if (ticket?.isLeading() !== true) return;
-    this.publisher.renew(ticket.version, toLeader(this.#profile), ticket.lease.validityMs());
+    this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
 
-  /**
-   * Writes its profile into its key, if there is one that does not hold it yet.
-   *
-   * @throws ElectorError when etcd does not take it
-   */
-  async writeProfile(): Promise<void> {
-    const { ticket } = this;
-    const value = this.#value;
-    if (ticket === undefined || ticket.epoch === 0n || value === this.#writtenValue) return;
-    try {
-      ticket.changed(
-        await this.#options.etcd.change(this.#keyOn(ticket.lease), ticket.epoch, value),
-      );
-    } catch (error) {
-      if (isElectorError(error, 'FENCED')) ticket.end('key-lost');
-      throw error;
-    }
-    this.#writtenValue = value;
-    this.publishRenewal();
+  /** Writes its profile again if its key holds something else: a write failed, or one that was given up arrived late. */
+  repairProfile(): void {
+    if (this.#isRepairing || !this.#isProfileDue) return;
+    this.#isRepairing = true;
+    this.#loop.inBackground(this.#writeProfile().finally(() => (this.#isRepairing = false)));
   }
 
   /** Whether its ticket is over, or it leaves for good, and its key has to be given back first. */
@@ -278,6 +268,56 @@ export class Campaign {
     this.#ticket = undefined;
     this.#isStopped = this.#closing.signal.aborted;
     this.#changes.notify();
+  }
+
+  #enter(ticket: Ticket, lineage: number, { createRevision }: EtcdKey): void {
+    ticket.enter(lineage, { createRevision, modRevision: createRevision });
+    this.#stored = { value: '', revision: 0n };
+    this.#lastKey = { lease: ticket.lease, epoch: createRevision };
+    this.#changes.notify();
+    const saving = this.#options.history.remember(createRevision);
+    if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));
+  }
+
+  get #isProfileDue(): boolean {
+    return (this.ticket?.epoch ?? 0n) !== 0n && this.#value !== this.#stored.value;
+  }
+
+  /**
+   * Writes its latest profile into its key, if there is one that does not hold it yet. Writes take turns, because etcd may
+   * apply concurrent ones in any order.
+   *
+   * @throws ElectorError when etcd does not take it
+   */
+  #writeProfile(): Promise<void> {
+    return this.#writes.take(async () => {
+      const { ticket } = this;
+      const value = this.#value;
+      if (ticket === undefined || !this.#isProfileDue) return;
+      try {
+        const revision = await this.#options.etcd.change(
+          this.#keyOn(ticket.lease),
+          ticket.epoch,
+          value,
+        );
+        if (ticket !== this.ticket) return;
+        this.#noteStored(ticket, value, revision);
+      } catch (error) {
+        if (isElectorError(error, 'FENCED')) ticket.end('key-lost');
+        throw error;
+      }
+      this.publishRenewal();
+    });
+  }
+
+  #noteStored(ticket: Ticket, value: string, revision: bigint): void {
+    if (revision <= this.#stored.revision) return;
+    this.#stored = { value, revision };
+    const { kind, leader } = readProposal(value, ticket.lease.id);
+    // What others have written into its key is not signed: the next renewal replaces it.
+    if (kind === 'foreign' || leader.id !== this.#profile.id) return;
+    this.#named = leader;
+    ticket.changed(revision);
   }
 
   /** If the folder cannot be written, it leads all the same, and the log says so. */

@@ -219,7 +219,7 @@ export class ControlLoop implements LoopHandle {
     await clock.inSlices(leading, (campaign) => {
       campaign.publishRenewal();
     });
-    if (isRenewed) for (const campaign of this.#all) await campaign.writeProfile();
+    if (isRenewed) for (const campaign of this.#all) campaign.repairProfile();
     if (renewal.status === 'rejected') throw renewal.reason;
   }
 

@@ -7,6 +7,7 @@ import type { Logger } from '@herald/program/log';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
+import { Turns } from '../wait.ts';
 
 export interface PauseKeyOptions {
   /** What all keys of the cluster lie under. */
@@ -20,6 +21,7 @@ export interface PauseKeyOptions {
 export class PauseKey {
   readonly #options: PauseKeyOptions;
   readonly #key: string;
+  readonly #writes = new Turns();
   #isSet = false;
 
   constructor(options: PauseKeyOptions) {
@@ -39,12 +41,16 @@ export class PauseKey {
   }
 
   /**
-   * Can be repeated.
+   * Can be repeated. Of concurrent calls the last one counts, here and in etcd.
    *
    * @param by The operator, for the log.
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it
    */
-  async write(isSet: boolean, by?: string): Promise<void> {
+  write(isSet: boolean, by?: string): Promise<void> {
+    return this.#writes.take(() => this.#write(isSet, by));
+  }
+
+  async #write(isSet: boolean, by?: string): Promise<void> {
     const { etcd, history } = this.#options;
     try {
       const { mark } = history;
