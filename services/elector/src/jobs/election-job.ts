@@ -1,9 +1,10 @@
 /** The job of one election, as its candidacy holds it: at most one schedule at a time. */
 import { describeTrouble, invalidArgument } from '../errors.ts';
+import { Turns } from '../wait.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { Job } from './job.ts';
-import type { DueRun, EndedRun, Interlock } from './job.ts';
+import type { DueRun, EndedRun, JobState } from './job.ts';
 import { runOnce } from './run-once.ts';
 import type { OnceOptions } from './run-once.ts';
 import { Schedule } from './schedule.ts';
@@ -24,7 +25,10 @@ export interface ScheduleOptions {
 
 export class ElectionJob {
   readonly #context: JobContext;
-  readonly #interlock: Interlock = { isBusy: false, isEnding: false };
+  readonly #state: JobState = { isBusy: false, stepDowns: 0, begun: undefined, end: undefined };
+  /** A schedule waits for the last run of the one before it. */
+  readonly #schedules = new Turns();
+  #ended: AbortSignal | undefined;
   #job: Job | undefined;
 
   constructor(context: JobContext) {
@@ -38,7 +42,7 @@ export class ElectionJob {
 
   /** Whether a run goes on, or is about to begin. */
   get isBusy(): boolean {
-    return this.#interlock.isBusy;
+    return this.#state.isBusy;
   }
 
   /**
@@ -48,7 +52,8 @@ export class ElectionJob {
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions): void {
     const { clock, election, history, id, leadership, random } = this.#context;
-    if (this.#job !== undefined) throw invalidArgument('schedule', `${election} has one already`);
+    if (this.#job !== undefined && this.#ended?.aborted !== true)
+      throw invalidArgument('schedule', `${election} has one already`);
     const { retry = false, signal = new AbortController().signal, since, timezone } = options;
     const logger = this.#context.logger.child({ election });
     const onEnd = ({ attempt, by, detail, dueMs, result }: EndedRun): void => {
@@ -63,7 +68,7 @@ export class ElectionJob {
         logger,
         onEnd,
         random,
-        interlock: this.#interlock,
+        state: this.#state,
         retry,
         schedule: parseSchedule(when, timezone),
         store: new EtcdJobStore(this.#context),
@@ -77,28 +82,29 @@ export class ElectionJob {
       { ms: since?.getTime() ?? clock.dayMs(), lineage: history.lineage },
     );
     this.#job = job;
+    this.#ended = signal;
     const over = new AbortController();
     const keepLeading = async (): Promise<void> => {
       for await (const each of leadership({ signal })) await job.lead(each, signal);
       over.abort();
-      this.#job = undefined;
+      if (this.#job === job) this.#job = undefined;
     };
     void job.watch(over.signal);
-    void keepLeading();
+    void this.#schedules.take(keepLeading);
   }
 
   /** Sees to one due time: for a process that ends then. See `runOnce`. */
   runOnce(options: OnceOptions): Promise<void> {
-    return runOnce(this.#context, this.#interlock, options);
+    return runOnce(this.#context, this.#state, options);
   }
 
   /** Lets no run begin until `act` has ended. */
   async holdBack<T>(act: () => Promise<T>): Promise<T> {
-    this.#interlock.isEnding = true;
+    this.#state.stepDowns++;
     try {
       return await act();
     } finally {
-      this.#interlock.isEnding = false;
+      this.#state.stepDowns--;
     }
   }
 }

@@ -30,10 +30,15 @@ export interface DueRun extends Leadership {
   readonly attempt: number;
 }
 
-/** A leadership that is handed over begins no run, and one that has a run under way is not handed over by itself. */
-export interface Interlock {
+/** What the job of an election keeps from one schedule to the next. */
+export interface JobState {
+  /** A run is under way, so the leadership is not handed over by itself. */
   isBusy: boolean;
-  isEnding: boolean;
+  /** Step-downs that are under way. A leadership that is handed over claims no run. */
+  stepDowns: number;
+  /** See `JobLeader`. A schedule that forgot them would take the last run for one that is claimed and not begun. */
+  begun: Run | undefined;
+  end: JobLeader['end'];
 }
 
 export interface JobParts {
@@ -43,7 +48,7 @@ export interface JobParts {
   readonly retry: boolean;
   readonly store: JobStore;
   readonly clock: Clock;
-  readonly interlock: Interlock;
+  readonly state: JobState;
   /** Rejects when it has failed. When its leadership ends before it does, it was cut off. */
   readonly work: (run: DueRun) => Promise<unknown>;
   /** Called once for each run that has ended, also for those of earlier leaders. */
@@ -87,8 +92,6 @@ export class Job {
   /** Where there is no record, due times before this are not made up for; and in which lineage that holds. */
   #sinceMs: number;
   #lineage: number;
-  #begun: Run | undefined;
-  #end: JobLeader['end'];
 
   /** @param since Where there is no record, due times before this are not made up for. */
   constructor(options: JobParts, since: { readonly ms: number; readonly lineage: number }) {
@@ -135,7 +138,7 @@ export class Job {
 
   /** Begins what is due, one run after the other, until the leadership ends or `signal` aborts. */
   async lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
-    const { clock, random, interlock } = this.#options;
+    const { clock, random, state } = this.#options;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     const over = AbortSignal.any([signal, leadership.signal]);
     this.#open = [];
@@ -146,7 +149,8 @@ export class Job {
     this.#lineage = lineage;
     while (!over.aborted && leadership.isLeader()) {
       try {
-        const untilMs = (await this.catchUp(leadership)) ?? clock.dayMs() + pace.successorPollMs;
+        const untilMs =
+          (await this.catchUp(leadership, signal)) ?? clock.dayMs() + pace.successorPollMs;
         backoff.reset();
         this.#trouble.clear();
         await this.#untilDue(untilMs, over);
@@ -156,7 +160,7 @@ export class Job {
         await clock.sleep(backoff.nextMs(), over);
       }
     }
-    interlock.isBusy = false;
+    state.isBusy = false;
     this.#isLeading = false;
     this.#trouble.clear();
   }
@@ -164,11 +168,12 @@ export class Job {
   /**
    * Does all that there is to do at this moment, runs included.
    *
+   * @param signal No run is claimed after it has aborted.
    * @returns when the next run is due; undefined: the leadership is over, or about to be
    * @throws ElectorError when etcd does not answer; `JOB_REFUSED` when its record cannot be continued
    */
-  async catchUp(leadership: Leadership): Promise<number | undefined> {
-    const { clock, election, logger, interlock, store } = this.#options;
+  async catchUp(leadership: Leadership, signal?: AbortSignal): Promise<number | undefined> {
+    const { clock, election, logger, state, store } = this.#options;
     let held = await store.read();
     while (leadership.isLeader()) {
       this.#update(held.record);
@@ -180,15 +185,15 @@ export class Job {
           break;
         case 'claim':
           // The next leader finds it due, or this one does, if it leads on.
-          if (interlock.isEnding) return undefined;
-          interlock.isBusy = true;
+          if (state.stepDowns > 0 || signal?.aborted === true) return undefined;
+          state.isBusy = true;
           held = await this.#write(step.record, held, leadership);
           break;
         case 'write':
           held = await this.#write(step.record, held, leadership);
           break;
         case 'wait':
-          interlock.isBusy = false;
+          state.isBusy = false;
           this.#sinceMs = nowMs;
           if (step.untilMs < Infinity) {
             logger.info({ due: new Date(step.untilMs) }, 'waiting for the next run');
@@ -227,13 +232,13 @@ export class Job {
   }
 
   async #begin(run: Run, leadership: Leadership): Promise<void> {
-    const { clock, logger, work } = this.#options;
+    const { clock, logger, state, work } = this.#options;
     const { attempt, dueMs } = run;
     const due = new Date(dueMs);
     // This process may have been paused for any time since the run was claimed.
     if (!leadership.isLeader()) return;
-    this.#begun = run;
-    this.#end = undefined;
+    state.begun = run;
+    state.end = undefined;
     logger.info({ due, attempt, epoch: run.epoch }, 'run begins');
     const working = work({ ...leadership, due, attempt }).then(
       (): RunEnd => ({ result: 'ok', detail: '' }),
@@ -241,7 +246,7 @@ export class Job {
     );
     // After the leadership it is no longer awaited, here as on other machines.
     const end = await untilAborted(working, leadership.signal);
-    if (end !== undefined && leadership.isLeader()) this.#end = { ...end, atMs: clock.dayMs() };
+    if (end !== undefined && leadership.isLeader()) state.end = { ...end, atMs: clock.dayMs() };
   }
 
   /** Keeps the record, and reports each run that has ended since the last one. */
@@ -259,8 +264,15 @@ export class Job {
   }
 
   #self({ token }: Leadership): JobLeader {
-    const { id, retry, schedule } = this.#options;
-    const [begun, end, sinceMs] = [this.#begun, this.#end, this.#sinceMs];
-    return { id, retry, schedule, token, begun, end, sinceMs };
+    const { id, retry, schedule, state } = this.#options;
+    return {
+      id,
+      retry,
+      schedule,
+      token,
+      begun: state.begun,
+      end: state.end,
+      sinceMs: this.#sinceMs,
+    };
   }
 }

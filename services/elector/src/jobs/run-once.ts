@@ -8,7 +8,7 @@ import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
 import { EtcdJobStore, readHeldJob } from './etcd-job-store.ts';
 import { Job, futureRunError } from './job.ts';
-import type { DueRun, EndedRun, Interlock } from './job.ts';
+import type { DueRun, EndedRun, JobState } from './job.ts';
 import type { JobContext } from './job-context.ts';
 import type { JobRecord } from './record.ts';
 import type { Schedule } from './schedule.ts';
@@ -58,7 +58,7 @@ function isBegun(
  */
 export async function runOnce(
   context: JobContext,
-  interlock: Interlock,
+  state: JobState,
   options: OnceOptions,
 ): Promise<void> {
   const { onEnd, schedule, signal, startedMs, waitMs, work } = options;
@@ -77,7 +77,7 @@ export async function runOnce(
       onEnd,
       random,
       retry: false,
-      interlock,
+      state,
       store,
       schedule: schedule.at(startedMs),
       work: async (run) => {
