@@ -40,6 +40,12 @@ export interface ElectionChange {
   readonly after: readonly CandidateKey[];
 }
 
+/** What was left of a lease. As a leader's deadline, it counts from the request: the answer may have been late. */
+export interface DatedLife extends LeaseLife {
+  readonly askedAtMs: number;
+  readonly termAgeMs: number;
+}
+
 export class ElectionReader {
   readonly cache: ElectionCache;
   readonly #elections: readonly ElectionName[];
@@ -56,7 +62,7 @@ export class ElectionReader {
   /** After a search that found nothing to read, the next one waits until then. */
   #searchAtMs = 0;
   readonly #searchBackoff: Backoff;
-  readonly #lives = new Map<bigint, Promise<LeaseLife>>();
+  readonly #lives = new Map<bigint, Promise<DatedLife>>();
   /** etcd's raft term, and since when the reads show it. */
   #term = { raftTerm: '', sinceMs: 0 };
 
@@ -160,15 +166,19 @@ export class ElectionReader {
    *
    * @throws ElectorError
    */
-  async lifeOf(leaseId: bigint): Promise<LeaseLife & { readonly termAgeMs: number }> {
+  lifeOf(leaseId: bigint): Promise<DatedLife> {
+    const asking =
+      this.#lives.get(leaseId) ?? this.#askLife(leaseId).finally(() => this.#lives.delete(leaseId));
+    this.#lives.set(leaseId, asking);
+    return asking;
+  }
+
+  async #askLife(leaseId: bigint): Promise<DatedLife> {
     const { clock, etcd } = this.#options;
-    const reading =
-      this.#lives.get(leaseId) ??
-      etcd.life(leaseId, this.#limits).finally(() => this.#lives.delete(leaseId));
-    this.#lives.set(leaseId, reading);
-    const life = await reading;
-    const isOfTerm = life.raftTerm === this.#term.raftTerm;
-    return { ...life, termAgeMs: isOfTerm ? clock.nowMs() - this.#term.sinceMs : 0 };
+    const askedAtMs = clock.nowMs();
+    const life = await etcd.life(leaseId, this.#limits);
+    const { raftTerm, sinceMs } = this.#term;
+    return { ...life, askedAtMs, termAgeMs: life.raftTerm === raftTerm ? askedAtMs - sinceMs : 0 };
   }
 
   async #read(): Promise<ElectionsRead> {

@@ -126,9 +126,10 @@ export class Reconciler {
     const life = await this.#reader.lifeOf(leader.leaseId);
     // Its own record may have arrived meanwhile.
     if (this.#view === undefined || silentInMs(this.#situation(this.#view)) > 0) return;
-    const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs);
+    const ageMs = this.#options.clock.nowMs() - life.askedAtMs;
+    const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs) - ageMs;
     const [first] = this.#campaign.candidates;
-    if (validityMs === 0 || first?.createRevision !== leader.createRevision) return;
+    if (validityMs < 1 || first?.createRevision !== leader.createRevision) return;
     const version = versionOf(this.#view, leader);
     this.#campaign.publisher.renew(version, leader.proposal.leader, validityMs);
   }
