@@ -1,5 +1,10 @@
 /** The core by the thousand under virtual time. */
+export { BrokenPromise } from './checks/broken-promise.ts';
+export type { PromiseCode } from './checks/broken-promise.ts';
 export { EventQueue } from './event-queue.ts';
+export type { GuestScenario } from './guest-scenario.ts';
 export { lan } from './latency.ts';
+export { runSimulator } from './program.ts';
+export { playGuest, verdictOf } from './run.ts';
 export { Simulation } from './simulation.ts';
 export { simulatedRecord } from './records.ts';

@@ -1,79 +1,140 @@
 /** `npm run sim`: plays scenarios and says whether the promises held. */
-import { counted } from '@herald/core';
-import { defineCommand, durationMs, heraldVersion, oneOf, wholeNumber } from '@herald/program';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { counted, messageOf } from '@herald/core';
+import {
+  defineCommand,
+  durationMs,
+  heraldVersion,
+  oneOf,
+  ProcessError,
+  runCommandLine,
+  text,
+  wholeNumber,
+} from '@herald/program';
 import type { ProgramDefinition } from '@herald/program';
-import { play, verdictOf } from './run.ts';
+import type { GuestScenario } from './guest-scenario.ts';
+import { reportOf } from './json-report.ts';
+import { play, playGuest, verdictOf } from './run.ts';
 import type { SimulationResult } from './run.ts';
 import { scenarioNames, scenarios } from './scenarios/index.ts';
+import type { ScenarioName } from './scenarios/index.ts';
 
-const summaries = scenarioNames.map((name) => `${name}: ${scenarios[name].summary}.`);
+type Guests = Readonly<Record<string, GuestScenario>>;
 
-const command = defineCommand({
-  name: '',
-  description:
-    'Plays a scenario under virtual time, and checks the promises after each step. The same seed gives the same run. ' +
-    `${summaries.join(' ')} Exit code 1: a promise was broken.`,
-  options: {
-    scenario: {
-      flag: '--scenario <name>',
-      schema: oneOf(scenarioNames),
-      default: 'calm',
-      description: 'What happens',
+/** Signals end it at once: a run keeps its thread busy, and leaves nothing behind. @returns the exit code */
+export function runSimulator(guests: Guests): Promise<number> {
+  return runCommandLine(programWith(guests), {
+    argv: process.argv.slice(2),
+    env: process.env,
+    print: (line) => process.stdout.write(line),
+    note: (line) => process.stderr.write(line),
+    signal: new AbortController().signal,
+  });
+}
+
+export function programWith(guests: Guests): ProgramDefinition {
+  const summaries = Object.entries({ ...scenarios, ...guests }).map(
+    ([name, { summary }]) => `${name}: ${summary}.`,
+  );
+  const command = defineCommand({
+    name: '',
+    description:
+      'Plays a scenario under virtual time, and checks the promises after each step. The same seed gives the same run. ' +
+      `${summaries.join(' ')} Exit code 1: a promise was broken.`,
+    options: {
+      scenario: {
+        flag: '--scenario <name>',
+        schema: oneOf([...scenarioNames, ...Object.keys(guests)]),
+        default: 'calm',
+        description: 'What happens',
+      },
+      nodes: {
+        flag: '--nodes <count>',
+        schema: wholeNumber({ max: 20_000 }),
+        optional: true,
+        description: 'Beside three electors; default: 500, in a soak 100',
+      },
+      first: {
+        flag: '--seed <number>',
+        schema: wholeNumber({ min: 0, max: 2 ** 31 - 1 }),
+        default: '1',
+        description: 'Decides everything that is left to chance',
+      },
+      seeds: {
+        flag: '--seeds <count>',
+        schema: wholeNumber({ max: 100_000 }),
+        default: '1',
+        description: 'Play so many, from --seed on',
+      },
+      soak: {
+        flag: '--soak <duration>',
+        schema: durationMs({ minMs: 1_000 }),
+        optional: true,
+        description:
+          'A new seed each, until the time is up: of random scenarios of the gossip, or of the electors',
+      },
+      json: {
+        flag: '--json <file>',
+        schema: text(),
+        optional: true,
+        description: 'Write the figures there: an object for one run, an array for several',
+      },
     },
-    nodes: {
-      flag: '--nodes <count>',
-      schema: wholeNumber({ max: 20_000 }),
-      optional: true,
-      description: 'Beside three electors; default: 500, in a soak 100',
-    },
-    first: {
-      flag: '--seed <number>',
-      schema: wholeNumber({ min: 0, max: 2 ** 31 - 1 }),
-      default: '1',
-      description: 'Decides everything that is left to chance',
-    },
-    seeds: {
-      flag: '--seeds <count>',
-      schema: wholeNumber({ max: 100_000 }),
-      default: '1',
-      description: 'Play so many, from --seed on',
-    },
-    soak: {
-      flag: '--soak <duration>',
-      schema: durationMs({ minMs: 1_000 }),
-      optional: true,
-      description: 'Random scenarios, a new seed each, until the time is up',
-    },
-  },
-  run: ({ options: { scenario, nodes, first, seeds, soak }, print }) => {
-    const outcomes: SimulationResult[] = [];
-    const untilMs = performance.now() + (soak ?? 0);
-    const goesOn = (): boolean =>
-      soak === undefined ? outcomes.length < seeds : performance.now() < untilMs;
-    const isAlone = soak === undefined && seeds === 1;
-    const log = (atMs: number, line: string): void => {
-      if (isAlone) print(`${(atMs / 1000).toFixed(1).padStart(9)} s  ${line}\n`);
-    };
-    for (let seed = first; goesOn(); seed++) {
-      const outcome =
+    run: async ({ options: { scenario, nodes, first, seeds, soak, json }, print }) => {
+      if (json !== undefined) checkWritable(json);
+      const outcomes: SimulationResult[] = [];
+      const untilMs = performance.now() + (soak ?? 0);
+      const goesOn = (): boolean =>
+        soak === undefined ? outcomes.length < seeds : performance.now() < untilMs;
+      const isAlone = soak === undefined && seeds === 1;
+      const tell = (atMs: number, line: string): void => {
+        print(`${(atMs / 1000).toFixed(3).padStart(9)} s  ${line}\n`);
+      };
+      const log = isAlone ? tell : undefined;
+      const guest = guests[scenario];
+      const plan =
         soak === undefined
-          ? play({ scenario, nodes: nodes ?? 500, seed }, { log })
-          : play({ scenario: 'random', nodes: nodes ?? 100, seed }, { log });
-      outcomes.push(outcome);
-      const figures = Object.entries(outcome.figures).map(([name, value]) => {
-        return `${name} ${Number(value.toFixed(2))}`;
-      });
-      print(`seed ${seed}: ${figures.join(', ')}\n${verdictOf(outcome)}\n`);
-    }
-    const broken = outcomes.filter((each) => each.broken !== undefined).length;
-    if (!isAlone) print(`${counted(outcomes.length, 'run')}, ${broken} broken\n`);
-    return Promise.resolve(broken > 0 ? 1 : 0);
-  },
-});
+          ? { scenario: scenario as ScenarioName, nodes: nodes ?? 500 }
+          : { scenario: 'random' as const, nodes: nodes ?? 100 };
+      for (let seed = first; goesOn(); seed++) {
+        const outcome = guest
+          ? await playGuest(scenario, guest, seed, log)
+          : play({ ...plan, seed }, { log });
+        outcomes.push(outcome);
+        const figures = Object.entries(outcome.figures).map(([name, value]) => {
+          return `${name} ${Number(value.toFixed(2))}`;
+        });
+        print(`seed ${seed}: ${figures.join(', ')}\n${verdictOf(outcome)}\n`);
+      }
+      if (json !== undefined) {
+        const reports = outcomes.map(reportOf);
+        writeFileSync(
+          json,
+          `${JSON.stringify(reports.length === 1 ? reports[0] : reports, null, 2)}\n`,
+        );
+      }
+      const broken = outcomes.filter((each) => each.broken !== undefined).length;
+      const hours = outcomes.reduce((sum, each) => sum + each.virtualSeconds, 0) / 3_600;
+      if (!isAlone)
+        print(
+          `${hours.toFixed(1)} h of virtual time\n${counted(outcomes.length, 'run')}, ${broken} broken\n`,
+        );
+      return broken > 0 ? 1 : 0;
+    },
+  });
+  return {
+    name: 'npm run sim --',
+    summary: command.description,
+    version: heraldVersion,
+    commands: [{ name: '', summary: '', load: () => Promise.resolve(command) }],
+  };
+}
 
-export const program: ProgramDefinition = {
-  name: 'npm run sim --',
-  summary: command.description,
-  version: heraldVersion,
-  commands: [{ name: '', summary: '', load: () => Promise.resolve(command) }],
-};
+/** Before an hour is spent on figures that have no place to go. */
+function checkWritable(path: string): void {
+  try {
+    appendFileSync(path, '');
+  } catch (error) {
+    throw new ProcessError('BAD_CONFIGURATION', `--json: ${messageOf(error)}`);
+  }
+}

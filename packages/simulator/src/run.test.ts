@@ -1,13 +1,18 @@
 /** What runs are told as, to people and to machines. */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { runHere } from '@herald/program/testing';
+import { temporaryFolder } from '@herald/testbed';
 import { BrokenPromise } from './checks/broken-promise.ts';
-import { program } from './program.ts';
+import { programWith } from './program.ts';
 import { verdictOf } from './run.ts';
 import type { SimulationResult } from './run.ts';
 import { scenarioNames } from './scenarios/index.ts';
 import { duration, share } from './wording.ts';
+
+const program = programWith({});
 
 const held: SimulationResult = {
   scenario: 'calm',
@@ -17,6 +22,8 @@ const held: SimulationResult = {
   figures: {},
   virtualSeconds: 12.345,
   cpuSeconds: 11.5,
+  wallSeconds: 12,
+  peakMegabytes: 100,
 };
 
 test('a broken run ends with the line that replays it, and shows where an engine threw', () => {
@@ -36,6 +43,35 @@ test('several seeds are played one after the other, with their figures', async (
   assert.match(stdout, /\n2 runs, 0 broken$/);
 });
 
+test('--json writes an object for one run, and an array for several', async () => {
+  await using folder = await temporaryFolder('herald-sim');
+  const file = join(folder.path, 'figures.json');
+  const read = async (...args: string[]): Promise<unknown> => {
+    await runHere(program, ['--nodes', '5', '--json', file, ...args]);
+    return JSON.parse(await readFile(file, 'utf8'));
+  };
+  const { broken, atOnceShare, seed, spreadMs, verdict } = (await read()) as Record<
+    string,
+    unknown
+  >;
+  assert.deepEqual([seed, verdict, broken, atOnceShare], [1, 'held', null, null]);
+  assert.equal(typeof spreadMs, 'number');
+  assert.equal(((await read('--seeds', '2')) as unknown[]).length, 2);
+});
+
+test("a guest's broken run ends with 1, and with the line that replays it", async () => {
+  const play = () => Promise.reject(new BrokenPromise('P1', 'two lead'));
+  const guest = { summary: '', prepare: () => ({ play, figures: () => ({}), nowMs: () => 0 }) };
+  const { exit, stdout } = await runHere(programWith({ guest }), [
+    '--scenario',
+    'guest',
+    '--seed',
+    '7',
+  ]);
+  assert.equal(exit, 1);
+  assert.match(stdout, /P1: two lead\nreplay: npm run sim -- --seed 7 --scenario guest/);
+});
+
 test('help explains each scenario, and bad input is refused by name', async () => {
   const { stdout } = await runHere(program, ['--help']);
   for (const name of scenarioNames) assert.ok(stdout.includes(`${name}:`), name);
@@ -43,6 +79,7 @@ test('help explains each scenario, and bad input is refused by name', async () =
     ['--nodes', '0'],
     ['--scenario', 'storm'],
     ['--soak', '10'],
+    ['--json', '/no/such/folder/figures.json'],
   ]) {
     const { exit, stderr } = await runHere(program, args);
     assert.equal(exit, 2);

@@ -1,7 +1,8 @@
 /** Plays one scenario on one cluster from one seed, and says how it ended. */
 import { seededRandom } from '@herald/core';
 import type { EngineTuning } from '@herald/core';
-import { BrokenPromise } from './checks/broken-promise.ts';
+import type { GuestScenario } from './guest-scenario.ts';
+import { describeBreak } from './json-report.ts';
 import { scenarios } from './scenarios/index.ts';
 import type { ScenarioName } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';
@@ -14,18 +15,21 @@ export interface SimulationPlan {
   readonly seed: number;
 }
 
-export interface SimulationResult extends SimulationPlan {
+export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
+  readonly scenario: string;
   /** Why the run is broken; undefined when all promises held. */
   readonly broken: Error | undefined;
   readonly figures: Figures;
   readonly virtualSeconds: number;
   /** Of this process; on a busy machine it says more than the wall clock. */
   readonly cpuSeconds: number;
+  readonly wallSeconds: number;
+  readonly peakMegabytes: number;
 }
 
 export interface RunHooks {
   /** Takes a line about what happens, with its virtual time. */
-  readonly log?: (atMs: number, line: string) => void;
+  readonly log?: ((atMs: number, line: string) => void) | undefined;
   /** For tests that break a rule on purpose. */
   readonly tuning?: Partial<EngineTuning>;
 }
@@ -34,7 +38,7 @@ export interface RunHooks {
 const conditionsSalt = 0x0ddba11;
 
 export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): SimulationResult {
-  const usedBefore = process.cpuUsage();
+  const costs = startCosts();
   const scenario: Scenario = scenarios[run.scenario];
   const conditions = scenario.conditions?.(seededRandom(run.seed ^ conditionsSalt));
   const { nodes, seed } = run;
@@ -46,16 +50,41 @@ export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): Simul
     stage.finish();
   } catch (error) {
     // An engine that throws breaks a promise too.
-    broken = error instanceof Error ? error : new Error(String(error));
+    broken = asError(error);
   }
-  const { system, user } = process.cpuUsage(usedBefore);
-  const { figures, nowMs } = stage;
-  return {
-    ...run,
-    broken,
-    figures,
-    virtualSeconds: nowMs / 1000,
-    cpuSeconds: (user + system) / 1e6,
+  return { ...run, broken, figures: stage.figures, virtualSeconds: stage.nowMs / 1000, ...costs() };
+}
+
+/** The same for a scenario that has no nodes. */
+export async function playGuest(
+  scenario: string,
+  guest: GuestScenario,
+  seed: number,
+  log?: RunHooks['log'],
+): Promise<SimulationResult> {
+  const costs = startCosts();
+  const run = guest.prepare(seed, log);
+  const broken = await run.play().then(() => undefined, asError);
+  const virtualSeconds = run.nowMs() / 1000;
+  return { scenario, nodes: 0, seed, broken, figures: run.figures(), virtualSeconds, ...costs() };
+}
+
+function asError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
+}
+
+function startCosts(): () => Pick<
+  SimulationResult,
+  'cpuSeconds' | 'peakMegabytes' | 'wallSeconds'
+> {
+  const [usedBefore, startMs] = [process.cpuUsage(), performance.now()];
+  return () => {
+    const { system, user } = process.cpuUsage(usedBefore);
+    return {
+      cpuSeconds: (user + system) / 1e6,
+      wallSeconds: (performance.now() - startMs) / 1000,
+      peakMegabytes: process.resourceUsage().maxRSS / 1024,
+    };
   };
 }
 
@@ -70,9 +99,8 @@ export function verdictOf({
     const took = `${virtualSeconds.toFixed(1)} s of virtual time, ${cpuSeconds.toFixed(1)} s of CPU`;
     return `held: every check after every step; ${took}`;
   }
-  const isPromise = broken instanceof BrokenPromise;
-  const what = isPromise ? `${broken.code}: ${broken.message}` : (broken.stack ?? broken.message);
   const { nodes, seed, scenario } = run;
-  const replay = `npm run sim -- --nodes ${nodes} --seed ${seed} --scenario ${scenario}`;
-  return `broken after ${virtualSeconds.toFixed(3)} s: ${what}\nreplay: ${replay}`;
+  const size = nodes === 0 ? '' : `--nodes ${nodes} `;
+  const replay = `npm run sim -- ${size}--seed ${seed} --scenario ${scenario}`;
+  return `broken after ${virtualSeconds.toFixed(3)} s: ${describeBreak(broken)}\nreplay: ${replay}`;
 }

@@ -54,7 +54,8 @@ export type Figures = Partial<
     /** From the question who has a change to the answer. */
     | 'countMs'
     | 'detectionMs'
-    | 'convergedMs',
+    | 'convergedMs'
+    | 'falseSuspicions',
     number
   >
 >;
@@ -325,6 +326,7 @@ export class Stage {
     this.#expect('P3', missing === 0, () => `${counted(missing, 'live member')} never heard of it`);
     this.agreement.checkAgainstTables();
     const { falseSuspicions } = this.agreement;
+    this.figures.falseSuspicions = falseSuspicions;
     const complaint = `${counted(falseSuspicions, 'member')} declared unreachable without a reason`;
     this.#expect('DISAGREE', falseSuspicions === 0, () => complaint);
   }

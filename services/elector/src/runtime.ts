@@ -51,7 +51,7 @@ export class ElectorRuntime implements AsyncDisposable {
     for (const candidacy of this.candidacies.values()) candidacy.start();
   }
 
-  get history(): Pick<History, 'lineage' | 'refusal'> {
+  get history(): Pick<History, 'lineage' | 'refusal' | 'refusedLineage'> {
     return this.#options.history;
   }
 

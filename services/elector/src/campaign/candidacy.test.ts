@@ -214,24 +214,6 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
 });
 
 describe('the application', { concurrency: 4 }, () => {
-  test('an unhealthy leader steps down and stays out of line until it is healthy', async () => {
-    await using ground = newGround();
-    let isHealthy = true;
-    // Leases that a busy machine does not cost them.
-    const ttlSeconds = 5;
-    const a = await ground.join('a', { health: () => isHealthy, ttlSeconds });
-    await waitForLeader([a]);
-    const b = await ground.join('b', { ttlSeconds });
-    await waitForAllInLine([b]);
-    isHealthy = false;
-    await waitForLeader([b]);
-    await eventually('a says why', () => a.candidacy.trouble.includes('the health check said no'));
-    assert.equal(a.candidacy.state, 'joining');
-    isHealthy = true;
-    await waitForAllInLine([a]);
-    assert.ok(b.candidacy.isLeader());
-  });
-
   test('a health check that throws or hangs is a no', async () => {
     await using ground = newGround();
     const throwing = await ground.join('a', {
@@ -278,51 +260,6 @@ function waitForRenewal({ candidacy }: Contestant, ttlSeconds: number): Promise<
 }
 
 describe('faults', { concurrency: 4 }, () => {
-  test('P1: a leader cut off from etcd ends by its own deadline, before its successor begins', async () => {
-    await using ground = newGround();
-    await using proxy = await TcpProxy.start(etcd.endpoint);
-    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 10 });
-    await waitForLeader([a]);
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
-    await using watch = checkOneLeader([a, b]);
-    const { epoch } = a.candidacy;
-    proxy.set({ kind: 'hold' });
-    await waitForLeader([b]);
-    const gapMs = await eventually(
-      'b was asked',
-      () => !Number.isNaN(watch.gapMs('a', 'b')) && watch.gapMs('a', 'b'),
-    );
-    assert.ok(gapMs > 0, `a ended before b began, got ${gapMs} ms`);
-    assert.equal(watch.overlaps, 0);
-    proxy.set({ kind: 'clear' });
-    await waitForAllInLine([a]);
-    assert.ok(b.candidacy.isLeader());
-    assert.ok(a.candidacy.epoch > b.candidacy.epoch && b.candidacy.epoch > epoch);
-  });
-
-  test('an endpoint that swallows is given up for another one, before the deadline', async () => {
-    await using ground = newGround();
-    await using first = await TcpProxy.start(etcd.endpoint);
-    await using second = await TcpProxy.start(etcd.endpoint);
-    const ttlSeconds = 30;
-    const a = await ground.join('a', {
-      endpoint: first.endpoint,
-      moreEndpoints: [second.endpoint],
-      // Long enough for two calls to be given up in time, also where the whole process stands still for a while.
-      ttlSeconds,
-      random: () => 0,
-    });
-    await waitForLeader([a]);
-    const { epoch } = a.candidacy;
-    await using watch = checkOneLeader([a]);
-    first.set({ kind: 'hold' });
-    await waitForRenewal(a, ttlSeconds);
-    assert.ok(a.candidacy.isLeader());
-    assert.equal(a.candidacy.epoch, epoch);
-    assert.equal(watch.interruptions('a'), 0);
-  });
-
   test('a key that somebody deletes ends the leadership, and later writes are fenced off', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
@@ -342,34 +279,6 @@ describe('faults', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.epoch > epoch);
   });
 
-  test('etcd that stops and comes back: nobody leads past the lease, then one leads again', async () => {
-    await using server = await startEtcd();
-    await using ground = newGround();
-    const three = await Promise.all(
-      ['a', 'b', 'c'].map((name) =>
-        ground.join(name, { endpoint: server.endpoint, ttlSeconds: 10 }),
-      ),
-    );
-    await waitForAllInLine(three);
-    await using watch = checkOneLeader(three);
-    const before = (await waitForLeader(three)).candidacy.epoch;
-    await server.stop();
-    await eventually('nobody leads', () => leaderAmong(three) === undefined);
-    const held = ground.gossip.leader(election)?.sealed.record;
-    assert.equal(held?.kind, 'leader', 'without etcd nobody can say that the leader is gone');
-    await eventually('all have given up their leases', () =>
-      three.every(({ candidacy }) => candidacy.state === 'joining'),
-    );
-    await server.resume();
-    const leader = await waitForLeader(three);
-    assert.ok(leader.candidacy.epoch > before);
-    await waitForAllInLine(three);
-    await eventually('no trouble is left', () =>
-      three.every(({ candidacy }) => candidacy.trouble === ''),
-    );
-    assert.equal(watch.overlaps, 0);
-  });
-
   test('etcd that is killed and is back within the lease costs no leadership', async () => {
     await using server = await startEtcd();
     await using ground = newGround();
@@ -382,97 +291,6 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForRenewal(a, 30);
     assert.equal(a.candidacy.epoch, epoch);
     assert.equal(watch.interruptions('a'), 0);
-  });
-
-  test('P4: a leader that died with etcd is not named again when etcd comes back', async () => {
-    await using server = await startEtcd();
-    await using ground = newGround();
-    await using proxy = await TcpProxy.start(server.endpoint);
-    // It has to lead until etcd is killed, also on a busy machine.
-    const a = await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 10 });
-    await waitForLeader([a]);
-    const others = await Promise.all(
-      ['b', 'c'].map((name) => ground.join(name, { endpoint: server.endpoint, ttlSeconds: 3 })),
-    );
-    await waitForAllInLine(others);
-    const statusOfA = (): string => {
-      const held = ground.gossip.leader(election);
-      const record = held?.sealed.record;
-      if (held === undefined || record?.kind !== 'leader' || record.leader.id !== 'a')
-        return 'gone';
-      return recordStatus(held, ground.gossip.nowMs());
-    };
-    // Nobody hears of a any more: neither etcd nor the tier.
-    proxy.set({ kind: 'hold' });
-    ground.gossip.isDeafTo = ({ issuer }) => issuer === 'a';
-    await server.stop('SIGKILL');
-    assert.notEqual(statusOfA(), 'gone', 'a lost its lease before the fault began');
-    await eventually('the record expires', () => statusOfA() === 'expired');
-    // etcd gives its lease the full time again, though nobody renews it.
-    await server.resume();
-    await eventually('one of the others leads', () => {
-      assert.notEqual(statusOfA(), 'current');
-      return leaderAmong(others) !== undefined;
-    });
-  });
-
-  test('P4: a leader that steps down while its etcd hangs is named by nobody, long before its lease ends', async () => {
-    await using ground = newGround();
-    await using proxy = await TcpProxy.start(etcd.endpoint);
-    // A minute's lease: nothing here happens because it ends.
-    const a = await ground.join('a', { endpoint: proxy.endpoint, callTimeoutMs: 500 });
-    await waitForLeader([a]);
-    const b = await ground.join('b', { random: () => 0 });
-    await waitForAllInLine([b]);
-    proxy.set({ kind: 'hold' });
-    await a.candidacy.stepDown('test');
-    const held = ground.gossip.leader(election);
-    assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'expired');
-    const told = ground.gossip.published.length;
-    // As soon as etcd can be told, the next one leads, and nobody has spoken for the one that left.
-    proxy.set({ kind: 'clear' });
-    await waitForLeader([b]);
-    assert.ok(ground.gossip.published.slice(told).every(isOfB));
-  });
-
-  test('what etcd has forgotten while the watch was cut off is seen all the same', async () => {
-    await using ground = newGround();
-    await using proxy = await TcpProxy.start(etcd.endpoint);
-    const key = `${ground.path}/by-hand`;
-    const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');
-    const leaseId = /lease (\w+) granted/.exec(granted)?.[1] ?? '';
-    // One that is unfit observes, and does not campaign.
-    await ground.join('a', { endpoint: proxy.endpoint, ttlSeconds: 3, health: () => false });
-    await etcdctl(etcd.endpoint, 'put', key, '10.9.9.9:80', '--lease', leaseId);
-    await eventually('it is seen', () => ground.gossip.describe(election).startsWith('leader'));
-    proxy.set({ kind: 'hold' });
-    await etcdctl(etcd.endpoint, 'del', key);
-    const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
-    const { revision } = (JSON.parse(put) as { header: { revision: number } }).header;
-    await etcdctl(etcd.endpoint, 'compact', `${revision}`);
-    proxy.set({ kind: 'clear' });
-    await eventually('it is gone', () => ground.gossip.describe(election).startsWith('vacancy'));
-  });
-
-  test('P1: a leader that etcd has given up ends when the tier names its successor', async () => {
-    await using ground = newGround();
-    await using proxy = await TcpProxy.start(etcd.endpoint);
-    // Its lease would last for a minute, and it cannot reach etcd.
-    const a = await ground.join('a', { endpoint: proxy.endpoint });
-    await waitForLeader([a]);
-    const b = await ground.join('b');
-    await waitForAllInLine([b]);
-    const leadership = a.candidacy.currentLeadership();
-    assert.ok(leadership);
-    proxy.set({ kind: 'hold' });
-    await using watch = checkOneLeader([a, b]);
-    // As etcd does when a leader of its own wakes up late: it revokes a lease that was renewed elsewhere.
-    const keys = await etcd.keys(`${ground.path}/`);
-    await etcdctl(etcd.endpoint, 'lease', 'revoke', keys[0]?.key.split('/').at(-1) ?? '');
-    await waitForLeader([b]);
-    await eventually('a leads no more', () => !a.candidacy.isLeader());
-    assert.match((leadership.signal.reason as Error).message, /a successor leads/);
-    assert.ok(watch.overlaps <= 1, 'only while the news travels');
   });
 
   test('a deletion that fails is repeated, and the election goes on', async () => {
@@ -637,44 +455,6 @@ describe('the tier', { concurrency: 4 }, () => {
     const a = await ground.join('a', { health: () => false });
     await eventually('a has looked', () => a.candidacy.trouble !== '');
     assert.deepEqual(ground.gossip.published, []);
-  });
-
-  test('renewals keep the record current, one higher each time', async () => {
-    await using ground = newGround();
-    // A lease that a busy machine does not cost it: with the next one the renewals begin anew.
-    const a = await ground.join('a', { ttlSeconds: 5 });
-    await waitForLeader([a]);
-    await eventually('three renewals are published', () => ground.gossip.published.length >= 4);
-    const renewals = ground.gossip.published.map(({ version }) => version.renewal);
-    assert.deepEqual(renewals.slice(0, 4), [0, 1, 2, 3]);
-    const held = ground.gossip.leader(election);
-    assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'current');
-  });
-
-  test('a leader that is cut off from the tier is vouched for, while its lease lives', async () => {
-    await using ground = newGround();
-    const cutOff = new MemoryGossip(parseNodeId('island'));
-    // A lease that a busy machine does not cost it. A voucher claims only what etcd says is left of it, so
-    // that one that comes late by the rest of that has every right to leave the record expired: b looks
-    // as early as the spread allows, and c, who looks last, is there for what b should miss.
-    const a = await ground.join('a', { gossip: cutOff, ttlSeconds: 6 });
-    await waitForLeader([a]);
-    const b = await ground.join('b', { random: () => 0 });
-    const c = await ground.join('c', { random: () => 0.999 });
-    await waitForAllInLine([b, c]);
-    // For more than two leases the tier hears nothing of a, and yet never loses it.
-    await eventually('the tier knows a', () => ground.gossip.describe(election).endsWith(' a'));
-    const startMs = monotonicNowMs();
-    await eventually('two leases and a half later', () => {
-      const held = ground.gossip.leader(election);
-      assert.ok(held && recordStatus(held, ground.gossip.nowMs()) === 'current');
-      return monotonicNowMs() - startMs > 15_000;
-    });
-    const { published } = ground.gossip;
-    assert.ok(published.length >= 4, `vouchers were published, got ${published.length}`);
-    assert.ok(published.length <= 14, `but not by everybody each time, got ${published.length}`);
-    assert.deepEqual(new Set(published.map(({ issuer }) => issuer)).has(parseNodeId('a')), false);
-    assert.ok(a.candidacy.isLeader());
   });
 
   test('electors are introduced to each other through etcd', async () => {

@@ -152,35 +152,4 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     await foreign.stop({ signal: 'SIGINT' });
     await eventually('b leads', () => b.candidacy.isLeader());
   });
-
-  test('leads on while the one that is preferred is killed again and again', async () => {
-    // Longer than the key of one that was killed lives, which is up to 3 s.
-    const delayMs = 6_000;
-    const { join } = newLine('flapping', delayMs);
-    await using a = await join('a', 0);
-    await eventually('a leads', () => a.candidacy.isLeader());
-    const leadership = a.candidacy.currentLeadership();
-    const seen = new Set<string>();
-    let sinceMs: number | undefined;
-    while (sinceMs === undefined || monotonicNowMs() - sinceMs < delayMs + 1_000) {
-      await using b = startHerald([
-        'elector',
-        ...['--id', 'b', '--priority', '10', '--ttl', '1s', '--listen', '127.0.0.1:0'],
-        ...['--cluster', cluster, '--prefix', 'flapping', '--election', election],
-        ...['--etcd', etcd.endpoint],
-      ]);
-      await b.logged('elector ready');
-      await eventually('b is in line', async () => {
-        const keys = await etcd.keys(`flapping/${cluster}/${election}/`);
-        const own = keys.find(({ key, value }) => value.includes('"id":"b"') && !seen.has(key));
-        if (own !== undefined) seen.add(own.key);
-        return own;
-      });
-      sinceMs ??= monotonicNowMs();
-      // Each life is shorter than the delay, though the key that it leaves outlives it.
-      await new Promise((resolve) => setTimeout(resolve, delayMs / 4));
-    }
-    assert.ok(seen.size > 1);
-    assert.ok(leadership?.isLeader());
-  });
 });

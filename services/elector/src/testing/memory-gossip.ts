@@ -16,15 +16,16 @@ import type {
   NodeId,
   Version,
 } from '@herald/core';
-import type { MemberObserver } from '@herald/member';
-import { monotonicNowMs } from '@herald/program/clock';
+import type { LeaseClock, MemberObserver } from '@herald/member';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
+import { processClock } from '../clock.ts';
 import type { Gossip } from '../gossip.ts';
 
 export class MemoryGossip implements Gossip {
   readonly #held = new Map<ElectionName, HeldRecord>();
   readonly #nodeId: NodeId;
+  readonly #clock: LeaseClock;
   /** Everything that was news, in order. */
   readonly published: LeaderRecord[] = [];
   readonly introduced: Address[] = [];
@@ -41,24 +42,35 @@ export class MemoryGossip implements Gossip {
   /** Records that are not let in: the tier is cut off from whoever issues them. */
   isDeafTo: (record: LeaderRecord) => boolean = () => false;
 
-  constructor(nodeId: NodeId) {
+  /** Called with the news that its own elector publishes. */
+  onPublish: (record: LeaderRecord) => void = () => undefined;
+
+  constructor(nodeId: NodeId, clock: LeaseClock = processClock) {
     this.#nodeId = nodeId;
+    this.#clock = clock;
   }
 
   nowMs(): number {
-    return monotonicNowMs();
+    return this.#clock.nowMs();
   }
 
-  publish(record: LeaderRecord, issuedAgoMs = 0): boolean {
-    if (this.isDeafTo(record)) return false;
+  publish(record: LeaderRecord): boolean {
+    if (!this.receive({ ...encodeRecord(record), keyId: this.signingKeyId }, 0)) return false;
+    this.onPublish(record);
+    return true;
+  }
+
+  isNews(record: LeaderRecord): boolean {
     const before = this.leader(record.election)?.sealed.record.version;
-    if (!isNewer(record.version, before)) return false;
-    const held = {
-      sealed: { ...encodeRecord(record), keyId: this.signingKeyId },
-      appliedAtMs: this.nowMs(),
-      ageAtApplyMs: issuedAgoMs,
-      hops: 0,
-    };
+    return !this.isDeafTo(record) && isNewer(record.version, before);
+  }
+
+  /** As from another member. @returns whether it was news */
+  receive(sealed: HeldRecord['sealed'], ageMs: number): boolean {
+    const { record } = sealed;
+    if (!this.isNews(record)) return false;
+    const before = this.leader(record.election)?.sealed.record.version;
+    const held = { sealed, appliedAtMs: this.nowMs(), ageAtApplyMs: ageMs, hops: 0 };
     this.#held.set(record.election, held);
     this.published.push(record);
     const isChange = before === undefined || !isSameChange(record.version, before);

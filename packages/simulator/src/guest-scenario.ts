@@ -1,0 +1,18 @@
+/** A scenario of a package that lies above this one. It brings its own world, and may use promises. */
+
+export interface GuestScenario {
+  /** One sentence for the list of scenarios. */
+  readonly summary: string;
+  /** @param log Takes a line about what happens, with its virtual time; undefined: nobody reads it. */
+  readonly prepare: (
+    seed: number,
+    log: ((atMs: number, line: string) => void) | undefined,
+  ) => GuestRun;
+}
+
+export interface GuestRun {
+  /** Rejects with the first promise that is broken. */
+  readonly play: () => Promise<void>;
+  readonly figures: () => Readonly<Record<string, number>>;
+  readonly nowMs: () => number;
+}

@@ -1,0 +1,36 @@
+/** What `--json` writes of a run. */
+import { BrokenPromise } from './checks/broken-promise.ts';
+import type { SimulationResult } from './run.ts';
+
+/** Always there, so that a reader need not know which scenario measures what. */
+const figureNames = [
+  'hopsP99',
+  'hopsMax',
+  'pushesPerNode',
+  'lazyPushesPerNode',
+  'repairPushesPerNode',
+  'spreadMs',
+  'atOnceShare',
+  'idleFramesPerNodePerSecond',
+  'idleBytesPerNodePerSecond',
+  'changeBytesPerNode',
+  'countMs',
+  'convergedMs',
+  'detectionMs',
+  'falseSuspicions',
+];
+
+export function reportOf({ broken, figures, ...run }: SimulationResult): object {
+  return {
+    ...run,
+    verdict: broken === undefined ? 'held' : 'broken',
+    broken: broken === undefined ? null : describeBreak(broken),
+    ...Object.fromEntries(figureNames.map((name) => [name, null])),
+    ...figures,
+  };
+}
+
+export function describeBreak(broken: Error): string {
+  if (broken instanceof BrokenPromise) return `${broken.code}: ${broken.message}`;
+  return broken.stack ?? broken.message;
+}

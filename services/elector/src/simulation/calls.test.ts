@@ -1,0 +1,147 @@
+/** Calls of an application that meet each other, or a fault. Beside its assertions, each test has all checks of `checks.ts`. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { Application } from './application.ts';
+import { clusterPath } from './lines.ts';
+import type { Machine } from './machine.ts';
+import { lost } from './network.ts';
+import type { Fate } from './network.ts';
+import { candidacyOf, election, join, threeInLine, untilLeads, writes } from './scene.ts';
+import { World } from './world.ts';
+
+/** Befalls the next write of the machine, and no other. */
+function disturbNextWrite({ network }: Machine, fate: Fate): void {
+  const end = network.disturb((call) => {
+    if (!writes(call)) return undefined;
+    end();
+    return fate;
+  });
+}
+
+describe('proclaim', () => {
+  for (const [how, requestMs] of [
+    ['after the second', 100],
+    ['after it was given up', 5_000],
+  ] as const) {
+    test(`etcd and all electors hold the last value, if the first write arrives ${how}`, async () => {
+      const { world, a, b } = await threeInLine();
+      disturbNextWrite(a, { requestMs });
+      for (const load of ['first', 'last'])
+        a.call(() => candidacyOf(a).proclaim({ metadata: { load } }));
+      await world.run(10_000);
+      const { record } = b.life.gossip.leader(election)!.sealed;
+      assert.match(world.lines.of(election)[0]!.value.toString(), /"load":"last"/);
+      assert.ok(record.kind === 'leader');
+      assert.deepEqual([record.issuer, record.leader.metadata['load']], ['a', 'last']);
+    });
+  }
+
+  test('writes that hang cost no leadership, and what etcd does not hold is not published', async () => {
+    const { world, a } = await threeInLine();
+    const { isLeader } = candidacyOf(a).currentLeadership()!;
+    a.network.disturb((call) => (writes(call) ? lost : undefined), 10_000);
+    a.call(() => candidacyOf(a).proclaim({ metadata: { load: 'new' } }));
+    await world.run(15_000);
+    assert.ok(isLeader());
+    assert.match(world.lines.of(election)[0]!.value.toString(), /"load":"new"/);
+  });
+
+  test('a value that somebody has damaged is written again', async () => {
+    const { world } = await threeInLine();
+    const { key, leaseId, value } = world.lines.of(election)[0]!;
+    world.etcd.put(key, 'damaged', leaseId);
+    await world.until(
+      'it is mended',
+      () => world.lines.of(election)[0]!.value.equals(value),
+      1_000,
+    );
+  });
+});
+
+test('of a pause and a resume at the same time, the last counts in etcd too', async () => {
+  const { world, c } = await threeInLine();
+  disturbNextWrite(c, { requestMs: 100 });
+  c.call((runtime) => Promise.all([runtime.pause(), runtime.resume()]));
+  await world.run(2_000);
+  assert.deepEqual(
+    [c.runtime?.isPaused, world.etcd.model.keysUnder(`${clusterPath}/.paused/`)],
+    [false, []],
+  );
+});
+
+test('an unhealthy leader steps down, and stays out of line until it is healthy', async () => {
+  const world = new World();
+  let isHealthy = true;
+  const [a, b] = [await join(world, 'a', { health: () => isHealthy }), await join(world, 'b')];
+  isHealthy = false;
+  await untilLeads(world, b, 1_100);
+  await world.run(10_000);
+  assert.deepEqual(candidacyOf(b).line, ['b']);
+  assert.match(candidacyOf(a).trouble, /health check said no/);
+  isHealthy = true;
+  await world.until('a is in line', () => candidacyOf(a).place === 2, 3_500);
+  assert.equal(candidacyOf(a).trouble, '');
+});
+
+test('a leader of low priority leads on while the preferred one is killed again and again', async () => {
+  const world = new World();
+  const a = await join(world, 'a', { preemptDelayMs: 6_000 });
+  const b = await join(world, 'b', { priority: 10 });
+  const { isLeader } = candidacyOf(a).currentLeadership()!;
+  for (let count = 0; count < 10; count++) {
+    // Each life is shorter than the delay, though the key that it leaves outlives it.
+    await world.run(2_000);
+    b.crash(100);
+  }
+  assert.ok(isLeader());
+  await untilLeads(world, b, 8_000);
+});
+
+describe('a schedule', () => {
+  /** Its first run has begun, and takes that long. */
+  async function running(runMs: number) {
+    const world = new World();
+    const a = world.add('a');
+    const application = new Application(world, a, { election, retry: false, runMs: () => runMs });
+    await world.until('a run begins', () => application.runs.length === 1);
+    return { world, a, application };
+  }
+
+  test('P11: set again, it does not begin a run again whose end was not written', async () => {
+    const { world, a, application } = await running(100);
+    disturbNextWrite(a, lost);
+    application.reschedule(3_000);
+    await world.run(5_000);
+    assert.equal(application.runs.length, 1);
+    assert.equal(candidacyOf(a).job?.runs.at(-1)?.result, 'ok');
+  });
+
+  test('P11: set again in the same turn, it waits for the run that goes on', async () => {
+    const { world, application } = await running(30_000);
+    application.reschedule(0);
+    await world.run(29_000);
+    assert.equal(application.runs.length, 1);
+    await world.until('the next run begins', () => application.runs.length === 2, 2_000);
+  });
+
+  test('ended during a run, it claims nothing that became due meanwhile', async () => {
+    const { world, application } = await running(30_000);
+    application.reschedule(Infinity);
+    await world.run(60_000);
+    assert.equal(application.runs.length, 1);
+  });
+
+  test('a step-down that is refused does not let a run begin during another one', async () => {
+    const { world, a, application } = await running(1_000);
+    await join(world, 'b');
+    await join(world, 'c');
+    await world.run(500);
+    // The first one waits for etcd while the next run becomes due.
+    await world.until('the next run is near', () => a.life.process.dayMs() % 60_000 > 52_000);
+    disturbNextWrite(a, { requestMs: 1_900 });
+    a.call(() => candidacyOf(a).stepDown('', { to: 'c' }));
+    a.call(() => candidacyOf(a).stepDown('', { to: 'nobody' }));
+    await world.until('a has stepped down', () => !candidacyOf(a).isLeader());
+    assert.equal(application.runs.length, 1);
+  });
+});

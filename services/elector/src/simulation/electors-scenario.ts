@@ -1,0 +1,173 @@
+/** The scenario `electors`: a seed chooses the settings, the kinds of faults, and when and where each strikes. */
+import { seededRandom } from '@herald/core';
+import { BrokenPromise } from '@herald/simulator';
+import type { GuestScenario } from '@herald/simulator';
+import { pace } from '../config.ts';
+import { Application } from './application.ts';
+import { driftMax } from './checks.ts';
+import { faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
+import type { FaultName, Strike } from './faults.ts';
+import { findUnrest } from './recovery.ts';
+import { World } from './world.ts';
+import type { WorldOptions } from './world.ts';
+
+const strikeCount = 24;
+/** How long a fault lasts at most, in leases. */
+const faultLeasesMax = 2.5;
+const operatorIntervalMs = 2_000;
+/** Keeps the settings apart from what else the seed decides. */
+const settingsSalt = 0x5e771265;
+
+export const electorsScenario: GuestScenario = {
+  summary:
+    'Three real electors around a model of etcd, with random faults and calls of their applications',
+  prepare: (seed, log) => {
+    const run = new Run(seed, log);
+    return {
+      play: () => run.play(),
+      figures: () => run.figures,
+      nowMs: () => run.world.time.nowMs,
+    };
+  },
+};
+
+/**
+ * How soon after the last fault all is well. Leases of the dead run out, a restore waits for the last record and for the
+ * operator, and the job is due. A refused password is tried again only now and then.
+ */
+export function recoveryMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
+  const foreignMs = 2 * foreignTtlSeconds * 1_000;
+  return 2 * ttlMs + foreignMs + 20_000 + (wasPasswordRefused ? pace.signInBackoff.capMs : 0);
+}
+
+class Run {
+  readonly world: World;
+  readonly #applications: readonly Application[];
+  readonly #kinds: readonly FaultName[];
+  readonly #isStatusForRoot: boolean;
+  #backup: ReturnType<Strike['takeBackup']>;
+  #recoveryMs = 0;
+
+  constructor(seed: number, log: WorldOptions['log']) {
+    const random = seededRandom(seed ^ settingsSalt);
+    const chance = (share: number): boolean => random() < share;
+    const password = chance(0.4) ? 'first' : undefined;
+    this.#isStatusForRoot = password !== undefined && chance(0.3);
+    const world = new World({
+      seed,
+      log,
+      password,
+      elections: chance(0.6) ? ['payments'] : ['payments', 'reports'],
+      ttlSeconds: chance(0.8) ? 3 : 10,
+      etcd: { isStatusForRoot: this.#isStatusForRoot, checksTokenOnRenewal: chance(0.5) },
+    });
+    const [hasState, hasHealth, hasPriority, retry] = [0.5, 0.2, 0.2, 0.5].map(chance);
+    const job = {
+      election: pick(world, world.elections),
+      retry: retry === true,
+      runMs: () => 8_000 * random() ** 2,
+    };
+    this.#applications = ['a', 'b', 'c'].map((id, index) => {
+      const clock = {
+        rate: 1 + driftMax * (2 * random() - 1),
+        originMs: 1e9 * random(),
+        dayErrorMs: 25_000 * (2 * random() - 1),
+      };
+      const elector = {
+        ...(hasState && { state: '/state' }),
+        ...(hasHealth && { health: (): boolean => machine.isHealthy }),
+        ...(hasPriority && { priority: index, preemptDelayMs: 2_000 }),
+      };
+      const machine = world.add(id, elector, clock);
+      return new Application(world, machine, job);
+    });
+    // A run with a few kinds strikes often with each, and finds what a run with all of them does not.
+    const share = pick(world, [0.15, 0.3, 1]);
+    const kinds = (Object.keys(faults) as FaultName[]).filter(() => chance(share));
+    this.#kinds = [...kinds, 'stepDown'];
+    this.world = world;
+  }
+
+  get figures(): Readonly<Record<string, number>> {
+    return { ...this.world.checks.figures, recoveryMs: this.#recoveryMs };
+  }
+
+  async play(): Promise<void> {
+    const { world } = this;
+    const { random, time, ttlMs } = world;
+    await world.until('all are in line', () =>
+      world.elections.every((each) => world.lines.of(each).length === 3),
+    );
+    this.#raiseWhenNeeded();
+    const backupAt = Math.floor((strikeCount / 2) * random());
+    let calmAtMs = 0;
+    for (let count = 0; count < strikeCount; count++) {
+      // Some strike within the same call to etcd.
+      await world.run(pick(world, [5, 300, ttlMs, 2 * ttlMs]) * random());
+      if (count === backupAt) this.#makeBackup();
+      const forMs = faultLeasesMax * ttlMs * random();
+      this.#strike(pick(world, this.#kinds), forMs);
+      calmAtMs = Math.max(calmAtMs, time.nowMs + forMs);
+    }
+    await world.run(calmAtMs + lateMsMax - time.nowMs);
+    await this.#recover();
+  }
+
+  #strike(name: FaultName, forMs: number): void {
+    const { world } = this;
+    if (needsEtcd(name) && !world.etcd.isUp) return;
+    const election = pick(world, world.elections);
+    const leader = world.random() < 0.6 ? world.leaderOf(election) : undefined;
+    const application =
+      this.#applications.find(({ machine }) => machine === leader) ??
+      pick(world, this.#applications);
+    const { machine } = application;
+    const takeBackup: Strike['takeBackup'] = () => {
+      const backup = this.#backup;
+      this.#backup = undefined;
+      return backup;
+    };
+    world.log?.(`FAULT ${name} at ${machine.id} in ${election}, for ${forMs.toFixed(0)} ms`);
+    faults[name]({ application, election, forMs, machine, takeBackup, world });
+  }
+
+  /** Without `Status` only a new cluster token makes sure that a restore is noticed (`docs/ETCD.md`). */
+  #makeBackup(): void {
+    const hasNewToken = this.#isStatusForRoot || this.world.random() < 0.5;
+    this.#backup = {
+      snapshot: this.world.etcd.model.snapshot(),
+      clusterId: hasNewToken ? '42' : undefined,
+    };
+  }
+
+  /** The operator, who follows the advice of an elector that refuses etcd. */
+  #raiseWhenNeeded(): void {
+    const { world } = this;
+    const machine = pick(world, world.machines);
+    if (machine.runtime?.history.refusal !== undefined) {
+      machine.call((runtime) =>
+        runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }),
+      );
+    }
+    world.time.after(operatorIntervalMs, () => this.#raiseWhenNeeded());
+  }
+
+  async #recover(): Promise<void> {
+    const { world } = this;
+    const sinceMs = world.time.nowMs;
+    const limitMs = recoveryMsMax(world.ttlMs, this.#kinds.includes('password'));
+    world.log?.('the faults have ended');
+    for (;;) {
+      const unrest = findUnrest(world, this.#applications);
+      this.#recoveryMs = world.time.nowMs - sinceMs;
+      if (unrest === undefined) return;
+      if (this.#recoveryMs > limitMs)
+        throw new BrokenPromise('STUCK', `${limitMs} ms after the last fault: ${unrest}`);
+      for (const machine of world.machines) {
+        if (machine.runtime?.isPaused === true && machine.life.openCalls === 0)
+          machine.call((runtime) => runtime.resume());
+      }
+      await world.run(500);
+    }
+  }
+}

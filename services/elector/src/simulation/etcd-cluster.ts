@@ -1,0 +1,140 @@
+/** The model of etcd with what can happen to a cluster of it: it stops, loses its quorum, is restored, or answers with old data. */
+import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import type { Method, RequestOf, ResponseOf } from '../etcd/channel.ts';
+import { EtcdModel } from './etcd-model/index.ts';
+import type { EtcdModelOptions } from './etcd-model/index.ts';
+import type { VirtualTime } from './virtual-time.ts';
+
+/** As often as etcd looks for leases that are over. */
+const expiryIntervalMs = 500;
+
+export const connectionDropped = (): Error => new Error('14 UNAVAILABLE: Connection dropped');
+
+export function isRead({ success = [], failure = [] }: ITxnRequest): boolean {
+  return [...success, ...failure].every((each) => each.request_range !== undefined);
+}
+
+export class EtcdCluster {
+  readonly model: EtcdModel;
+  /** How far the next read lies back, in revisions: etcd before 3.5.21 can answer a linearizable read with old data. */
+  staleRevisions = 0;
+  readonly #time: VirtualTime;
+  readonly #streams = new Set<(error: Error) => void>();
+  /** When leases that are gone would have ended. */
+  readonly #formerEnds = new Map<bigint, number>();
+  #state: 'up' | 'down' | 'no-quorum' = 'up';
+
+  constructor(time: VirtualTime, options: Omit<EtcdModelOptions, 'nowMs'>) {
+    this.#time = time;
+    this.model = new EtcdModel({ ...options, nowMs: () => time.nowMs });
+    // As an etcd that has been in use: a restore shows in the length of its log.
+    this.model.addLogEntries(10_000);
+    // Herald must not ask for a serializable read.
+    this.model.lagRevisions = 3;
+    const expire = (): void => {
+      this.#rememberLeases();
+      if (this.isUp) this.model.expireLeases();
+      time.after(expiryIntervalMs, expire);
+    };
+    expire();
+  }
+
+  get isUp(): boolean {
+    return this.#state === 'up';
+  }
+
+  /** Until when etcd has promised the lease, also if it was given back before. */
+  leaseEndMs(leaseId: bigint): number {
+    return this.model.leaseEndsAtMs(leaseId) ?? this.#formerEnds.get(leaseId) ?? -Infinity;
+  }
+
+  answer<Of extends Method>(method: Of, request: RequestOf<Of>, token: string): ResponseOf<Of> {
+    if (this.#state === 'down') throw connectionDropped();
+    if (this.#state === 'no-quorum') throw new Error('14 UNAVAILABLE: etcdserver: no leader');
+    if (method === 'leaseRevoke') this.#rememberLeases();
+    const { model, staleRevisions } = this;
+    if (method === 'txn' && staleRevisions > 0 && isRead(request as ITxnRequest)) {
+      this.staleRevisions = 0;
+      return model.staleTxn(request as ITxnRequest, staleRevisions, token);
+    }
+    const calls: {
+      [Each in Method]: (request: RequestOf<Each>, token: string) => ResponseOf<Each>;
+    } = model;
+    return calls[method](request, token);
+  }
+
+  /** @returns ends the watches */
+  watch(
+    requests: readonly IWatchCreateRequest[],
+    token: string,
+    send: (answer: IWatchResponse) => void,
+    fail: (error: Error) => void,
+  ): () => void {
+    if (this.#state === 'down') {
+      fail(connectionDropped());
+      return () => undefined;
+    }
+    const cancels = requests.map((request) => this.model.watch(request, send, token));
+    const end = (error?: Error): void => {
+      this.#streams.delete(end);
+      for (const cancel of cancels) cancel();
+      if (error !== undefined) fail(error);
+    };
+    this.#streams.add(end);
+    return end;
+  }
+
+  breakWatches(): void {
+    for (const end of this.#streams) end(connectionDropped());
+  }
+
+  /** Stops all members, and starts them again. `meanwhile` is what an operator does just before that. */
+  stop(forMs: number, meanwhile = (): void => undefined): void {
+    if (!this.isUp) return;
+    this.#state = 'down';
+    this.breakWatches();
+    this.#time.after(forMs, () => {
+      this.#rememberLeases();
+      this.#state = 'up';
+      this.model.restart();
+      meanwhile();
+    });
+  }
+
+  loseQuorum(forMs: number): void {
+    if (!this.isUp) return;
+    this.#state = 'no-quorum';
+    this.#time.after(forMs, () => {
+      this.#state = 'up';
+      this.model.changeLeader();
+    });
+  }
+
+  /** Revokes a lease that may have been renewed in time. */
+  revoke(leaseId: bigint): void {
+    this.#rememberLeases();
+    this.model.asRoot(() => this.model.leaseRevoke({ ID: String(leaseId) }));
+  }
+
+  /** As another user of etcd. Without `leaseId` the key hangs on no lease. */
+  put(key: Buffer, value: string, leaseId = 0n): void {
+    const put = { key, value: Buffer.from(value), lease: String(leaseId) };
+    this.#write({ success: [{ request_put: put }] });
+  }
+
+  delete(key: Buffer): void {
+    this.#write({ success: [{ request_delete_range: { key } }] });
+  }
+
+  grant(ttlSeconds: number): bigint {
+    return BigInt(this.model.asRoot(() => this.model.leaseGrant({ TTL: ttlSeconds })).ID);
+  }
+
+  #write(request: ITxnRequest): void {
+    this.model.asRoot(() => this.model.txn({ compare: [], failure: [], ...request }));
+  }
+
+  #rememberLeases(): void {
+    for (const id of this.model.leaseIds()) this.#formerEnds.set(id, this.leaseEndMs(id));
+  }
+}

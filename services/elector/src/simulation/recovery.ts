@@ -1,0 +1,56 @@
+/** What has to be true some time after the last fault. */
+import { isSameChange, recordStatus } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { readProposal } from '../campaign/candidate.ts';
+import type { Application } from './application.ts';
+import type { World } from './world.ts';
+
+/** Two due times of the job, and the errors of two clocks. */
+const lastRunAgeMsMax = 3 * 60_000;
+
+/** The first thing that is not as it has to be; undefined: all is well. */
+export function findUnrest(world: World, applications: readonly Application[]): string | undefined {
+  for (const { id, life, runtime } of world.machines) {
+    if (runtime === undefined) return `${id} has not started`;
+    if (life.openCalls > 0) return `a call of ${id} has not ended`;
+  }
+  for (const election of world.elections) {
+    const unrest = findUnrestIn(election, world, applications);
+    if (unrest !== undefined) return `${election}: ${unrest}`;
+  }
+  const isRecent = ({ machine, runs }: Application): boolean =>
+    machine.life.process.dayMs() - (runs.at(-1)?.due.getTime() ?? 0) < lastRunAgeMsMax;
+  return applications.some(isRecent) ? undefined : 'the job has stopped';
+}
+
+function findUnrestIn(
+  election: ElectionName,
+  world: World,
+  applications: readonly Application[],
+): string | undefined {
+  const leader = world.leaderOf(election)?.candidacy(election);
+  if (leader?.version === undefined) return 'nobody leads';
+  const line = world.lines.of(election);
+  if (line.length !== applications.length) return `${line.length} keys are in line`;
+  for (const { loads, machine } of applications) {
+    const { id, life } = machine;
+    const candidacy = machine.candidacy(election);
+    const key = line.find(({ createRevision }) => createRevision === candidacy?.epoch);
+    if (candidacy === undefined || key === undefined) return `${id} is not in line`;
+    if (candidacy.trouble !== '') return `${id} has trouble: ${candidacy.trouble}`;
+    const stored = readProposal(key.value.toString(), key.leaseId).leader;
+    if (stored.id !== id || stored.metadata['load'] !== loads.get(election)) {
+      return `etcd does not hold what ${id} proclaimed last`;
+    }
+    const held = life.gossip.leader(election);
+    const record = held?.sealed.record;
+    if (held === undefined || record?.kind !== 'leader') return `${id} knows no leader`;
+    if (!isSameChange(record.version, leader.version))
+      return `${id} knows another version than the leader`;
+    if (record.leader.metadata['load'] !== leader.profile.metadata['load'])
+      return `${id} knows other metadata than the leader`;
+    if (recordStatus(held, life.gossip.nowMs()) !== 'current')
+      return `the record of ${id} has expired`;
+  }
+  return undefined;
+}

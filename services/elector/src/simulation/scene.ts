@@ -1,0 +1,63 @@
+/** For tests that script what happens: electors in one election, in line in the order of their names. */
+import { assert, parseElectionName, recordStatus } from '@herald/core';
+import type { ITxnRequest } from 'etcd3';
+import type { Candidacy } from '../candidacy.ts';
+import type { GivenOptions } from '../settings.ts';
+import { isRead } from './etcd-cluster.ts';
+import type { Machine } from './machine.ts';
+import type { Call } from './network.ts';
+import { World } from './world.ts';
+import type { WorldOptions } from './world.ts';
+
+export const election = parseElectionName('payments');
+
+/** Starts a machine, and runs until it stands in line. */
+export async function join(world: World, id: string, elector: GivenOptions = {}): Promise<Machine> {
+  const machine = world.add(id, elector);
+  const isInLine = (): boolean =>
+    ['waiting', 'leading'].includes(machine.candidacy(election)?.state ?? '');
+  await world.until(`${id} is in line`, isInLine);
+  return machine;
+}
+
+/** `a` leads, `b` is next, and `c` is last. All know that. */
+export async function threeInLine(
+  options: WorldOptions = {},
+): Promise<Readonly<Record<'a' | 'b' | 'c', Machine>> & { readonly world: World }> {
+  const world = new World(options);
+  const [a, b, c] = [await join(world, 'a'), await join(world, 'b'), await join(world, 'c')];
+  await world.until('all know the leader', () =>
+    [a, b, c].every((each) => newsAt(each) === 'a current'),
+  );
+  await world.run(500);
+  return { world, a, b, c };
+}
+
+export function candidacyOf(machine: Machine): Candidacy {
+  const candidacy = machine.candidacy(election);
+  assert(candidacy !== undefined, `${machine.id} runs`);
+  return candidacy;
+}
+
+export function untilLeads(world: World, machine: Machine, withinMs?: number): Promise<void> {
+  return world.until(
+    `${machine.id} leads`,
+    () => machine.candidacy(election)?.isLeader() === true,
+    withinMs,
+  );
+}
+
+/** What the machine would tell a caller: `a current`, `a expired`, or `nobody`. */
+export function newsAt({ life: { gossip } }: Machine): string {
+  const held = gossip.leader(election);
+  if (held?.sealed.record.kind !== 'leader') return 'nobody';
+  return `${held.sealed.record.leader.id} ${recordStatus(held, gossip.nowMs())}`;
+}
+
+export function reads({ method, request }: Call): boolean {
+  return method === 'txn' && isRead(request as ITxnRequest);
+}
+
+export function writes(call: Call): boolean {
+  return call.method === 'txn' && !reads(call);
+}

@@ -1,0 +1,54 @@
+/** Virtual time for code that uses promises: after each event, all that it has set off runs before the next one. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { EventQueue } from '@herald/simulator';
+
+interface Event {
+  run: (() => void) | undefined;
+}
+
+export class VirtualTime {
+  readonly #events = new EventQueue<Event>();
+  #nowMs = 0;
+  #steps = 0;
+
+  get nowMs(): number {
+    return this.#nowMs;
+  }
+
+  /** Events so far. */
+  get steps(): number {
+    return this.#steps;
+  }
+
+  /** @returns cancels the event */
+  after(delayMs: number, run: () => void): () => void {
+    const event: Event = { run };
+    this.#events.push(this.#nowMs + Math.max(0, delayMs), event);
+    return () => {
+      event.run = undefined;
+    };
+  }
+
+  /**
+   * Runs the events of that time.
+   *
+   * @param isDone Asked after each event; true ends the run there.
+   * @returns whether it ended that way
+   */
+  async run(forMs: number, isDone: () => boolean): Promise<boolean> {
+    const endMs = this.#nowMs + forMs;
+    // What the caller has set off comes first.
+    await nextTurn();
+    while (this.#events.nextMs <= endMs) {
+      const next = this.#events.pop();
+      if (next?.event.run === undefined) continue;
+      this.#nowMs = next.atMs;
+      this.#steps++;
+      next.event.run();
+      await nextTurn();
+      if (isDone()) return true;
+    }
+    this.#nowMs = endMs;
+    return false;
+  }
+}
