@@ -21,7 +21,7 @@ import { halves } from './read-plan.ts';
 type Outcome = bigint | undefined | ElectorError;
 
 /** The names of other users' keys can be as long as a request. */
-const loggedKeyLengthMax = 1_024;
+const loggedKeyLengthMax = 400;
 
 /** Knows of every lease that this process holds: a last will does. */
 export interface LeaseObserver {
@@ -53,8 +53,8 @@ export class LeaseKeeper {
   readonly #refusals = new Map<ElectionName, string>();
   /** Keys on the lease in elections that cannot be read. They are deleted by name. */
   readonly #withdrawn = new Map<ElectionName, string>();
-  /** Strays that etcd refuses to delete. They keep nobody from leading. */
-  readonly #undeletable = new WeakSet<EtcdKey>();
+  /** Strays that etcd refuses to delete. Nobody leads past them (P1.12), but other elections go on. */
+  readonly #undeletable = new WeakMap<EtcdKey, { trouble: string; retryAtMs: number }>();
   #hasWarnedOfTtl = false;
 
   constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: LeaseKeeperOptions) {
@@ -86,8 +86,10 @@ export class LeaseKeeper {
     return Math.max(campaign.nextTicketAtMs, this.#retryAtMs.get(campaign) ?? 0);
   }
 
+  /** Why etcd refuses a write in this election only. */
   refusalOf(election: ElectionName): string | undefined {
-    return this.#refusals.get(election);
+    const stray = this.#cache.of(election).strays.find((key) => this.#undeletable.has(key));
+    return this.#refusals.get(election) ?? (stray && this.#undeletable.get(stray)?.trouble);
   }
 
   /** Ends the campaign's ticket. The next `release` deletes its key, although no read shows it. */
@@ -243,15 +245,17 @@ export class LeaseKeeper {
   /** Strays, and keys on the lease that are of no present ticket. */
   #overdueKeys(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
+    const isDue = (key: EtcdKey): boolean =>
+      (this.#undeletable.get(key)?.retryAtMs ?? -Infinity) <= this.#options.clock.nowMs();
     return this.#campaigns.flatMap((campaign) => {
       const { candidates, strays } = this.#cache.of(campaign.election);
       const own = candidates.filter((key) => key.leaseId === leaseId && !campaign.isOfTicket(key));
-      return [...strays.filter((key) => !this.#undeletable.has(key)), ...own];
+      return [...strays.filter(isDue), ...own];
     });
   }
 
   async #deleteKeys(keys: readonly EtcdKey[]): Promise<void> {
-    const { history, logger } = this.#options;
+    const { clock, history, logger } = this.#options;
     const { mark } = history;
     if (keys.length === 0 || mark === undefined) return;
     const edits = keys.map((key): KeyEdit => ({ do: 'delete', key }));
@@ -267,8 +271,13 @@ export class LeaseKeeper {
       const key = readable(each.key.slice(0, loggedKeyLengthMax));
       if (isElectorError(outcome)) {
         if (!isStray) throw outcome;
-        this.#undeletable.add(each);
-        logger.warn({ key }, "etcd refuses to delete a candidate's key without a lease");
+        const refusal = "etcd refuses to delete a candidate's key without a lease";
+        if (!this.#undeletable.has(each)) logger.warn({ key }, refusal);
+        const trouble = `${refusal}. Nobody leads until you delete it: ${key}`;
+        this.#undeletable.set(each, {
+          trouble,
+          retryAtMs: clock.nowMs() + pace.probeBackoff.capMs,
+        });
         continue;
       }
       this.#cache.applyChange({ key: each.key, revision: outcome, isDeleted: true });

@@ -1,7 +1,7 @@
 /** What other users of a real etcd leave below an election does not stop an elector. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { parseNodeId } from '@herald/core';
+import { parseElectionName, parseNodeId } from '@herald/core';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { fromBytes } from '../etcd/bytes.ts';
@@ -22,10 +22,11 @@ after(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-const join = (prefix: string) =>
+const join = (prefix: string, moreElections: readonly string[] = []) =>
   newContestant({
     name: 'a',
     prefix,
+    moreElections,
     endpoint: server.endpoint,
     // Pauses are as long as the back-off allows.
     random: () => 0.99,
@@ -68,4 +69,14 @@ test('a deletion whose condition fails is repeated after a pause, and not taken 
   assert.ok((timesMs[4] ?? 0) - (timesMs[0] ?? 0) > 100);
   edit.mock.restore();
   await eventually('the key is deleted', async () => (await etcd.get(key)) === undefined);
+});
+
+test('P1.12: a key without a lease that etcd refuses to delete stops only its own election', async () => {
+  // A deletion names the key twice, which makes the request too large.
+  await etcd.putIf({ key: `long/${cluster}/reports/${'x'.repeat(900_000)}`, value: '' }, []);
+  await using a = await join('long', ['reports']);
+  const reports = a.runtime.candidacies.get(parseElectionName('reports'));
+  await eventually('it is reported', () => reports?.trouble.includes('refuses to delete'));
+  await eventually('the other is led', () => a.candidacy.isLeader() && !a.candidacy.trouble);
+  assert.equal(reports?.isLeader(), false);
 });
