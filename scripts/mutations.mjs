@@ -30,7 +30,9 @@ export function mutate({ rule, name, file, from, to }) {
   );
 }
 
-const simulation = [];
+const simulation = ['rules', 'leases', 'calls', 'electors-scenario'].map(
+  (name) => `simulation/${name}`,
+);
 
 export const mutations = [
   editsOf(
@@ -370,9 +372,16 @@ export const mutations = [
     [
       [
         'P11.2',
-        'a run begins without a check of the deadline',
+        'the second check of the deadline is skipped',
         'if (!leadership.isLeader()) return;',
         '',
+        '`catchUp` has checked the deadline in the same turn, after the claim. This check only narrows the gap that any check leaves',
+      ],
+      [
+        'P11.2',
+        'neither check of the deadline follows the claim',
+        'state.isBusy = true;',
+        'state.isBusy = true; leadership = { ...leadership, isLeader: () => true };',
       ],
     ],
   ),

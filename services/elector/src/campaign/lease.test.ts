@@ -56,6 +56,22 @@ test('P1.1: once it was false it is never true again, whatever arrives late', (t
   assert.deepEqual([place.isLeading(), place.lead(), ends.length], [false, false, 1]);
 });
 
+test('P1.1: it does not begin to lead after the deadline', (t) => {
+  const { place, clock, ends } = hold(t);
+  place.enter(0, key);
+  clock.atMs = 2_700;
+  assert.equal(place.lead(), false);
+  assert.deepEqual(ends, ['waiting: own deadline passed without a renewal']);
+});
+
+test('P4.3: its validity is what is left of the lease', (t) => {
+  const { lease, clock } = hold(t);
+  clock.atMs = 1_200;
+  assert.equal(lease.validityMs(), 1_800);
+  lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 });
+  assert.equal(lease.validityMs(), 2_800);
+});
+
 test('a renewal that was sent earlier does not take back a later one', (t) => {
   const { lease } = hold(t);
   assert.ok(lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 }));

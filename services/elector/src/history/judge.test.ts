@@ -117,6 +117,13 @@ test('P2: lineage and revision do not go back', () => {
   assert.equal(judgeHistory(read(8n, marked(2)), before).kind, 'accepted');
 });
 
+test('P2.4: an etcd that is behind the records of the members has lost its history', () => {
+  const before = { accepted: undefined, gossip: tierAt(2, 5n), gossipRevision: 8n };
+  assertLost(judgeHistory(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
+  assert.equal(judgeHistory(read(8n, marked(2)), before).kind, 'accepted');
+  assert.equal(judgeHistory(read(7n, marked(3)), before).kind, 'accepted');
+});
+
 test('another cluster is another one, until its mark has a higher lineage', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
   const verdict = judgeHistory(read(3n, marked(2, '8'), '8'), before);

@@ -71,6 +71,13 @@ describe('the record of a job', { concurrency: true }, () => {
     await assert.rejects(b.store.write(record, changedAt, b.token), { code: 'FENCED' });
   });
 
+  test('P11.1: a leader of an earlier lineage claims nothing, although a key has its epoch', async () => {
+    const { a, history } = await twoLeaders('raised');
+    history.accepted.lineage = 1;
+    await assert.rejects(a.store.write(record, 0n, a.token), { code: 'FENCED' });
+    await a.store.write(record, 0n, { ...a.token, lineage: 1 });
+  });
+
   test('what cannot be read is not taken for none', async () => {
     const { a } = await twoLeaders('later-format');
     await etcd.putIf({ key: 'later-format/.jobs/nightly', value: '{"herald":2}' }, []);

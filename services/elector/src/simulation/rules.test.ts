@@ -1,0 +1,116 @@
+/** Rules that matter only in a rare order of events, each with that order scripted. `npm run mutate` breaks them. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ITxnRequest } from 'etcd3';
+import { encodeRecord } from '@herald/wire';
+import { Application } from './application.ts';
+import type { Machine } from './machine.ts';
+import { lost } from './network.ts';
+import type { Call } from './network.ts';
+import { election, join, untilLeads } from './scene.ts';
+import { World } from './world.ts';
+
+const leads = (machine: Machine): boolean => machine.candidacy(election)?.isLeader() === true;
+const recordAt = ({ life }: Machine) => life.gossip.leader(election)?.sealed.record;
+const refuses = ({ runtime }: Machine): boolean => runtime?.history.refusal !== undefined;
+
+async function loneLeader(): Promise<{ readonly world: World; readonly a: Machine }> {
+  const world = new World();
+  const a = world.add('a');
+  await untilLeads(world, a);
+  await world.run(500);
+  return { world, a };
+}
+
+/** Checks after each step that it does not happen. */
+async function never(world: World, what: string, holds: () => boolean): Promise<void> {
+  await assert.rejects(world.until(what, holds, 3 * world.ttlMs), /not within/, what);
+}
+
+/** etcd revokes the lease of the first in line, although it was renewed in time. */
+function revokeFirst(world: World): void {
+  const [first] = world.lines.of(election);
+  assert.ok(first !== undefined);
+  world.lines.take((key) => key === first);
+  world.etcd.revoke(first.leaseId);
+}
+
+test('P1.11: a leader whose reads fail ends when a renewal shows that its lease is gone', async () => {
+  const { world, a } = await loneLeader();
+  const signal = a.candidacy(election)?.currentLeadership()?.signal;
+  a.network.disturb(({ method }) => (method === 'leaseKeepAlive' ? undefined : lost));
+  revokeFirst(world);
+  await world.until('a ends', () => !leads(a));
+  assert.match(String(signal?.reason), /etcd no longer knows the lease/);
+});
+
+test('P1.11: a candidate does not begin to lead by a late read if it knows its successor', async () => {
+  const world = new World({ ttlSeconds: 30 });
+  const a = world.add('a');
+  const hasKey = (): boolean => world.lines.of(election).length > 0;
+  a.network.disturb(() => (hasKey() ? { replyMs: 3_000 } : undefined));
+  await world.until('a is in line', hasKey);
+  const b = await join(world, 'b');
+  revokeFirst(world);
+  await untilLeads(world, b);
+  await never(world, 'a leads', () => leads(a));
+});
+
+test('P1.13: an elector that the cluster refuses creates no key', async () => {
+  const world = new World();
+  const { gossip } = world.add('a').life;
+  gossip.refusal = 'other keys';
+  await never(world, 'a is in line', () => world.lines.of(election).length > 0);
+  gossip.refusal = undefined;
+  await world.until('a leads', () => world.leaderOf(election) !== undefined);
+});
+
+test('P1.13: a refusal that arrives after the first key ends the leadership', async () => {
+  const { world, a } = await loneLeader();
+  a.life.gossip.refusal = 'other keys';
+  await world.until('a is out of line', () => world.lines.of(election).length === 0, world.ttlMs);
+});
+
+test('P2.4: a record that etcd contradicts ends the leadership at once, and the refusal stays', async () => {
+  const { world, a } = await loneLeader();
+  const record = recordAt(a);
+  assert.ok(record?.kind === 'leader');
+  // As if a change of its key was lost, and etcd has given that revision to another write.
+  world.lines.endHistory(() => world.etcd.put(Buffer.from('other'), ''));
+  const version = { ...record.version, sequence: record.version.sequence + 1n };
+  a.life.gossip.receive({ ...encodeRecord({ ...record, version }), keyId: '' }, 0);
+  await world.until('a refuses', () => refuses(a));
+  assert.ok(!leads(a));
+  await never(world, 'a accepts that etcd again', () => !refuses(a));
+});
+
+test('P2.4: an elector that refuses etcd publishes nothing', async () => {
+  const { world, a } = await loneLeader();
+  const { model } = world.etcd;
+  a.network.disturb(({ method }) => (method === 'leaseRevoke' ? lost : undefined));
+  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  await world.until('a refuses', () => refuses(a));
+  const record = recordAt(a);
+  await never(world, 'a publishes', () => recordAt(a) !== record);
+});
+
+test('P11.2: a leader that is paused past its deadline after the claim does not begin the run', async () => {
+  const world = new World();
+  const a = world.add('a');
+  const { runs } = new Application(world, a, { election: election, retry: false, runMs: () => 1 });
+  let claimedIn: bigint | undefined;
+  a.network.disturb((call) => {
+    if (claimedIn !== undefined || !isClaim(call)) return undefined;
+    claimedIn = world.lines.of(election)[0]?.createRevision;
+    a.life.process.pause(world.ttlMs, true);
+    return undefined;
+  });
+  await world.until('a run begins', () => runs.length > 0);
+  assert.ok(claimedIn !== undefined);
+  assert.notEqual(runs[0]?.epoch, claimedIn);
+});
+
+function isClaim({ method, request }: Call): boolean {
+  const [operation] = method === 'txn' ? ((request as ITxnRequest).success ?? []) : [];
+  return operation?.request_put?.value?.includes('"attempt"') === true;
+}
