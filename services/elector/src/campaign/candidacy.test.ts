@@ -1,7 +1,7 @@
 /** The campaign against a real etcd: one leader, growing epochs, quick successions, no overlap. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { parseNodeId, recordStatus } from '@herald/core';
+import { parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram, TcpProxy } from '@herald/testbed';

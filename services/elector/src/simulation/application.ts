@@ -68,13 +68,14 @@ export class Application {
   async #work(run: DueRun): Promise<void> {
     const { retry, runMs } = this.#options;
     const { id, life } = this.machine;
-    this.#world.checks.began(this.machine, run, retry ? 3 : 1);
+    const finished = this.#world.jobChecks.began(this.machine, run, retry ? 3 : 1);
     if (this.#running?.signal === run.signal) {
       this.#world.report(new BrokenPromise('P11', `${id} began a run beside its last one`));
     }
     this.runs.push(run);
     this.#running = run;
     await life.process.sleep(runMs());
+    finished();
     if (this.#running === run) this.#running = undefined;
   }
 }

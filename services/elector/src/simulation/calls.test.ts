@@ -145,3 +145,27 @@ describe('a schedule', () => {
     assert.equal(application.runs.length, 1);
   });
 });
+
+for (const [retry, attempts] of [
+  [false, [1]],
+  [true, [1, 2, 3]],
+] as const) {
+  test(`P11.4: a run whose leaders are killed is begun ${attempts.length} times with retry ${retry}, and reported`, async () => {
+    const world = new World();
+    const options = { election, retry, runMs: () => 60_000 };
+    const all = ['a', 'b', 'c'].map((id) => new Application(world, world.add(id), options));
+    const begun = () =>
+      all.flatMap(({ runs }) => runs).toSorted((x, y) => Number(x.epoch - y.epoch));
+    for (let count = 1; count <= attempts.length; count++) {
+      await world.until('a run begins', () => begun().length === count);
+      world.leaderOf(election)!.crash(1_000);
+    }
+    await world.until('the next due time begins', () => begun().length > attempts.length);
+    assert.deepEqual(
+      begun().map(({ attempt }) => attempt),
+      [...attempts, 1],
+    );
+    const [record] = world.etcd.model.keysUnder(`${clusterPath}/.jobs/`);
+    assert.equal(String(record?.value).match(/"cut-off"/g)?.length, attempts.length);
+  });
+}

@@ -8,7 +8,6 @@ import { BrokenPromise } from '@herald/simulator';
 import type { PromiseCode } from '@herald/simulator';
 import type { Leadership } from '../campaign/leadership.ts';
 import { compareTokens } from '../guard/index.ts';
-import type { DueRun } from '../jobs/index.ts';
 import { nameOf } from './lines.ts';
 import type { Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
@@ -21,7 +20,7 @@ export const driftMax = 0.03;
 const roundingMs = 1;
 
 export class Checks {
-  readonly figures = { leaderships: 0, runs: 0, calls: 0, busiestCalls: 0 };
+  readonly figures = { leaderships: 0, calls: 0, busiestCalls: 0 };
   readonly #around: Pick<Surroundings, 'etcd' | 'report' | 'time'>;
   readonly #lines: Lines;
   readonly #ttlMs: number;
@@ -29,7 +28,6 @@ export class Checks {
   readonly #leaderships = new Map<string, AbortSignal>();
   readonly #highest = new Map<ElectionName, FencingToken>();
   readonly #contents = new Map<string, string>();
-  readonly #runs = new Set<string>();
   readonly #calls = new Map<NodeId, { readonly sinceMs: number; count: number }>();
 
   constructor(around: Pick<Surroundings, 'etcd' | 'report' | 'time'>, lines: Lines, ttlMs: number) {
@@ -66,8 +64,10 @@ export class Checks {
       this.#break('P2', `${id} published ${change} as ${content}, after ${before}`);
     const leaseId = this.#lines.leaseOf(election, version);
     if (validityMs === 0 || this.#lines.takenAtMs(election, version) !== undefined) return;
-    if (leaseId === undefined)
-      return this.#break('INVENTED', `${id} published ${change}, which was never in etcd`);
+    if (leaseId === undefined) {
+      this.#break('INVENTED', `${id} published ${change}, which was never in etcd`);
+      return;
+    }
     const endMs = process.virtualMs(process.nowMs() + validityMs);
     const overMs = endMs - this.#around.etcd.leaseEndMs(leaseId);
     // A record has no margin, so a slow clock stretches it.
@@ -76,20 +76,6 @@ export class Checks {
       'P4',
       `${id} published ${change} as valid for ${overMs.toFixed(0)} ms after its lease`,
     );
-  }
-
-  /** P11. */
-  began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): void {
-    const { attempt, due, token } = run;
-    // A restore loses the record of what has run.
-    const name = `attempt ${attempt} at ${due.toISOString()} in lineage ${token.lineage}`;
-    if (this.#runs.has(name)) this.#break('P11', `${id} began ${name} a second time`);
-    if (attempt > attemptsMax) this.#break('P11', `${id} began ${name}`);
-    if (!run.isLeader()) this.#break('P11', `${id} began ${name}, and does not lead`);
-    const isEarly = attempt === 1 && due.getTime() > process.dayMs();
-    if (isEarly) this.#break('P11', `${id} began ${name} before its time`);
-    this.#runs.add(name);
-    this.figures.runs++;
   }
 
   called(id: NodeId): void {
@@ -127,8 +113,9 @@ export class Checks {
       return;
     }
     const [first] = this.#lines.of(election);
-    if (first?.createRevision !== token.epoch) return fail('P1', 'without the lowest key');
-    if (endMs > this.#around.etcd.leaseEndMs(first.leaseId)) fail('P1', 'until after its lease');
+    if (first?.createRevision !== token.epoch) fail('P1', 'without the lowest key');
+    else if (endMs > this.#around.etcd.leaseEndMs(first.leaseId))
+      fail('P1', 'until after its lease');
   }
 
   /** P2.4. A leader whose key was taken can begin late, after its successor: its token is the lower one then. */

@@ -32,13 +32,22 @@ export const electorsScenario: GuestScenario = {
 };
 
 /**
- * How soon after the last fault all is well. Leases of the dead run out, a restore waits for the last record and for the
- * operator, and the job is due. A refused password is tried again only now and then.
+ * How soon after the last late message somebody leads. Leases of the dead and of foreign candidates run out, and etcd may have
+ * prolonged them. After a restore the operator waits for the last record. A refused password is tried only now and then.
  */
-export function recoveryMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
-  const foreignMs = 2 * foreignTtlSeconds * 1_000;
-  return 2 * ttlMs + foreignMs + 20_000 + (wasPasswordRefused ? pace.signInBackoff.capMs : 0);
+function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
+  const passwordMs = wasPasswordRefused ? pace.signInBackoff.capMs : 0;
+  return (
+    2 * ttlMs +
+    foreignTtlSeconds * 1_000 +
+    pace.retryBackoff.capMs +
+    operatorIntervalMs +
+    passwordMs
+  );
 }
+
+/** How much longer all else may take: a run of the job ends, and the next one is due. */
+const settleMsMax = 20_000;
 
 class Run {
   readonly world: World;
@@ -46,6 +55,7 @@ class Run {
   readonly #kinds: readonly FaultName[];
   readonly #isStatusForRoot: boolean;
   #backup: ReturnType<Strike['takeBackup']>;
+  #leaderMs = 0;
   #recoveryMs = 0;
 
   constructor(seed: number, log: WorldOptions['log']) {
@@ -89,7 +99,13 @@ class Run {
   }
 
   get figures(): Readonly<Record<string, number>> {
-    return { ...this.world.checks.figures, recoveryMs: this.#recoveryMs };
+    const { checks, jobChecks } = this.world;
+    return {
+      ...checks.figures,
+      runs: jobChecks.runCount,
+      leaderMs: this.#leaderMs,
+      recoveryMs: this.#recoveryMs,
+    };
   }
 
   async play(): Promise<void> {
@@ -155,19 +171,33 @@ class Run {
   async #recover(): Promise<void> {
     const { world } = this;
     const sinceMs = world.time.nowMs;
-    const limitMs = recoveryMsMax(world.ttlMs, this.#kinds.includes('password'));
+    const limitMs = leaderMsMax(world.ttlMs, this.#kinds.includes('password'));
     world.log?.('the faults have ended');
+    this.#resumeWhenNeeded();
+    const areAllLed = (): boolean =>
+      world.elections.every((each) => world.leaderOf(each) !== undefined);
+    await world.until('somebody leads after the last fault', areAllLed, limitMs);
+    this.#leaderMs = world.time.nowMs - sinceMs;
     for (;;) {
       const unrest = findUnrest(world, this.#applications);
       this.#recoveryMs = world.time.nowMs - sinceMs;
       if (unrest === undefined) return;
-      if (this.#recoveryMs > limitMs)
-        throw new BrokenPromise('STUCK', `${limitMs} ms after the last fault: ${unrest}`);
-      for (const machine of world.machines) {
-        if (machine.runtime?.isPaused === true && machine.life.openCalls === 0)
-          machine.call((runtime) => runtime.resume());
+      if (this.#recoveryMs > limitMs + settleMsMax) {
+        throw new BrokenPromise(
+          'STUCK',
+          `${limitMs + settleMsMax} ms after the last fault: ${unrest}`,
+        );
       }
       await world.run(500);
     }
+  }
+
+  /** A resume may have failed. */
+  #resumeWhenNeeded(): void {
+    const { machines, time } = this.world;
+    for (const machine of machines.filter(({ runtime }) => runtime?.isPaused)) {
+      machine.call((runtime) => runtime.resume());
+    }
+    time.after(operatorIntervalMs, () => this.#resumeWhenNeeded());
   }
 }

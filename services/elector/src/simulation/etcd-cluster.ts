@@ -16,7 +16,7 @@ export function isRead({ success = [], failure = [] }: ITxnRequest): boolean {
 
 export class EtcdCluster {
   readonly model: EtcdModel;
-  /** How far the next read lies back, in revisions: etcd before 3.5.21 can answer a linearizable read with old data. */
+  /** How far the next read lies back, in revisions. Older etcd can answer a linearizable read with old data. */
   staleRevisions = 0;
   readonly #time: VirtualTime;
   readonly #streams = new Set<(error: Error) => void>();

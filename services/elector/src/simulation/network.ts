@@ -97,11 +97,7 @@ export class Network {
   #answerInMinority({ method, request }: Call, token: string): ResponseOf<Method> | undefined {
     const { model } = this.#options.etcd;
     if (method === 'leaseKeepAlive') {
-      const {
-        grantedTTL: TTL,
-        header,
-        ID,
-      } = model.leaseTimeToLive(request as RequestOf<typeof method>, token);
+      const { grantedTTL: TTL, header, ID } = model.leaseTimeToLive(request, token);
       return { header, ID, TTL };
     }
     const { success = [] } = request as ITxnRequest;

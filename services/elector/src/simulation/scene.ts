@@ -1,6 +1,5 @@
 /** For tests that script what happens: electors in one election, in line in the order of their names. */
 import { assert, parseElectionName, recordStatus } from '@herald/core';
-import type { ITxnRequest } from 'etcd3';
 import type { Candidacy } from '../candidacy.ts';
 import type { GivenOptions } from '../settings.ts';
 import { isRead } from './etcd-cluster.ts';
@@ -55,7 +54,7 @@ export function newsAt({ life: { gossip } }: Machine): string {
 }
 
 export function reads({ method, request }: Call): boolean {
-  return method === 'txn' && isRead(request as ITxnRequest);
+  return method === 'txn' && isRead(request);
 }
 
 export function writes(call: Call): boolean {

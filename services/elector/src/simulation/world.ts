@@ -11,6 +11,7 @@ import type { GivenOptions } from '../settings.ts';
 import { Checks } from './checks.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import type { EtcdModelOptions } from './etcd-model/index.ts';
+import { JobChecks } from './job-checks.ts';
 import { Lines } from './lines.ts';
 import { endpoints, Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -40,6 +41,7 @@ export class World implements Surroundings {
   readonly etcd: EtcdCluster;
   readonly lines: Lines;
   readonly checks: Checks;
+  readonly jobChecks: JobChecks;
   readonly elections: readonly ElectionName[];
   readonly ttlMs: number;
   readonly log: Surroundings['log'];
@@ -59,6 +61,7 @@ export class World implements Surroundings {
     if (password !== undefined) this.etcd.model.setPassword(password);
     this.lines = new Lines(this.etcd.model, this.elections, () => this.time.nowMs);
     this.checks = new Checks(this, this.lines, this.ttlMs);
+    this.jobChecks = new JobChecks(this, this.elections);
     const round = (): void => {
       for (const from of this.machines) for (const each of this.elections) this.#spread(from, each);
       this.time.after(roundMs, round);

@@ -1,0 +1,65 @@
+/** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
+import type { ElectionName } from '@herald/core';
+import { BrokenPromise } from '@herald/simulator';
+import type { DueRun } from '../jobs/index.ts';
+import { formatTime, jobKey, readJob } from '../jobs/record.ts';
+import type { Run } from '../jobs/record.ts';
+import { clusterPath } from './lines.ts';
+import type { Machine } from './machine.ts';
+import type { Surroundings } from './surroundings.ts';
+
+export class JobChecks {
+  readonly #report: Surroundings['report'];
+  /** The epoch that has claimed each attempt. */
+  readonly #claims = new Map<string, bigint>();
+  readonly #runs = new Map<string, 'begun' | 'finished'>();
+
+  constructor(
+    { etcd, report }: Pick<Surroundings, 'etcd' | 'report'>,
+    elections: readonly ElectionName[],
+  ) {
+    this.#report = report;
+    const keys = new Set(elections.map((each) => jobKey(clusterPath, each)));
+    etcd.model.onChange(({ key, value }) => {
+      const record = keys.has(key.toString()) ? readJob(String(value)) : undefined;
+      const last = record?.runs.at(-1);
+      if (record !== undefined && last !== undefined) this.#written(last, record.lineage);
+    });
+  }
+
+  get runCount(): number {
+    return this.#runs.size;
+  }
+
+  /** @returns to be called when the run has finished */
+  began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): () => void {
+    const { attempt, due, token } = run;
+    const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
+    if (this.#runs.has(name)) this.#break(`${id} began ${name} a second time`);
+    if (this.#claims.get(name) !== token.epoch) this.#break(`${id} began ${name} without a claim`);
+    if (attempt > attemptsMax) this.#break(`${id} began ${name}`);
+    if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
+    if (attempt === 1 && due.getTime() > process.dayMs())
+      this.#break(`${id} began ${name} before its time`);
+    this.#runs.set(name, 'begun');
+    return () => this.#runs.set(name, 'finished');
+  }
+
+  #written(run: Run, lineage: number): void {
+    const name = nameOf(run, lineage);
+    if ((this.#claims.get(name) ?? run.epoch) !== run.epoch)
+      this.#break(`${run.by} claimed ${name} a second time`);
+    this.#claims.set(name, run.epoch);
+    if (run.result === 'ok' && this.#runs.get(name) !== 'finished')
+      this.#break(`${name} is recorded as ok, and has not finished`);
+  }
+
+  #break(message: string): void {
+    this.#report(new BrokenPromise('P11', message));
+  }
+}
+
+/** With its lineage, because a restore loses the record of what has run. */
+function nameOf({ attempt, dueMs }: Pick<Run, 'attempt' | 'dueMs'>, lineage: number): string {
+  return `attempt ${attempt} at ${formatTime(dueMs)} in lineage ${lineage}`;
+}
