@@ -122,6 +122,8 @@ const noWallClock = {
   message: 'No wall clock is ever compared (P1): use the monotonic clock.',
 };
 
+const useClock = "Take time and timers from the elector's clock (clock.ts).";
+
 const habits = [
   {
     selector: 'ExportDefaultDeclaration',
@@ -235,6 +237,30 @@ export default defineConfig([
       'bench/src/**/*.ts',
     ],
     rules: { 'no-restricted-properties': ['error', noWallClock] },
+  },
+  {
+    // The simulator runs these in virtual time.
+    files: ['services/elector/src/{campaign,etcd,history,jobs}/*.ts'],
+    ignores: ['**/*.test.ts', '**/grpc-channel.ts'],
+    rules: {
+      'no-restricted-globals': [
+        'error',
+        ...['performance', 'setImmediate', 'setInterval', 'setTimeout'].map((name) => ({
+          name,
+          message: useClock,
+        })),
+      ],
+      'no-restricted-imports': [
+        'error',
+        { patterns: [{ regex: '^node:timers', message: useClock }] },
+      ],
+      'no-restricted-properties': [
+        'error',
+        noRandom,
+        noWallClock,
+        { object: 'AbortSignal', property: 'timeout', message: useClock },
+      ],
+    },
   },
   {
     files: ['**/*.test.ts', 'integration-tests/**/*.ts'],

@@ -19,7 +19,7 @@ export interface ScheduleOptions {
   readonly retry?: boolean | undefined;
   /** Where the job or its schedule is new, due times before this are not made up for. Default: now. */
   readonly since?: Date | undefined;
-  /** Ends the schedule. A run that goes on is not ended. */
+  /** Ends the schedule. A run that goes on is not ended, and the next schedule waits for it. */
   readonly signal?: AbortSignal | undefined;
 }
 

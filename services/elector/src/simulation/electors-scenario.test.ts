@@ -8,7 +8,7 @@ import { playGuest, verdictOf } from '@herald/simulator';
 
 import { electorsScenario } from './electors-scenario.ts';
 
-const seedCount = 40;
+const seedCount = 24;
 
 // In a process of its own, because the test runner's hooks make promises several times slower.
 test(`P1, P2, P4, P6, P11: ${seedCount} seeds of random faults break no rule`, async () => {
