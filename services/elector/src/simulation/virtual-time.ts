@@ -6,6 +6,11 @@ interface Event {
   run: (() => void) | undefined;
 }
 
+/** Called from a promise's callback, a tick comes after all other such callbacks. It is cheaper than a turn of the event loop. */
+function afterPromises(resolve: (value?: unknown) => void): void {
+  process.nextTick(resolve);
+}
+
 export class VirtualTime {
   readonly #events = new EventQueue<Event>();
   #nowMs = 0;
@@ -45,7 +50,7 @@ export class VirtualTime {
       this.#nowMs = next.atMs;
       this.#steps++;
       next.event.run();
-      await nextTurn();
+      await new Promise(afterPromises);
       if (isDone()) return true;
     }
     this.#nowMs = endMs;

@@ -4,6 +4,7 @@
  *
  * Records reach all other electors within 20 ms, and are repeated once a second. The real gossip has a simulator of its own.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ageMs, parseElectionName, seededRandom } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
@@ -133,6 +134,8 @@ export class World implements Surroundings {
         if (this.#broken === undefined) this.checks.afterStep(this.machines);
         return this.#broken !== undefined || isDone();
       });
+      // Node reports an unhandled rejection only now.
+      await nextTurn();
       if (this.#broken !== undefined) throw this.#broken.error;
       return hasEnded;
     } finally {
