@@ -45,7 +45,9 @@ export async function generate(metrics) {
   };
   for (const [library, members] of describeLibraries()) {
     const rows = members.map(([name, about]) => [code(name), inCell(about)]);
-    sections[`Library ${library}`] = table(['function or member', 'meaning'], rows);
+    // Aligned to their longest row, these tables would make the page several times as large.
+    const unaligned = table(['function or member', 'meaning'], rows);
+    sections[`Library ${library}`] = `<!-- prettier-ignore -->\n${unaligned}`;
   }
   const parts = Object.entries(sections).map(([title, text]) =>
     [`## ${title}`, ...(notes[title] ?? []), text].join('\n\n'),

@@ -43,7 +43,9 @@ export interface Attempt {
   readonly what:
     | ('lookup' | 'confirm' | 'members' | 'convergence' | 'work')
     | ('status' | 'step-down' | 'pause' | 'resume' | 'raise-lineage' | 'job' | 'forget-runs');
+  /** How long the attempt took, in milliseconds. */
   readonly durationMs: number;
+  /** How the attempt ended. */
   readonly outcome: AttemptOutcome;
   /** The reason that the other end or the network gave, if any. */
   readonly detail?: string;

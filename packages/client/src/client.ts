@@ -32,6 +32,7 @@ export interface ClientStats extends Readonly<ClientCounters> {
   readonly openWatches: number;
   /** Why the last watch of a node ended, for display. */
   readonly watchTrouble: string | undefined;
+  /** The nodes that the client knows. */
   readonly endpoints: readonly EndpointInfo[];
 }
 

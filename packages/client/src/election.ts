@@ -11,11 +11,13 @@ import type { LeaderResult, LeaderUpdate } from './results.ts';
 import type { HeardRecord, Work } from './work.ts';
 
 export interface Election {
+  /** Name of the election. */
   readonly electionName: ElectionName;
   /**
    * The latest known state, without a request; `undefined` if there is none yet. It never goes back to an older one.
    */
   readonly leader: LeaderUpdate | undefined;
+  /** Whether the client was closed. */
   readonly isClosed: boolean;
   /**
    * Returns the leader: at once if the cached record is fresh (`cacheMs`), or else after asking nodes until a leader

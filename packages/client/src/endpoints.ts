@@ -23,8 +23,11 @@ interface EndpointState {
 const nobody: ReadonlySet<Address> = new Set();
 
 export interface EndpointInfo {
+  /** `host:port` of the node. */
   readonly address: Address;
+  /** Whether it is one of `seeds`. */
   readonly isSeed: boolean;
+  /** Whether the client avoids it for now, after failures. */
   readonly ejected: boolean;
   readonly roundTripMs: number | undefined;
 }

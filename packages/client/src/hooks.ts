@@ -10,11 +10,14 @@ import type { LeaderResult, LeaderUpdate } from './results.ts';
 
 /** A call that has to wait. Calls that are answered from the cache are counted in `stats()` only. */
 export interface CallStart {
+  /** The method that was called. */
   readonly what: 'getLeader' | 'withLeader' | 'listMembers' | 'convergence';
+  /** Name of the election. */
   readonly election: ElectionName;
 }
 
 export interface CallEnd {
+  /** How long the call took, in milliseconds. */
   readonly durationMs: number;
   /** What the call rejects with; `undefined` when it succeeded. Mostly a `HeraldClientError`. */
   readonly error: unknown;
@@ -22,12 +25,15 @@ export interface CallEnd {
   readonly leader: LeaderResult | undefined;
   /** The newest attempts of the call, oldest first. */
   readonly attempts: readonly Attempt[];
+  /** Redirects that the call followed. */
   readonly redirects: number;
+  /** Further requests, not counting redirects. */
   readonly retries: number;
 }
 
 /** Follows one call. */
 export interface CallObserver {
+  /** Called when the call has ended. */
   readonly onEnd?: (end: CallEnd) => void;
   /** Runs the work of `withLeader`, each time it is run: to put it into the context of a span. */
   readonly aroundWork?: <T>(leader: LeaderResult, work: () => T) => T;
@@ -38,6 +44,7 @@ export interface CallObserver {
  * one throws harms no call; it becomes an uncaught exception, as that of an event listener does.
  */
 export interface ClientHooks {
+  /** Called when a call begins. It may return an observer for that call. */
   readonly onCall?: (start: CallStart) => CallObserver | undefined;
   /** One question to one endpoint, or one run of the work, has ended. Called once for an attempt that calls share. */
   readonly onAttempt?: (attempt: Attempt) => void;

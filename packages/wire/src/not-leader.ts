@@ -21,6 +21,7 @@ import { decodeRichStatus, encodeRichStatus } from './rich-status.ts';
 
 /** A call was refused before it ran, because the server does not lead. */
 export interface NotLeader {
+  /** Name of the election. */
   readonly election: ElectionName;
   /**
    * The best record known to the one who refuses, as issued, so that it can be verified; undefined when

@@ -22,6 +22,7 @@ export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
 
 /** A leadership that was given up. */
 export interface EndedLeadership {
+  /** Epoch of the leadership that ended. */
   readonly epoch: bigint;
   /** The elector that leads now, if a successor was named; undefined: none yet. */
   readonly successor?: NodeId | undefined;
@@ -36,6 +37,7 @@ export interface CandidacyOptions extends CampaignOptions {
 
 /** One election of an elector: `elector.election('payments')`. */
 export class Candidacy {
+  /** Name of the election. */
   readonly election: ElectionName;
   readonly #campaign: Campaign;
   readonly #loop: Pick<ControlLoop, 'troubleIn'>;

@@ -30,6 +30,7 @@ export class Elector implements AsyncDisposable {
     this.#onClosed = onClosed;
   }
 
+  /** Its name, unique in the cluster. */
   get id(): NodeId {
     return this.member.nodeId;
   }

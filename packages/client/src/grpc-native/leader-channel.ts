@@ -50,7 +50,9 @@ export interface LeaderStubOptions extends GrpcClientOptions {
 
 /** The first and the third argument of a stub's constructor. */
 export interface LeaderChannel {
+  /** First argument of the stub's constructor. */
   readonly target: string;
+  /** Options for the stub's constructor. */
   readonly options: LeaderStubOptions;
 }
 

@@ -42,9 +42,11 @@ const hourMs = 3_600_000;
 const nodesMax = 64;
 
 export class TestTier {
+  /** Name of the election. */
   readonly election: ElectionName;
   /** What the nodes do: let some hang, refuse, or be slow. */
   readonly network: MemoryNetwork;
+  /** `host:port` of its nodes. */
   readonly seeds: readonly string[];
   readonly #clock: Clock;
   #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };

@@ -23,6 +23,7 @@ export class RecordSigner {
     this.#key = parseSigningKey(signingKey);
   }
 
+  /** Id of the signing key. */
   get keyId(): string {
     return this.#key.keyId;
   }

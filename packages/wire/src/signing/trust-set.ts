@@ -53,6 +53,7 @@ export class TrustSet implements RecordCheck {
     this.#keys = keysOf(trustedKeys);
   }
 
+  /** Ids of the trusted keys. */
   get keyIds(): readonly string[] {
     return [...this.#keys.keys()];
   }

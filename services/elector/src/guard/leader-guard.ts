@@ -48,6 +48,7 @@ export class LeaderGuard {
     this.#candidacy = candidacy;
   }
 
+  /** Name of the election. */
   get election(): ElectionName {
     return this.#candidacy.election;
   }
