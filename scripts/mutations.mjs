@@ -366,25 +366,21 @@ export const mutations = [
       ],
     ],
   ),
-  editsOf(
-    'jobs/job.ts',
-    [...simulation],
+  editsOf('jobs/job.ts', simulation, [
     [
-      [
-        'P11.2',
-        'the second check of the deadline is skipped',
-        'if (!leadership.isLeader()) return;',
-        '',
-        '`catchUp` has checked the deadline in the same turn, after the claim. This check only narrows the gap that any check leaves',
-      ],
-      [
-        'P11.2',
-        'neither check of the deadline follows the claim',
-        'state.isBusy = true;',
-        'state.isBusy = true; leadership = { ...leadership, isLeader: () => true };',
-      ],
+      'P11.2',
+      'the second check of the deadline is skipped',
+      'if (!leadership.isLeader()) return;',
+      '',
+      '`catchUp` has checked the deadline in the same turn, after the claim. This check only narrows the gap that any check leaves',
     ],
-  ),
+    [
+      'P11.2',
+      'neither check of the deadline follows the claim',
+      'state.isBusy = true;',
+      'state.isBusy = true; leadership = { ...leadership, isLeader: () => true };',
+    ],
+  ]),
   editsOf(
     'etcd/etcd.ts',
     ['etcd/etcd', ...simulation],
@@ -413,6 +409,24 @@ export const mutations = [
         'keys are created in an etcd with another mark',
         "const condition = [isAt(mark.key, 'Mod', mark.modRevision)];",
         'const condition = [];',
+      ],
+      [
+        'P1.5',
+        'a creation overwrites a key that is there',
+        "isAt(edit.key.key, 'Create', 0n)",
+        "isAt('none', 'Create', 0n)",
+      ],
+      [
+        'P1.12',
+        'an edit that etcd skipped is taken for done',
+        'each.response_txn.succeeded ?',
+        'true ?',
+      ],
+      [
+        'P2.4',
+        'a single key is created in an etcd with another mark',
+        "0n), isAt(mark.key, 'Mod', mark.modRevision)]",
+        '0n)]',
       ],
       [
         'P2.4',
@@ -446,39 +460,41 @@ export const mutations = [
       ],
     ],
   ),
-  editsOf(
-    'campaign/lease-keeper.ts',
-    [...simulation],
+  editsOf('campaign/lease-keeper.ts', simulation, [
     [
-      [
-        'P1.1',
-        'the deadline counts from the reply to the grant',
-        'new Lease(granted, sentAtMs, clock)',
-        'new Lease(granted, clock.nowMs(), clock)',
-      ],
-      [
-        'P1.1',
-        'the deadline counts from the reply to the renewal',
-        'return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };',
-        'return { ttlMs: await this.#options.etcd.renew(id, this.#limits), sentAtMs: this.#options.clock.nowMs() };',
-      ],
-      [
-        'P1.10',
-        'the last will is given a later deadline',
-        'keep(id, untilMs, ',
-        'keep(id, untilMs + 1_000, ',
-      ],
+      'P1.1',
+      'the deadline counts from the reply to the grant',
+      'new Lease(granted, sentAtMs, clock)',
+      'new Lease(granted, clock.nowMs(), clock)',
     ],
-  ),
+    [
+      'P1.1',
+      'the deadline counts from the reply to the renewal',
+      'return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };',
+      'return { ttlMs: await this.#options.etcd.renew(id, this.#limits), sentAtMs: this.#options.clock.nowMs() };',
+    ],
+    [
+      'P1.10',
+      'the last will is given a later deadline',
+      'keep(id, untilMs, ',
+      'keep(id, untilMs + 1_000, ',
+    ],
+  ]),
   editsOf(
     'campaign/control-loop.ts',
-    [...simulation],
+    [...simulation, 'campaign/set-aside'],
     [
       [
         'P1.4',
         'a renewal counts although its read failed',
         "if (reading.status === 'rejected') throw reading.reason;",
         "if (reading.status === 'rejected') { if (renewal.value) this.#keeper.extend(lease, renewal.value); throw reading.reason; }",
+      ],
+      [
+        'P1.4',
+        'an election that cannot be read keeps its leader',
+        'if (campaign !== undefined) this.#keeper.withdraw(campaign);',
+        '',
       ],
       ['P1.11', 'a successor that gossip names is ignored', 'reconciler.endIfSucceeded();', ''],
       [
@@ -502,18 +518,15 @@ export const mutations = [
       ],
     ],
   ),
-  editsOf(
-    'campaign/reconciler.ts',
-    [...simulation],
+  editsOf('campaign/reconciler.ts', simulation, [
+    ['P4.3', 'a vouched validity counts from the reply', ' - ageMs;', ';'],
     [
-      [
-        'P1.11',
-        'a candidate begins to lead although its successor is known',
-        'if (!this.#isSucceeded()) this',
-        'this',
-      ],
+      'P1.11',
+      'a candidate begins to lead although its successor is known',
+      'if (!this.#isSucceeded()) this',
+      'this',
     ],
-  ),
+  ]),
   editsOf(
     'campaign/campaign.ts',
     [...simulation, 'history/remember'],
@@ -538,18 +551,14 @@ export const mutations = [
       ],
     ],
   ),
-  editsOf(
-    'campaign/publisher.ts',
-    [...simulation],
+  editsOf('campaign/publisher.ts', simulation, [
     [
-      [
-        'P2.4',
-        'records are published after a loss of history',
-        'if (history.refusal !== undefined) return;',
-        '',
-      ],
+      'P2.4',
+      'records are published after a loss of history',
+      'if (history.refusal !== undefined) return;',
+      '',
     ],
-  ),
+  ]),
   editsOf(
     'history/history.ts',
     [...simulation, 'history/history'],

@@ -48,7 +48,9 @@ test('P1.11: a candidate does not begin to lead by a late read if it knows its s
   const world = new World({ ttlSeconds: 30 });
   const a = world.add('a');
   const hasKey = (): boolean => world.lines.of(election).length > 0;
-  a.network.disturb(() => (hasKey() ? { replyMs: 3_000 } : undefined));
+  a.network.disturb(() => (hasKey() ? { replyMs: 500 } : undefined));
+  // Otherwise the watch would report the loss of its key first.
+  a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
   await world.until('a is in line', hasKey);
   const b = await join(world, 'b');
   revokeFirst(world);
