@@ -174,13 +174,17 @@ export class Job {
    */
   async catchUp(leadership: Leadership, signal?: AbortSignal): Promise<number | undefined> {
     const { clock, election, logger, state, store } = this.#options;
-    let held = await store.read();
+    const found = await store.read();
+    let held = found;
     while (leadership.isLeader()) {
       this.#update(held.record);
       const nowMs = clock.dayMs();
       const step = decideRun(held.record, this.#self(leadership), nowMs);
       switch (step.do) {
         case 'begin':
+          // A stale read can show the claim of a run that is long over. To write that claim again fails.
+          if (held === found && found.record !== undefined)
+            held = await this.#write(found.record, found, leadership);
           await this.#begin(step.run, leadership);
           break;
         case 'claim':

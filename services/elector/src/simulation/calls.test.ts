@@ -1,12 +1,13 @@
 /** Calls of an application that meet each other, or a fault. Beside its assertions, each test has all checks of `checks.ts`. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import type { ITxnRequest } from 'etcd3';
 import { Application } from './application.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Fate } from './network.ts';
-import { candidacyOf, election, join, threeInLine, untilLeads, writes } from './scene.ts';
+import { candidacyOf, election, join, reads, threeInLine, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
 /** Befalls the next write of the machine, and no other. */
@@ -122,6 +123,33 @@ describe('a schedule', () => {
     await world.run(29_000);
     assert.equal(application.runs.length, 1);
     await world.until('the next run begins', () => application.runs.length === 2, 2_000);
+  });
+
+  test('P11.1: a stale read that shows an earlier claim begins nothing', async () => {
+    const { world, a, application } = await running(100);
+    const claimedAt = world.etcd.model.revision;
+    await world.until('the next run begins', () => application.runs.length === 2);
+    await world.run(200);
+    let staleReads = 0;
+    a.network.disturb((call) => {
+      const isOfJob =
+        reads(call) &&
+        String((call.request as ITxnRequest).success?.[0]?.request_range?.key).includes('.jobs');
+      if (isOfJob && application.runs.length === 2 && staleReads++ === 0) {
+        world.etcd.staleRevisions = Number(world.etcd.model.revision - claimedAt);
+      }
+      return undefined;
+    });
+    await world.until('a third run begins', () => application.runs.length === 3);
+    assert.deepEqual([staleReads, application.runs[2]!.due > application.runs[1]!.due], [2, true]);
+  });
+
+  test('P11.1: a claim whose answer is lost is begun all the same', async () => {
+    const { world, a, application } = await running(100);
+    await world.run(1_000);
+    disturbNextWrite(a, { replyMs: Infinity });
+    await world.until('the next run begins', () => application.runs.length === 2);
+    assert.equal(application.runs[1]!.due.getTime() - application.runs[0]!.due.getTime(), 60_000);
   });
 
   test('ended during a run, it claims nothing that became due meanwhile', async () => {
