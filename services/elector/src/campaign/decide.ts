@@ -230,7 +230,10 @@ function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: Thi
 }
 
 /** Why etcd, as read, cannot be what `version` came from; undefined when it can. */
-function contradiction(view: ElectionView, version: Version): string | undefined {
+export function contradiction(
+  view: Pick<ElectionView, 'candidates' | 'lineage' | 'revision'>,
+  version: Version,
+): string | undefined {
   const { lineage } = view;
   if (version.lineage < lineage) return undefined;
   if (version.lineage > lineage) {

@@ -16,6 +16,7 @@ import { Changes, isAborted } from '../wait.ts';
 import type { CampaignOptions } from './campaign.ts';
 import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';
+import { contradiction } from './decide.ts';
 import { ElectionCache } from './election-cache.ts';
 import type { CandidateKey } from './election-cache.ts';
 import { findPlan, fullPlan } from './read-plan.ts';
@@ -62,6 +63,8 @@ export class ElectionReader {
   /** After a search that found nothing to read, the next one waits until then. */
   #searchAtMs = 0;
   readonly #searchBackoff: Backoff;
+  /** Elections whose keys have changed since the last read that was returned. */
+  #changed = new Set<ElectionName>();
   readonly #lives = new Map<bigint, Promise<DatedLife>>();
   /** etcd's raft term, and since when the reads show it. */
   #term = { raftTerm: '', sinceMs: 0 };
@@ -181,7 +184,32 @@ export class ElectionReader {
     return { ...life, askedAtMs, termAgeMs: life.raftTerm === raftTerm ? askedAtMs - sinceMs : 0 };
   }
 
+  /**
+   * A stale read can show a leader whose successor the gossip tier knows, and so can an etcd that was restored. So such a read
+   * is repeated once it is known how far etcd has come.
+   */
   async #read(): Promise<ElectionsRead> {
+    let read = await this.#readOnce();
+    if (this.#contradictsGossip(read)) {
+      const { gossipBefore } = read;
+      await this.#options.history.catchUp(this.#limits);
+      read = { ...(await this.#readOnce()), gossipBefore };
+    }
+    const changed = this.#changed;
+    this.#changed = new Set();
+    return { ...read, changed };
+  }
+
+  #contradictsGossip({ gossipBefore, lineage, revision }: Omit<ElectionsRead, 'changed'>): boolean {
+    for (const [election, held] of gossipBefore) {
+      if (held === undefined) continue;
+      const view = { candidates: this.cache.of(election).candidates, lineage, revision };
+      if (contradiction(view, held.sealed.record.version) !== undefined) return true;
+    }
+    return false;
+  }
+
+  async #readOnce(): Promise<Omit<ElectionsRead, 'changed'>> {
     const { clock, history, gossip } = this.#options;
     const { cache } = this;
     try {
@@ -196,10 +224,11 @@ export class ElectionReader {
         if (read === undefined) continue;
         const changed = cache.applyRead(read, since);
         if (changed === undefined) continue;
+        for (const election of changed) this.#changed.add(election);
         if (changed.size > 0) this.#values.keepOnly((key) => cache.has(key));
         const { lineage, raftTerm, revision } = read;
         if (raftTerm !== this.#term.raftTerm) this.#term = { raftTerm, sinceMs: clock.nowMs() };
-        return { lineage, revision, changed, gossipBefore };
+        return { lineage, revision, gossipBefore };
       }
     } catch (error) {
       cache.invalidate();

@@ -6,7 +6,7 @@ import type { Ticket } from './lease.ts';
 export interface Leadership {
   /** Grows with every leadership. Write it with all that the leader writes, behind a `fence`. */
   readonly token: FencingToken;
-  /** That of the token, for people. */
+  /** The token's epoch, for display. */
   readonly epoch: bigint;
   /**
    * Aborts when the leadership ends. Its reason is an `ElectorError` that says why. In a process that was paused it has not

@@ -58,7 +58,7 @@ export class PauseKey {
       if (isSet) await etcd.create({ key: this.#key, value: 'paused', leaseId: 0n }, mark);
       else await etcd.remove(this.#key, mark);
     } catch (error) {
-      const message = `nothing was changed; try again when etcd can be told: ${describeTrouble(error)}`;
+      const message = `nothing was changed; retry when etcd is reachable: ${describeTrouble(error)}`;
       throw new ElectorError('PAUSE_REFUSED', message, { cause: error });
     }
     this.#update(isSet, by);

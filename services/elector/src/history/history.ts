@@ -173,9 +173,16 @@ export class History {
   }
 
   /**
-   * An election shows that etcd is not what the tier's records, of that lineage, came from. This needs no confirmation: the
-   * read had reached the tier's revision, so even a stale one would have agreed with the tier.
+   * Learns how far etcd has come, by a read that cannot be stale. `verify` then passes no read from before this call.
+   *
+   * @throws ElectorError when etcd cannot be asked
    */
+  async catchUp(limits?: CallLimits): Promise<void> {
+    const before = this.#before();
+    await this.#judge(await this.#options.etcd.readHistoryThroughLog(this.markKey, limits), before);
+  }
+
+  /** An election shows that etcd is not what the tier's records, of that lineage, came from: in a read after `catchUp`. */
   lose(detail: string, lineage: number): void {
     // Raised since that was read.
     if (lineage < this.lineage) return;
