@@ -166,9 +166,9 @@ export class LeaseKeeper {
   async stand(wanting: () => readonly Campaign[]): Promise<boolean> {
     const { mark } = this.#options.history;
     if (wanting().length === 0 || mark === undefined) return false;
-    // The next pass gives back one that is over.
-    if (this.#lease?.isHeld() === false) return false;
     const lease = this.#lease ?? (await this.#grant());
+    // The next pass gives back one that is over, as a new one is if its grant was answered late.
+    if (!lease.isHeld()) return false;
     const campaigns = wanting();
     const edits = campaigns.map((each): KeyEdit => ({
       do: 'create',

@@ -51,6 +51,19 @@ describe('a lease', () => {
     assert.deepEqual([answer, world.leaderOf(election)], [false, b]);
   });
 
+  test('a lease that is over when its grant is answered is given back, and another one is taken', async () => {
+    const world = new World();
+    const a = world.add('a');
+    const end = a.network.disturb(({ method }) => {
+      if (method !== 'leaseGrant') return undefined;
+      end();
+      a.life.process.pause(2_800, true);
+      return undefined;
+    });
+    await untilLeads(world, a, 3_000);
+    assert.equal(world.etcd.model.leaseIds().length, 1);
+  });
+
   test('P1.4: a renewal does not count if its read fails', async () => {
     const { world, a } = await threeInLine();
     a.network.disturb((call) => (reads(call) ? lost : undefined));
