@@ -366,14 +366,28 @@ export const mutations = [
       ],
     ],
   ),
+  editsOf('campaign/election-reader.ts', simulation, [
+    [
+      'P2.4',
+      'a read that contradicts the gossip is not confirmed',
+      'if (this.#contradictsGossip(read))',
+      'if (false)',
+    ],
+    [
+      'P4.3',
+      'a vouched validity counts from the reply',
+      '...life, askedAtMs,',
+      '...life, askedAtMs: clock.nowMs(),',
+    ],
+  ]),
   editsOf('jobs/job.ts', simulation, [
     [
       'P11.2',
       'the second check of the deadline is skipped',
       'if (!leadership.isLeader()) return;',
       '',
-      '`catchUp` has checked the deadline in the same turn, after the claim. This check only narrows the gap that any check leaves',
     ],
+    ['P11.1', 'a claim that only a read has shown is begun', 'held === found &&', 'false &&'],
     [
       'P11.2',
       'neither check of the deadline follows the claim',

@@ -152,6 +152,20 @@ describe('a schedule', () => {
     assert.equal(application.runs[1]!.due.getTime() - application.runs[0]!.due.getTime(), 60_000);
   });
 
+  test('P11.2: a leader that is paused past its deadline while it confirms a claim begins nothing', async () => {
+    const { world, a, application } = await running(100);
+    await world.run(1_000);
+    let count = 0;
+    a.network.disturb((call) => {
+      if (!writes(call)) return undefined;
+      if (++count === 2) a.life.process.pause(5_000, true);
+      return count === 1 ? { replyMs: Infinity } : undefined;
+    });
+    await world.until('the claim is written again', () => count === 2);
+    await world.run(5_100);
+    assert.equal(application.runs.length, 1);
+  });
+
   test('ended during a run, it claims nothing that became due meanwhile', async () => {
     const { world, application } = await running(30_000);
     application.reschedule(Infinity);
