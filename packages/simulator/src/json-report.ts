@@ -1,5 +1,5 @@
 /** What `--json` writes of a run. */
-import { BrokenPromise } from './checks/broken-promise.ts';
+import { describeBreak } from './checks/broken-promise.ts';
 import type { SimulationResult } from './run.ts';
 
 /** Always there, so that a reader need not know which scenario measures what. */
@@ -28,9 +28,4 @@ export function reportOf({ broken, figures, ...run }: SimulationResult): object 
     ...Object.fromEntries(figureNames.map((name) => [name, null])),
     ...figures,
   };
-}
-
-export function describeBreak(broken: Error): string {
-  if (broken instanceof BrokenPromise) return `${broken.code}: ${broken.message}`;
-  return broken.stack ?? broken.message;
 }

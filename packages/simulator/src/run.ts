@@ -1,8 +1,8 @@
 /** Plays one scenario on one cluster from one seed, and says how it ended. */
 import { seededRandom } from '@herald/core';
 import type { EngineTuning } from '@herald/core';
+import { describeBreak } from './checks/broken-promise.ts';
 import type { GuestScenario } from './guest-scenario.ts';
-import { describeBreak } from './json-report.ts';
 import { scenarios } from './scenarios/index.ts';
 import type { ScenarioName } from './scenarios/index.ts';
 import type { Scenario } from './scenarios/scenario.ts';

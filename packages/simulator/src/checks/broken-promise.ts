@@ -12,3 +12,9 @@ export class BrokenPromise extends Error {
     this.code = code;
   }
 }
+
+/** Why a run is broken, for people. An error that is no broken promise comes with its stack. */
+export function describeBreak(broken: Error): string {
+  if (broken instanceof BrokenPromise) return `${broken.code}: ${broken.message}`;
+  return broken.stack ?? broken.message;
+}

@@ -117,7 +117,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     const { join } = newLine('exchanged');
     await using a = await join('a');
     await etcdctl(etcd.endpoint, 'put', `exchanged/${cluster}/.lineage`, 'another');
-    const message = /^nothing was changed; try again when /;
+    const message = /^nothing was changed; retry when /;
     await assert.rejects(a.runtime.pause(), { code: 'PAUSE_REFUSED', message });
     assert.equal(a.runtime.isPaused, false);
     assert.deepEqual(await etcd.keys(`exchanged/${cluster}/.paused/`), []);
