@@ -5,6 +5,5 @@ export { EventQueue } from './event-queue.ts';
 export type { GuestScenario } from './guest-scenario.ts';
 export { lan } from './latency.ts';
 export { runSimulator } from './program.ts';
-export { playGuest, verdictOf } from './run.ts';
 export { Simulation } from './simulation.ts';
 export { simulatedRecord } from './records.ts';

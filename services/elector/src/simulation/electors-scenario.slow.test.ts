@@ -1,0 +1,15 @@
+/** More fixed seeds of `npm run sim -- --scenario electors`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { simulate } from './simulate.ts';
+
+test('P1, P2, P4, P6, P11: 200 seeds of random faults break no rule', async () => {
+  assert.match(await simulate('--seed', '11', '--seeds', '200'), /\n200 runs, 0 broken\n$/);
+});
+
+test('the same seed gives the same run', async () => {
+  const story = async () => (await simulate('--seed', '2')).replace(/[\d.]+ s of CPU/, '');
+  const first = await story();
+  assert.match(first, /FAULT/);
+  assert.equal(await story(), first);
+});

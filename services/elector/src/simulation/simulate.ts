@@ -1,0 +1,15 @@
+/** For tests: the scenario in a process of its own, because the test runner's hooks make promises several times slower. */
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+
+const main = fileURLToPath(new URL('main.js', import.meta.url));
+
+/** @returns what it has printed; rejects with the broken runs, and the commands that repeat them */
+export function simulate(...options: readonly string[]): Promise<string> {
+  return new Promise((resolve, reject) => {
+    execFile(process.execPath, [main, '--scenario', 'electors', ...options], (error, stdout) => {
+      if (error === null) resolve(stdout);
+      else reject(new Error(stdout.match(/^(broken|replay).*/gm)?.join('\n') ?? error.message));
+    });
+  });
+}
