@@ -1,9 +1,8 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import type { DueRun } from '../jobs/index.ts';
-import { formatTime, jobKey, readJob } from '../jobs/record.ts';
-import type { Run } from '../jobs/record.ts';
+import { formatTime, jobKey, readJob } from '../jobs/index.ts';
+import type { DueRun, Run } from '../jobs/index.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
