@@ -109,7 +109,9 @@ export class Checks {
       fail('P1', 'with another deadline than its guardian');
     const endMs = process.virtualMs(untilMs);
     if (takenAtMs !== undefined) {
-      if (endMs > takenAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
+      // P1.11: no elector can tell that a read is stale which shows all that it knew before.
+      const shownAtMs = Math.max(takenAtMs, this.#around.etcd.staleReadAtMs);
+      if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
       return;
     }
     const [first] = this.#lines.of(election);

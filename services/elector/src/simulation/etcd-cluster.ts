@@ -18,6 +18,8 @@ export class EtcdCluster {
   readonly model: EtcdModel;
   /** How far the next read lies back, in revisions. Older etcd can answer a linearizable read with old data. */
   staleRevisions = 0;
+  /** When such a read was answered last. */
+  staleReadAtMs = -Infinity;
   readonly #time: VirtualTime;
   readonly #streams = new Set<(error: Error) => void>();
   /** When leases that are gone would have ended. */
@@ -55,6 +57,7 @@ export class EtcdCluster {
     const { model, staleRevisions } = this;
     if (method === 'txn' && staleRevisions > 0 && isRead(request as ITxnRequest)) {
       this.staleRevisions = 0;
+      this.staleReadAtMs = this.#time.nowMs;
       return model.staleTxn(request as ITxnRequest, staleRevisions, token);
     }
     const calls: {
