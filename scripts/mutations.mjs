@@ -384,15 +384,15 @@ export const mutations = [
     [
       'P11.2',
       'the second check of the deadline is skipped',
-      'if (!leadership.isLeader()) return;',
+      'if (!term.open.isLeader()) return this.#decline();',
       '',
     ],
     ['P11.1', 'a claim that only a read has shown is begun', 'held === found &&', 'false &&'],
     [
       'P11.2',
       'neither check of the deadline follows the claim',
-      'state.isBusy = true;',
-      'state.isBusy = true; leadership = { ...leadership, isLeader: () => true };',
+      "this.#hold(term, 'run');",
+      "this.#hold(term, 'run'); term.held.isLeader = term.open.isLeader = () => true;",
     ],
   ]),
   editsOf(

@@ -84,7 +84,7 @@ export function defineBenchmark<const Options extends OptionTable>({
   const benchmark = defineCommand({
     ...command,
     options: { ...options, json: fileOption('json', 'Also write the figures to this file') },
-    shutdownTimeoutMs,
+    shutdownTimeoutMs: () => shutdownTimeoutMs,
     run: async ({ options: given, signal }) => {
       // The compiler does not see that these are the options of the benchmark, and `--json`.
       const own = given as unknown as ParsedOptions<Options> & { readonly json?: string };

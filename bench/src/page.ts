@@ -41,7 +41,7 @@ const command = defineCommand({
     },
   },
   examples: ['npm run bench -- page', 'npm run bench -- page changes client'],
-  shutdownTimeoutMs,
+  shutdownTimeoutMs: () => shutdownTimeoutMs,
   run: async ({ operands: names, options: { figures, page: file }, signal, print }) => {
     const places = [...(await readFile(file, 'utf8')).matchAll(marked)];
     if (places.length === 0)

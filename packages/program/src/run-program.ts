@@ -140,7 +140,8 @@ async function runCommand(
   { options, operands, warnings }: ParsedCommandLine,
   { note, openLog, print, signal, uncaught }: ProgramIo,
 ): Promise<number> {
-  const { service, shutdownTimeoutMs = processLimits.shutdownTimeoutMs } = command;
+  const { service } = command;
+  const shutdownTimeoutMs = command.shutdownTimeoutMs?.(options) ?? processLimits.shutdownTimeoutMs;
   const destination = service && openLog?.(service.log);
   const logger: Logger =
     destination === undefined

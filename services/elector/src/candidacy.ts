@@ -1,8 +1,8 @@
 /** One election, as a program holds it: whether this elector leads, since when and for how long. */
-import { hostOf, takeTexts } from '@herald/core';
-import type { Address, ElectionName, Leader, NodeId, Version } from '@herald/core';
+import { hostOf, takeTexts, takeYesNo } from '@herald/core';
+import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
-import { ElectorError } from './errors.ts';
+import { checked, ElectorError } from './errors.ts';
 import { ElectionJob } from './jobs/index.ts';
 import type { DueRun, JobProgress, OnceOptions, ScheduleOptions } from './jobs/index.ts';
 import { TroubleLog } from './trouble.ts';
@@ -10,12 +10,13 @@ import type { Campaign, CampaignOptions, CampaignState } from './campaign/campai
 import { candidateKey, checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
 import type { ControlLoop } from './campaign/control-loop.ts';
-import { moveToFront, successorOf } from './campaign/hand-over.ts';
+import { candidatesBefore, moveToFront, successorOf } from './campaign/hand-over.ts';
 import { healthOf } from './campaign/health.ts';
-import { toLeadership } from './campaign/leadership.ts';
 import type { Leadership } from './campaign/leadership.ts';
-import type { Ticket } from './campaign/lease.ts';
+import { LeadershipLoops } from './campaign/leadership-loops.ts';
 import { handOverToPreferred } from './campaign/priority.ts';
+import { Term } from './campaign/term.ts';
+import type { HandOverRequest, Patience } from './campaign/term.ts';
 
 /** What `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
@@ -28,9 +29,37 @@ export interface EndedLeadership {
   readonly successor?: NodeId | undefined;
 }
 
+/** How the program gives up a leadership. */
+export interface GracefulOptions {
+  /**
+   * Makes it a planned change, as on SIGTERM: a run finishes first, and the bodies of `leadership()` loops and guarded
+   * calls end before a successor begins. Do not await it in such a body or call, because that waits for itself until
+   * `stopTimeoutMs`. Default: false.
+   */
+  readonly graceful?: boolean | undefined;
+}
+
+export interface StepDownOptions extends GracefulOptions {
+  /** The elector that shall lead next. Default: the first standby. */
+  readonly to?: string | undefined;
+}
+
+/** Who gives a leadership up, and what that waits for. */
+export type Manner = Pick<HandOverRequest, 'isOwn' | 'patience' | 'resultMs'>;
+
+/** A planned change that the program has not asked for. */
+export const planned: Manner = { patience: 'all' };
+
+/** @throws ElectorError `INVALID_ARGUMENT` */
+export function mannerOf({ graceful }: GracefulOptions): Manner {
+  const patience: Patience = checked(() => takeYesNo(graceful, 'graceful')) ? 'all' : 'none';
+  return { patience, isOwn: true };
+}
+
 export interface CandidacyOptions extends CampaignOptions {
-  /** Called before a leadership is given up on purpose, which then waits for it. */
-  readonly beforeStepDown?: (() => Promise<void>) | undefined;
+  /** How long a planned change waits for work in progress. */
+  readonly stopTimeoutMs: number;
+  readonly warn: Warn;
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
 }
@@ -44,6 +73,10 @@ export class Candidacy {
   readonly #options: CandidacyOptions;
   readonly #healthTrouble: TroubleLog;
   readonly #job: ElectionJob;
+  readonly #loops: LeadershipLoops;
+  #lastTerm: Term | undefined;
+  /** Aborts when the elector is resumed. */
+  #pause = new AbortController();
 
   /** Use `createElector`. */
   constructor(campaign: Campaign, loop: Pick<ControlLoop, 'troubleIn'>, options: CandidacyOptions) {
@@ -62,11 +95,12 @@ export class Candidacy {
       election,
       id: campaign.profile.id,
       line: () => campaign.candidates,
-      leadership: (each) => this.leadership(each),
+      terms: (signal) => this.terms(signal),
     });
+    this.#loops = new LeadershipLoops(options.clock, (text) => options.warn(election, text));
   }
 
-  /** `leading`, `waiting` (on standby), or the reason why it is neither. */
+  /** `leading` (also while it hands over), `waiting` (on standby), or the reason why it is neither. */
   get state(): CampaignState {
     return this.#campaign.state;
   }
@@ -105,7 +139,7 @@ export class Candidacy {
 
   /** Version of the record that names it as the leader, without renewals; undefined while it does not lead. */
   get version(): Version | undefined {
-    return this.#leading?.version;
+    return this.#openTerm?.ticket.version;
   }
 
   /** The address and metadata that clients see while it leads. */
@@ -115,40 +149,45 @@ export class Candidacy {
 
   /**
    * Whether it leads now. This is true for at most one elector of an election at any moment. It only reads the clock.
-   * To write safely, also use the leadership's token.
+   * It turns false when a hand-over lets nothing new begin. To write safely, also use the leadership's token.
    */
   isLeader(): boolean {
-    return this.#leading !== undefined;
+    return this.#openTerm !== undefined;
   }
 
   /**
    * Time left if no further renewal succeeds, in milliseconds; 0 while it does not lead. `ledForMs` is the time so far.
    */
   leadingForMs(): number {
-    return this.#leading?.lease.remainingMs() ?? 0;
+    return this.term?.open.leadingForMs() ?? 0;
   }
 
   /** For how long it has led, in milliseconds; 0 while it does not lead. */
   ledForMs(): number {
-    return this.#leading?.ledForMs() ?? 0;
+    return this.term?.ticket.ledForMs() ?? 0;
   }
 
   /**
-   * Each leadership of this elector, one after the other. Do the leader's work in the loop, until the
-   * leadership's signal aborts. The loop ends when the elector closes, or `signal` aborts. A leadership that began
-   * and ended while the loop was busy is left out.
+   * Each leadership of this elector, one after the other. Do the leader's work in the body of a `for await` loop, until
+   * the leadership's signal aborts: a planned change waits for the body. The loop ends when the elector closes, or
+   * `signal` aborts. A leadership that began and ended while the loop was busy is left out.
    */
-  async *leadership({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<
+  leadership({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<
     Leadership,
     void,
     undefined
   > {
-    let last: Ticket | undefined;
+    return this.#loops.over(this.terms(signal));
+  }
+
+  /** @internal Each leadership, for Herald's own work, which tells the term what a hand-over has to wait for. */
+  async *terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
+    let last: Term | undefined;
     while (signal?.aborted !== true) {
-      const leading = this.#leading;
-      if (leading !== undefined && leading !== last) {
-        last = leading;
-        yield toLeadership(leading);
+      const term = this.#openTerm;
+      if (term !== undefined && term !== last) {
+        last = term;
+        yield term;
       } else if (this.state === 'stopped') {
         return;
       } else {
@@ -189,35 +228,54 @@ export class Candidacy {
 
   /** The present leadership; undefined while it does not lead. */
   currentLeadership(): Leadership | undefined {
-    return this.#leading && toLeadership(this.#leading);
+    return this.#openTerm?.open;
+  }
+
+  /** @internal The present leadership, also while it is handed over. */
+  get term(): Term | undefined {
+    const { ticket } = this.#campaign;
+    if (ticket?.isLeading() !== true) return undefined;
+    if (this.#lastTerm?.ticket !== ticket) {
+      const { clock, logger, stopTimeoutMs } = this.#options;
+      const options = { clock, stopTimeoutMs, logger: logger.child({ election: this.election }) };
+      this.#lastTerm = new Term(ticket, options);
+    }
+    return this.#lastTerm;
   }
 
   /**
-   * Ends its leadership, so that the first standby takes over. This elector becomes the last standby.
+   * Ends its leadership, so that the first standby takes over. This elector becomes the last standby. It waits for the
+   * leader's work only with `graceful`.
    *
    * @param reason For the log.
-   * @param to The elector that shall lead next. Default: the first standby.
    * @returns undefined when it did not lead
    * @throws ElectorError `HAND_OVER_REFUSED` when `to` cannot lead next: then this one leads on
    */
-  async stepDown(
-    reason = '',
-    { to }: { readonly to?: string | undefined } = {},
+  async stepDown(reason = '', options: StepDownOptions = {}): Promise<EndedLeadership | undefined> {
+    return this.handOver(reason, mannerOf(options), options.to);
+  }
+
+  /** @internal `stepDown`, whoever asks. */
+  async handOver(
+    reason: string,
+    manner: Manner,
+    to?: string,
   ): Promise<EndedLeadership | undefined> {
-    const leading = this.#leading;
-    const { beforeStepDown, clusterPath } = this.#options;
-    if (leading === undefined) return undefined;
-    const ended = await this.#job.holdBack(async () => {
-      if (to !== undefined) {
-        const { epoch: createRevision, lease } = leading;
-        const key = candidateKey(clusterPath, this.election, lease.id);
-        await moveToFront(this.#options, this.#campaign.candidates, { key, createRevision }, to);
-      }
-      await beforeStepDown?.();
-      return this.#campaign.stepDown(reason);
-    });
-    if (to === undefined || ended === undefined) return ended;
-    return { ...ended, successor: await successorOf(this.#options, this.election, ended.epoch) };
+    const term = manner.patience === 'none' ? this.#openTerm : this.term;
+    if (term === undefined) return undefined;
+    const { epoch, lease } = term.ticket;
+    const key = candidateKey(this.#options.clusterPath, this.election, lease.id);
+    const own = { key, createRevision: epoch };
+    // The caller learns of a wrong name now, and not after a run of an hour.
+    if (to !== undefined) candidatesBefore(this.#campaign.candidates, own, to);
+    const prepare =
+      to === undefined
+        ? undefined
+        : () => moveToFront(this.#options, this.#campaign.candidates, own, to);
+    await term.handOver({ ...manner, ending: 'stepped-down', reason, prepare });
+    await this.#campaign.untilLeft(term.ticket);
+    if (to === undefined) return { epoch };
+    return { epoch, successor: await successorOf(this.#options, this.election, epoch) };
   }
 
   /**
@@ -249,14 +307,21 @@ export class Candidacy {
    * @internal Applies `Elector.pause` and `resume`. After a pause this resolves when its key was given back and, if it led and others
    * wait, when one of them leads.
    */
-  async reconsider(): Promise<void> {
-    const { beforeStepDown, pauseKey } = this.#options;
-    const leading = this.#leading;
-    if (pauseKey.isSet && leading !== undefined) await beforeStepDown?.();
+  async reconsider(manner: Manner = planned): Promise<void> {
+    const { pauseKey } = this.#options;
+    const { term } = this;
+    if (!pauseKey.isSet) {
+      this.#pause.abort();
+      this.#pause = new AbortController();
+    } else if (term !== undefined) {
+      await term.handOver({ ...manner, ending: 'paused', signal: this.#pause.signal });
+      // It was resumed meanwhile. A later pause has a request of its own.
+      if (term.held.isLeader()) return;
+    }
     this.#campaign.reconsider();
     while (pauseKey.isSet && this.state === 'joining') await this.#campaign.changed();
-    if (leading?.isLeading() === false && this.line.length > 0) {
-      await successorOf(this.#options, this.election, leading.epoch);
+    if (term?.held.isLeader() === false && this.line.length > 0) {
+      await successorOf(this.#options, this.election, term.ticket.epoch);
     }
   }
 
@@ -265,17 +330,25 @@ export class Candidacy {
     void this.#keepCheckingHealth();
     const candidacy = {
       priority: this.profile.priority,
-      leaderships: this.leadership(),
+      terms: this.terms(),
       line: () => this.#campaign.candidates,
       handOver: async (to: NodeId) => {
-        if (this.#job.isBusy) throw new ElectorError('HAND_OVER_REFUSED', 'its job is running');
-        return this.stepDown(`${to} has a higher priority`, { to });
+        if (this.term?.has('run', 'result') === true)
+          throw new ElectorError('HAND_OVER_REFUSED', 'its job is running');
+        return this.handOver(`${to} has a higher priority`, planned, to);
       },
     };
     void handOverToPreferred(candidacy, this.#options.preemptDelayMs, this.#options);
   }
 
-  /** @internal Steps down if it leads, and leaves this election for good. Resolves when its key was given back. */
+  /** @internal Hands over if it leads, and leaves this election for good. Resolves before its key is given back. */
+  async leave(manner: Manner): Promise<void> {
+    const { term } = this;
+    if (term !== undefined) await term.handOver({ ...manner, ending: 'closing' });
+    void this.close();
+  }
+
+  /** @internal Steps down at once if it leads, and leaves this election for good. Resolves when its key was given back. */
   close(): Promise<void> {
     return this.#campaign.close();
   }
@@ -286,12 +359,12 @@ export class Candidacy {
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;
     for await (const problem of healthOf(health, service, { clock, trouble }, closing)) {
-      this.#campaign.setHealth(problem);
+      this.#campaign.setHealth(problem, this.term?.isHandingOver === true);
     }
   }
 
-  get #leading(): Ticket | undefined {
-    const { ticket } = this.#campaign;
-    return ticket?.isLeading() === true ? ticket : undefined;
+  get #openTerm(): Term | undefined {
+    const { term } = this;
+    return term?.open.signal.aborted === false ? term : undefined;
   }
 }

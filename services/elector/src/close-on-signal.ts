@@ -5,7 +5,7 @@
 import { constants } from 'node:os';
 
 interface Closable {
-  close(): Promise<void>;
+  stop(): Promise<void>;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
@@ -26,7 +26,7 @@ export function closeOnSignal(elector: Closable): () => void {
 function closeAll(signal: NodeJS.Signals): void {
   // Counted before the others are called: those added with `once` are gone afterwards.
   const isProgramListening = process.listenerCount(signal) > 1;
-  void Promise.all([...open].map((elector) => elector.close())).then(() => {
+  void Promise.all([...open].map((elector) => elector.stop())).then(() => {
     if (!isProgramListening) endBy(signal);
   });
 }

@@ -28,6 +28,9 @@ export const electorLimits = {
   /** With less, the leadership would move each time that an elector is restarted. */
   preemptDelayMsMin: 1_000,
   preemptDelayMsMax: 86_400_000,
+  stopTimeoutMsMax: 600_000,
+  /** A run that takes longer than a day keeps a deployment waiting for too long. */
+  finishTimeoutMsMax: 86_400_000,
   /** The longest time that a timer of the platform takes. */
   etcdWaitMsMax: 2 ** 32 - 1,
   /** Elections of one elector: as many as a member carries records for. */
@@ -124,6 +127,8 @@ export const pace = {
   /** How long a hand-over waits until the successor is known: longer than the default lease of a successor that died. */
   successorMs: 4_000,
   successorPollMs: 10,
+  /** How long a program that has left its loop may go on leading before it is warned. */
+  leftLoopMs: 500,
   /** How often a leader looks at the time of day for its job: after the clock was set, or the machine suspended, it is as late. */
   dayClockStepMs: 10_000,
   /** How long after a due time other electors look whether the leader has begun it. Costs each of them one read. */
@@ -158,4 +163,6 @@ export const defaults = {
    */
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,
+  /** With the time for etcd, this fits into the 10 s that `docker stop` allows. */
+  stopTimeoutMs: 8_000,
 } as const;

@@ -50,12 +50,16 @@ export async function startElector(
   };
   try {
     const { identity } = protection.tls ?? {};
-    const settings = checked(() =>
-      takeSettings(options, identity, extras.warn ?? warnerOf(options)),
-    );
+    const { warn = warnerOf(options) } = extras;
+    const settings = checked(() => takeSettings(options, identity, warn));
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
     const etcd = { ...settings.etcd, access: etcdAccess };
-    const elector = await joinGossip({ ...settings, etcd }, protection, extras, onClosed);
+    const elector = await joinGossip(
+      { ...settings, etcd },
+      protection,
+      { ...extras, warn },
+      onClosed,
+    );
     followOwnAddress(options.advertise, asMovable(elector));
     if (settings.handleSignals) release = closeOnSignal(elector);
     return elector;

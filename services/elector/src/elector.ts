@@ -2,11 +2,17 @@
 import { takeText } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
-import type { Candidacy } from './candidacy.ts';
+import { planned, mannerOf } from './candidacy.ts';
+import type { Candidacy, GracefulOptions, Manner } from './candidacy.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
 import type { ElectorServices } from './service.ts';
+
+export interface CloseOptions extends GracefulOptions {
+  /** How long to wait for etcd, in milliseconds. If it does not answer, the leases expire. Default: 2000. */
+  readonly timeoutMs?: number | undefined;
+}
 
 /** A running elector, made by `createElector`. */
 export class Elector implements AsyncDisposable {
@@ -79,12 +85,12 @@ export class Elector implements AsyncDisposable {
 
   /**
    * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, this waits until a
-   * standby has taken over. The pause survives a restart with the same id.
+   * standby has taken over, and with `graceful` for the leader's work. The pause survives a restart with the same id.
    *
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
    */
-  pause(): Promise<void> {
-    return this.#runtime.pause();
+  async pause(options: GracefulOptions = {}): Promise<void> {
+    return this.#runtime.pause(undefined, mannerOf(options));
   }
 
   /**
@@ -97,23 +103,46 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * Steps down everywhere, so that successors lead at once, and leaves the cluster. Can be called again; never
-   * rejects.
+   * Steps down everywhere, so that successors lead at once, and leaves the cluster. It waits for the leader's work with
+   * `graceful`, and during a planned change such as that on SIGTERM. Can be called again; never rejects.
    *
-   * @param timeoutMs How long to wait for etcd; if it does not answer, the leases expire. Default: 2000.
+   * @param options A number is `timeoutMs`.
    */
-  close(timeoutMs?: number): Promise<void> {
-    this.#closing ??= this.#shutDown(timeoutMs);
-    return this.#closing;
+  close(options?: number | CloseOptions): Promise<void> {
+    const { graceful, timeoutMs }: CloseOptions =
+      typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
+    return this.#close({ patience: graceful === true ? 'all' : 'none', isOwn: true }, timeoutMs);
+  }
+
+  /** @internal Leaves all elections in a planned change, and goes on answering calls until `close`. */
+  leave(): Promise<void> {
+    return this.#runtime.leave(planned);
+  }
+
+  /** @internal `close` as a planned change, for a signal. */
+  stop(): Promise<void> {
+    return this.#close(planned);
+  }
+
+  /** @internal Ends the waits of planned changes, for a second signal. */
+  hurry(): void {
+    this.#runtime.hurry();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #shutDown(timeoutMs?: number): Promise<void> {
+  #close(manner: Manner, timeoutMs?: number): Promise<void> {
+    if (this.#closing === undefined) this.#closing = this.#shutDown(manner, timeoutMs);
+    // The first call may be waiting for the run that makes this one.
+    else void this.#runtime.leave(manner);
+    return this.#closing;
+  }
+
+  async #shutDown(manner: Manner, timeoutMs?: number): Promise<void> {
     this.#services.stop();
-    await this.#runtime.close(timeoutMs);
+    await this.#runtime.close(timeoutMs, manner);
     await this.member.close();
     this.#onClosed();
   }

@@ -2,9 +2,15 @@
 export { createElector } from './create-elector.ts';
 export type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 export { Elector } from './elector.ts';
+export type { CloseOptions } from './elector.ts';
 export { Candidacy } from './candidacy.ts';
 export type { CampaignState } from './campaign/campaign.ts';
-export type { EndedLeadership, ProfileChange } from './candidacy.ts';
+export type {
+  EndedLeadership,
+  GracefulOptions,
+  ProfileChange,
+  StepDownOptions,
+} from './candidacy.ts';
 export type { Leadership } from './campaign/leadership.ts';
 export type { Profile } from './campaign/candidate.ts';
 export type { DueRun, ScheduleOptions } from './jobs/index.ts';

@@ -86,8 +86,14 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly allowForeign?: boolean;
   /**
-   * On SIGTERM and SIGINT: closes the elector, so that a successor leads within milliseconds. Then the signal
-   * ends the process, unless the program listens for it too: then the program must end itself. Default: true.
+   * How long a planned change of leader waits for work in progress, in milliseconds: for the bodies of `leadership()`
+   * loops, for guarded calls, and for a run that was told to stop. Default: 8000.
+   */
+  readonly stopTimeoutMs?: number;
+  /**
+   * On SIGTERM and SIGINT: lets the leader's work end, and then closes the elector, so that a successor leads within
+   * milliseconds. A second signal skips the wait. Then the signal ends the process, unless the program listens for it
+   * too: then the program must end itself. Default: true.
    */
   readonly handleSignals?: boolean;
   /**

@@ -6,8 +6,8 @@ import type { Address, ElectionName } from '@herald/core';
 import type { JobInfo, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
-import { Candidacy } from './candidacy.ts';
-import type { CandidacyOptions } from './candidacy.ts';
+import { Candidacy, planned } from './candidacy.ts';
+import type { CandidacyOptions, Manner } from './candidacy.ts';
 import { ControlLoop } from './campaign/control-loop.ts';
 import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
@@ -60,19 +60,15 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
-  async pause(by?: string): Promise<void> {
+  async pause(by?: string, manner: Manner = planned): Promise<void> {
     await this.#options.pauseKey.write(true, by);
-    await this.#reconsider();
+    await Promise.all(this.#all.map((each) => each.reconsider(manner)));
   }
 
   /** See `Elector.resume`. */
   async resume(by?: string): Promise<void> {
     await this.#options.pauseKey.write(false, by);
-    await this.#reconsider();
-  }
-
-  async #reconsider(): Promise<void> {
-    await Promise.all([...this.candidacies.values()].map((each) => each.reconsider()));
+    await Promise.all(this.#all.map((each) => each.reconsider()));
   }
 
   /**
@@ -94,13 +90,44 @@ export class ElectorRuntime implements AsyncDisposable {
     return forgetRuns({ ...this.#options, election }, this.#options.clock.dayMs());
   }
 
-  /** Steps down everywhere. Waits until etcd has taken all keys back, but no longer than `timeoutMs`. */
-  async close(timeoutMs: number = defaults.closeTimeoutMs): Promise<void> {
+  /**
+   * Leaves all elections for good, each as soon as its own work has ended. A manner without patience joins a planned change
+   * that is under way.
+   */
+  async leave(manner: Manner): Promise<void> {
+    await Promise.all(this.#all.map((each) => each.leave(joined(each, manner))));
+  }
+
+  /** Ends the waits of planned changes. */
+  hurry(): void {
+    for (const { term } of this.#all) {
+      if (term?.isPlanned === true) void term.handOver({ ending: 'closing', patience: 'none' });
+    }
+  }
+
+  /**
+   * Leaves all elections, and waits until etcd has taken all keys back.
+   *
+   * @param timeoutMs For etcd. It counts from the end of a planned change's waits.
+   */
+  async close(
+    timeoutMs: number = defaults.closeTimeoutMs,
+    manner: Manner = { patience: 'none' },
+  ): Promise<void> {
+    const { clock } = this.#options;
+    let leftMs = timeoutMs;
+    // Without work all tickets end at once, and one call gives all keys back.
+    if (this.#all.some(({ term }) => term?.has() === true)) {
+      const isPlanned = this.#all.some((each) => joined(each, manner).patience !== 'none');
+      const startMs = clock.nowMs();
+      await this.leave({ ...manner, resultMs: timeoutMs });
+      if (!isPlanned) leftMs -= clock.nowMs() - startMs;
+    }
     const closed = new AbortController();
     const closing = this.#loop.close().then(() => {
       closed.abort();
     });
-    await Promise.race([closing, this.#options.clock.sleep(timeoutMs, closed.signal)]);
+    await Promise.race([closing, clock.sleep(leftMs, closed.signal)]);
     if (!closed.signal.aborted) {
       // What is still under way ends by its own deadline, and changes nothing any more.
       this.#options.logger.warn(
@@ -115,12 +142,20 @@ export class ElectorRuntime implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+
+  get #all(): readonly Candidacy[] {
+    return [...this.candidacies.values()];
+  }
+}
+
+function joined({ term }: Candidacy, manner: Manner): Manner {
+  return term?.isPlanned === true ? { ...manner, patience: 'all' } : manner;
 }
 
 /**
  * Waits for etcd, and starts to campaign.
  *
- * @param tier If it has others to join, an etcd without a mark is taken for new only a moment later: members may know better.
+ * @param gossip If it has others to join, an etcd without a mark is taken for new only a moment later: members may know better.
  */
 export async function startRuntime(
   settings: ElectorSettings,
@@ -130,7 +165,7 @@ export async function startRuntime(
 ): Promise<ElectorRuntime> {
   const { cluster, elections, id, join, logger, prefix, ttlSeconds } = settings;
   const { endpoints, waitMs } = settings.etcd;
-  const { beforeStepDown, clock = processClock, meter = noMeter, random = Math.random } = extras;
+  const { clock = processClock, meter = noMeter, random = Math.random } = extras;
   const { signal = new AbortController().signal } = settings;
 
   const lastWill = settings.lastWill
@@ -189,7 +224,6 @@ export async function startRuntime(
   }
   const options: RuntimeOptions = {
     allowForeign: settings.allowForeign,
-    beforeStepDown,
     clock,
     clusterPath,
     etcd,
@@ -202,7 +236,9 @@ export async function startRuntime(
     preemptDelayMs: settings.preemptDelayMs,
     random,
     gossip,
+    stopTimeoutMs: settings.stopTimeoutMs,
     ttlSeconds,
+    warn: extras.warn ?? ((field, text) => logger.warn(`${field}: ${text}`)),
   };
   const { isMember } = extras;
   const profile = {

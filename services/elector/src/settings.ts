@@ -78,8 +78,6 @@ export interface ElectorSettings
 
 /** What only Herald's own commands and tests give. */
 export interface ElectorExtras {
-  /** Called before a leadership is given up on purpose, which then waits for it. */
-  readonly beforeStepDown?: (() => Promise<void>) | undefined;
   readonly connectionsPerAddressMax?: number;
   /** Whether `health` only checks that the service's port is open. `herald status` reports that. Default: false. */
   readonly checksPortOnly?: boolean;
@@ -94,7 +92,7 @@ export interface ElectorExtras {
   readonly openChannel?: OpenChannel;
   readonly stateDisk?: StateDisk;
   readonly leaseObserver?: LeaseObserver;
-  /** Called with options that were corrected. Default: the logger, else a warning of the process. */
+  /** Called with options that were corrected, and with mistakes of the program. Default: the logger, else a warning of the process. */
   readonly warn?: Warn;
 }
 
@@ -142,6 +140,7 @@ export function takeSettings(
     ttlSeconds: takeInRange(options, 'ttlSeconds'),
     priority: takeInRange(options, 'priority'),
     preemptDelayMs: takeInRange(options, 'preemptDelayMs'),
+    stopTimeoutMs: takeInRange(options, 'stopTimeoutMs'),
     health: ifAny(health, 'health', takeFunction),
     allowForeign: takeYesNo(options.allowForeign, 'allowForeign'),
     handleSignals: takeYesNo(options.handleSignals ?? true, 'handleSignals'),
@@ -166,6 +165,7 @@ const ranges = {
   ttlSeconds: { min: electorLimits.ttlSecondsMin, max: electorLimits.ttlSecondsMax },
   priority: { min: 0, max: electorLimits.priorityMax },
   preemptDelayMs: { min: electorLimits.preemptDelayMsMin, max: electorLimits.preemptDelayMsMax },
+  stopTimeoutMs: { min: 0, max: electorLimits.stopTimeoutMsMax },
 } as const;
 
 function takeInRange(options: GivenOptions, field: keyof typeof ranges): number {

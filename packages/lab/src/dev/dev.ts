@@ -92,7 +92,7 @@ export const devCommand = defineCommand({
   options,
   examples: ['herald dev', 'herald dev --nodes 200', 'herald dev --once --json report.json'],
   service: { log: 'stderr', level: 'fatal' },
-  shutdownTimeoutMs,
+  shutdownTimeoutMs: () => shutdownTimeoutMs,
   check: ({ ttl }) =>
     ttl % 1_000 === 0
       ? []

@@ -138,13 +138,9 @@ export class Campaign {
     return this.#changes.next(signal);
   }
 
-  /** Ends the leadership, if there is one. Resolves when its key was given back, or etcd did not answer. */
-  async stepDown(reason: string): Promise<{ readonly epoch: bigint } | undefined> {
-    const ticket = this.#ticket;
-    if (ticket?.isLeading() !== true) return undefined;
-    ticket.end('stepped-down', reason);
+  /** Resolves when the key of a ticket that has ended was given back, or etcd did not answer. */
+  async untilLeft(ticket: Ticket): Promise<void> {
     while (this.#ticket === ticket) await this.#changes.next();
-    return { epoch: ticket.epoch };
   }
 
   /**
@@ -166,12 +162,15 @@ export class Campaign {
     this.#loop.wake(this.election);
   }
 
-  /** @param problem Why its service cannot lead. It stays out of the election until there is none. */
-  setHealth(problem: ElectorError | undefined): void {
+  /**
+   * @param problem Why its service cannot lead. It stays out of the election until there is none.
+   * @param isHandingOver Then its ticket goes on, because a service that stops closes its port before its work has ended.
+   */
+  setHealth(problem: ElectorError | undefined, isHandingOver: boolean): void {
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
-    if (problem !== undefined) this.#ticket?.end('unhealthy', problem.message);
-    else if (!wasHealthy) this.#loop.wake(this.election);
+    if (problem !== undefined && !isHandingOver) this.#ticket?.end('unhealthy', problem.message);
+    if (problem === undefined && !wasHealthy) this.#loop.wake(this.election);
   }
 
   /** Steps down if it leads, and leaves the election for good. Resolves when its key was given back, or etcd did not answer. */

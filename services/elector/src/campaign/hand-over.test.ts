@@ -1,5 +1,7 @@
 /** A leadership that is handed to a named candidate, against a real etcd. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { setImmediate as turn } from 'node:timers/promises';
 import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
@@ -92,12 +94,8 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     gossip.reachable = ['ghost'];
     const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');
     const lease = /lease ([0-9a-f]+) /.exec(granted)?.[1] ?? '';
-    // The lease ends after the leader has found the named one fit, and before it steps down.
-    const beforeStepDown = async (): Promise<void> => {
-      await etcdctl(etcd.endpoint, 'lease', 'revoke', lease);
-    };
     const { endpoint } = etcd;
-    await using a = await newContestant({ name: 'a', gossip, prefix, endpoint, beforeStepDown });
+    await using a = await newContestant({ name: 'a', gossip, prefix, endpoint });
     await eventually('a leads', () => a.candidacy.isLeader());
     const ghost = JSON.stringify({
       herald: 1,
@@ -111,7 +109,16 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     await etcdctl(etcd.endpoint, 'put', key, ghost, `--lease=${lease}`);
     await untilKnown(a, 'ghost');
     await using b = await joinLine('b', gossip, prefix, a);
-    const ended = await a.candidacy.stepDown('deploy', { to: 'ghost' });
+    // The lease ends after the leader has found the named one fit, and before it steps down.
+    void (async () => {
+      for await (const { signal } of a.candidacy.leadership()) {
+        await once(signal, 'abort');
+        await etcdctl(etcd.endpoint, 'lease', 'revoke', lease);
+        return;
+      }
+    })();
+    await turn();
+    const ended = await a.candidacy.stepDown('deploy', { to: 'ghost', graceful: true });
     assert.equal(ended?.successor, 'b');
     assert.ok(b.candidacy.isLeader());
   });

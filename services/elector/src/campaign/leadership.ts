@@ -9,8 +9,9 @@ export interface Leadership {
   /** The token's epoch, for display. */
   readonly epoch: bigint;
   /**
-   * Aborts when the leadership ends. Its reason is an `ElectorError` that says why. In a process that was paused it has not
-   * aborted yet when the process wakes up: ask `isLeader()` before each piece of work.
+   * Aborts when the work has to stop: the leadership has ended, or is being handed over. Its reason is an `ElectorError` that
+   * says why. In a process that was paused it has not aborted yet when the process wakes up: ask `isLeader()` before each
+   * piece of work.
    */
   readonly signal: AbortSignal;
   /** Whether it goes on now, by the clock. Once false, always false. */
@@ -19,13 +20,15 @@ export interface Leadership {
   readonly leadingForMs: () => number;
 }
 
-export function toLeadership(place: Ticket): Leadership {
-  const { epoch, lease, lineage, signal } = place;
+/** @param signal Ends it, at the latest with the ticket. */
+export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
+  const { epoch, lease, lineage } = ticket;
+  const isLeader = (): boolean => ticket.isLeading() && !signal.aborted;
   return {
     token: { lineage, epoch },
     epoch,
     signal,
-    isLeader: () => place.isLeading(),
-    leadingForMs: () => (place.isLeading() ? lease.remainingMs() : 0),
+    isLeader,
+    leadingForMs: () => (isLeader() ? lease.remainingMs() : 0),
   };
 }

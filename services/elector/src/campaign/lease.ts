@@ -184,7 +184,7 @@ export class Ticket {
     return this.#ended.signal;
   }
 
-  /** Whether it leads at this moment. Once it was false after true, it is false for ever. */
+  /** Whether it leads at this moment, also while it hands over (`term.ts`). Once it was false after true, it is false for ever. */
   isLeading(): boolean {
     return this.#phase === 'leading' && this.lease.isHeld();
   }
@@ -227,9 +227,17 @@ export class Ticket {
     this.#phase = 'ended';
     this.#ending = ending;
     this.lease.remove(this);
-    const reason = detail === '' ? endings[ending] : `${endings[ending]}: ${detail}`;
-    const message = `epoch ${this.epoch} ended: ${reason}`;
-    this.#ended.abort(new ElectorError('LEADERSHIP_ENDED', message));
-    this.#onEnd(this, reason, before);
+    this.#ended.abort(this.endError(ending, detail));
+    this.#onEnd(this, describeEnding(ending, detail), before);
   }
+
+  /** The reason with which signals abort. */
+  endError(ending: Ending, detail = ''): ElectorError {
+    const message = `epoch ${this.epoch} ended: ${describeEnding(ending, detail)}`;
+    return new ElectorError('LEADERSHIP_ENDED', message);
+  }
+}
+
+function describeEnding(ending: Ending, detail: string): string {
+  return detail === '' ? endings[ending] : `${endings[ending]}: ${detail}`;
 }

@@ -53,21 +53,6 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('leads until the work that it leads for has ended', async () => {
-    const { start } = newLine('working');
-    const wasLeading: boolean[] = [];
-    const beforeStepDown = (): Promise<void> => {
-      wasLeading.push(a.candidacy.isLeader());
-      return Promise.resolve();
-    };
-    await using a = await start('a', { beforeStepDown });
-    await eventually('a leads', () => a.candidacy.isLeader());
-    await a.runtime.pause();
-    await a.runtime.pause();
-    assert.deepEqual(wasLeading, [true]);
-    assert.equal(a.candidacy.state, 'paused');
-  });
-
   test('leaves the line if it waits in it, and its leader leads on', async () => {
     const { candidates, join } = newLine('waiting');
     await using a = await join('a');

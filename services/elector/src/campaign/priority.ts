@@ -48,7 +48,7 @@ export function prefer(
 export interface LeadingCandidacy {
   readonly priority: number;
   /** Each leadership, by the signal that aborts at its end. */
-  readonly leaderships: AsyncIterable<{ readonly signal: AbortSignal }>;
+  readonly terms: AsyncIterable<{ readonly open: { readonly signal: AbortSignal } }>;
   readonly line: () => readonly CandidateKey[];
   /** Rejects with an `ElectorError` where that is not possible now. */
   readonly handOver: (to: NodeId) => Promise<unknown>;
@@ -56,11 +56,12 @@ export interface LeadingCandidacy {
 
 /** Hands over whenever another candidate is preferred, until there are no more leaderships. */
 export async function handOverToPreferred(
-  { priority, leaderships, line, handOver }: LeadingCandidacy,
+  { priority, terms, line, handOver }: LeadingCandidacy,
   delayMs: number,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<void> {
-  for await (const { signal } of leaderships) {
+  for await (const { open } of terms) {
+    const { signal } = open;
     let standing: StandbySince = new Map();
     while (!signal.aborted) {
       const look = prefer(line(), { priority, delayMs }, standing, clock.nowMs());

@@ -51,15 +51,17 @@ export const electorCommand = defineCommand({
   run: async (context) => {
     const { check, elections, lastWill } = context.options;
     const health = createHealthCheck(check, elections);
-    await serveElector(context, { elections, lastWill, health, checksPortOnly: check === 'tcp' });
+    const checksPortOnly = check === 'tcp';
+    const elector = await serveElector(context, { elections, lastWill, health, checksPortOnly });
     await aborted(context.signal);
+    await elector.leave();
   },
 });
 
 interface ServeElectorOptions
   extends
-    Pick<GivenOptions, 'health' | 'lastWill'>,
-    Pick<ElectorExtras, 'beforeStepDown' | 'checksPortOnly'> {
+    Pick<GivenOptions, 'health' | 'lastWill' | 'stopTimeoutMs'>,
+    Pick<ElectorExtras, 'checksPortOnly'> {
   readonly elections: readonly ElectionOptions[];
   /** Whether another port will do where the default one is taken. Default: false. */
   readonly takesAnyPort?: boolean;
@@ -68,10 +70,10 @@ interface ServeElectorOptions
 /** Starts an elector with its HTTP server and DNS, as the options of the command ask for. */
 export async function serveElector(
   context: CommandContext<typeof campaignOptions>,
-  { beforeStepDown, checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
+  { checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
 ): Promise<Elector> {
   const { logger, options, own, signal } = context;
-  const { health, lastWill, takesAnyPort = false } = campaign;
+  const { health, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
   const { connectionsPerAddressMax } = options;
   const registry = new Registry();
   const meter = new LeaderMeter(registry);
@@ -94,6 +96,7 @@ export async function serveElector(
     logger,
     observer,
     signal,
+    stopTimeoutMs,
     // One that may move is named by the port that it gets.
     ...(!mayMove && { id: identityOf(options, keys.tls?.identity, port).id }),
     tls: keys.tls,
@@ -102,7 +105,6 @@ export async function serveElector(
     etcd: { ...etcd, ...etcdAccess(options, keys) },
   };
   const extras: ElectorExtras = {
-    beforeStepDown,
     checksPortOnly,
     connectionsPerAddressMax,
     meter: createMeter(registry),

@@ -1,9 +1,12 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
 import { defineOptions, durationMs } from '@herald/program';
+import type { ParsedOptions } from '@herald/program';
+import { electorLimits } from '../config.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
-export const stopTimeoutMsMax = 600_000;
+/** For etcd and the member, after the waits of a planned change. */
+const closingMs = 9_000;
 /** Signals that mean something to the command. SIGTERM and SIGINT end this process, and so the command. */
 const passedOn = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
@@ -11,9 +14,18 @@ export const leasedOptions = defineOptions({
   stopTimeoutMs: {
     flag: '--stop-timeout <duration>',
     env: 'HERALD_STOP_TIMEOUT',
-    schema: durationMs({ minMs: 0, maxMs: stopTimeoutMsMax }),
+    schema: durationMs({ minMs: 0, maxMs: electorLimits.stopTimeoutMsMax }),
     default: '8s',
     description: 'Time for the command to end after SIGTERM, before it gets SIGKILL',
+    group: 'Command',
+  },
+  finishTimeoutMs: {
+    flag: '--finish-timeout <duration>',
+    env: 'HERALD_FINISH_TIMEOUT',
+    schema: durationMs({ minMs: 0, maxMs: electorLimits.finishTimeoutMsMax }),
+    optional: true,
+    description:
+      'Time for a run of the job to finish before a planned change of leader sends it SIGTERM; default: --stop-timeout',
     group: 'Command',
   },
   ttlMs: {
@@ -24,6 +36,13 @@ export const leasedOptions = defineOptions({
       'after it. Longer than the 3s of other electors, so that a short outage of etcd does not stop the command',
   },
 });
+
+export function shutdownTimeoutMsOf({
+  stopTimeoutMs,
+  finishTimeoutMs = stopTimeoutMs,
+}: ParsedOptions<typeof leasedOptions>): number {
+  return finishTimeoutMs + stopTimeoutMs + closingMs;
+}
 
 export function passSignalsOn(runner: Runner): void {
   for (const name of passedOn) {

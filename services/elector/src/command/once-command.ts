@@ -20,6 +20,7 @@ import {
 } from '../campaign/candidate.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
+import { planned } from '../candidacy.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
 import { formatTime, hasBegun, Schedule } from '../jobs/index.ts';
@@ -32,7 +33,7 @@ import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
-import { leasedOptions, passSignalsOn, stopTimeoutMsMax } from './leased-command.ts';
+import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 import { LoneGossip } from './lone-gossip.ts';
 
 /** Electors of earlier builds dial the leader's elector. By the rules of DNS this name has no address. */
@@ -75,7 +76,7 @@ export const onceCommand = defineCommand({
   operands: '<election> -- <command…>',
   examples: ["0 3 * * * herald once nightly --schedule '0 3 * * *' -- ./nightly.sh"],
   service: { log: 'stderr', level: 'silent' },
-  shutdownTimeoutMs: stopTimeoutMsMax + 9_000,
+  shutdownTimeoutMs: shutdownTimeoutMsOf,
   check: (options) => [...checkJob(options.schedule, options.timezone), ...etcdProblems(options)],
   run: async (context) => {
     const startedMs = new Date().getTime();
@@ -105,13 +106,9 @@ export const onceCommand = defineCommand({
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
       const gossip = new LoneGossip(settings.cluster, settings.id);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
-        beforeStepDown: () => runner.stop(),
         isMember: false,
       });
-      void aborted(signal).then(async () => {
-        await runner.stop();
-        await runtime.close();
-      });
+      void aborted(signal).then(() => runtime.leave(planned));
       const [candidacy] = runtime.candidacies.values();
       assert(candidacy !== undefined, 'it takes part in one election');
       const elector: RunningElector = {
@@ -123,6 +120,7 @@ export const onceCommand = defineCommand({
         signal,
         startedMs,
         waitMs,
+        finishTimeoutMs: options.finishTimeoutMs,
         work: (run) => runner.runDue(elector, run),
         // No other process would report it. Cron mails what a command writes.
         onEnd: ({ by, dueMs, result }) => {
@@ -161,6 +159,7 @@ function settingsOf(
       elections: [election],
       etcd: { endpoints, waitMs },
       ttlSeconds: ttlMs / 1_000,
+      stopTimeoutMs: options.stopTimeoutMs,
     },
     identity,
   );

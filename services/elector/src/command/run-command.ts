@@ -20,7 +20,7 @@ import { parseStandby, Runner } from '../run/index.ts';
 import { serveElector } from './elector-command.ts';
 import { campaignOptions, checkCampaignOptions } from './elector-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
-import { leasedOptions, passSignalsOn, stopTimeoutMsMax } from './leased-command.ts';
+import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 
 const runOptions = defineOptions({
   election: {
@@ -98,6 +98,8 @@ function scheduleProblems(options: RunOptions): readonly OptionProblem[] {
   };
   if (schedule === undefined) {
     refuse('--retry', retry, 'is for runs of a job: give --schedule');
+    const isLimited = options.finishTimeoutMs !== undefined;
+    refuse('--finish-timeout', isLimited, 'is for runs of a job: give --schedule');
     refuse('--no-wait', noWait && standby !== undefined, 'cannot be combined with --standby');
     return problems;
   }
@@ -122,7 +124,7 @@ export const runCommand = defineCommand({
     '  --advertise 10.0.0.7:7400 --restart -- ./payments --port 8080',
   ],
   service: { log: 'stderr', level: 'warn' },
-  shutdownTimeoutMs: stopTimeoutMsMax + 9_000,
+  shutdownTimeoutMs: shutdownTimeoutMsOf,
   check: (options) => [
     ...checkCampaignOptions(options, [electionOf(options)]),
     ...scheduleProblems(options),
@@ -143,9 +145,10 @@ export const runCommand = defineCommand({
     const elector = await serveElector(context, {
       elections: [electionOf(options)],
       lastWill: true,
-      beforeStepDown: () => runner.stop(),
+      stopTimeoutMs,
       takesAnyPort: true,
     });
+    const left = aborted(signal).then(() => elector.leave());
     if (options.noWait && (await isBehind(elector.election(election), signal))) {
       return exitCodes.notItsTurn;
     }
@@ -156,9 +159,11 @@ export const runCommand = defineCommand({
     }
     if (schedule === undefined) return runner.run(elector, signal);
     const work = (run: DueRun): Promise<void> => runner.runDue(elector, run);
-    elector.election(election).schedule(schedule, work, { retry, signal, since, timezone });
-    await aborted(signal);
-    await runner.stop();
+    const { finishTimeoutMs } = options;
+    elector
+      .election(election)
+      .schedule(schedule, work, { finishTimeoutMs, retry, since, timezone });
+    await left;
     return exitCodes.ok;
   },
 });

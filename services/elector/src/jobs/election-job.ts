@@ -1,5 +1,7 @@
 /** The job of one election, as its candidacy holds it: at most one schedule at a time. */
-import { describeTrouble, invalidArgument } from '../errors.ts';
+import { ifGiven, takeWholeNumber } from '@herald/core';
+import { electorLimits } from '../config.ts';
+import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../wait.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
@@ -17,6 +19,11 @@ export interface ScheduleOptions {
    * that has failed is never begun again.
    */
   readonly retry?: boolean | undefined;
+  /**
+   * How long a planned change of leader waits for a run to finish, in milliseconds. After that the run's signal aborts, and
+   * it counts as cut off. Default: the elector's `stopTimeoutMs`.
+   */
+  readonly finishTimeoutMs?: number | undefined;
   /** Where the job or its schedule is new, due times before this are not made up for. Default: now. */
   readonly since?: Date | undefined;
   /** Ends the schedule. A run that goes on is not ended, and the next schedule waits for it. */
@@ -25,7 +32,7 @@ export interface ScheduleOptions {
 
 export class ElectionJob {
   readonly #context: JobContext;
-  readonly #state: JobState = { isBusy: false, stepDowns: 0, begun: undefined, end: undefined };
+  readonly #state: JobState = { begun: undefined, end: undefined };
   /** A schedule waits for the last run of the one before it. */
   readonly #schedules = new Turns();
   #ended: AbortSignal | undefined;
@@ -40,21 +47,21 @@ export class ElectionJob {
     return this.#job;
   }
 
-  /** Whether a run goes on, or is about to begin. */
-  get isBusy(): boolean {
-    return this.#state.isBusy;
-  }
-
   /**
    * Runs `work` whenever it is due and this elector leads, until the signal aborts or the candidacy ends.
    *
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions): void {
-    const { clock, election, history, id, leadership, random } = this.#context;
+    const { clock, election, history, id, random, terms } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
       throw invalidArgument('schedule', `${election} has one already`);
     const { retry = false, signal = new AbortController().signal, since, timezone } = options;
+    const finishMs = checked(() =>
+      ifGiven(options.finishTimeoutMs, 'finishTimeoutMs', (given, field) =>
+        takeWholeNumber(given, field, { min: 0, max: electorLimits.finishTimeoutMsMax }),
+      ),
+    );
     const logger = this.#context.logger.child({ election });
     const onEnd = ({ attempt, by, detail, dueMs, result }: EndedRun): void => {
       const level = result === 'ok' ? 'info' : 'warn';
@@ -73,11 +80,8 @@ export class ElectionJob {
         schedule: parseSchedule(when, timezone),
         store: new EtcdJobStore(this.#context),
         clock,
-        // What it throws at once is a failure like any other.
-        work: (run) =>
-          new Promise((resolve) => {
-            resolve(work(run));
-          }),
+        finishMs,
+        work,
       },
       { ms: since?.getTime() ?? clock.dayMs(), lineage: history.lineage },
     );
@@ -85,7 +89,7 @@ export class ElectionJob {
     this.#ended = signal;
     const over = new AbortController();
     const keepLeading = async (): Promise<void> => {
-      for await (const each of leadership({ signal })) await job.lead(each, signal);
+      for await (const term of terms(signal)) await job.lead(term, signal);
       over.abort();
       if (this.#job === job) this.#job = undefined;
     };
@@ -96,16 +100,6 @@ export class ElectionJob {
   /** Sees to one due time: for a process that ends then. See `runOnce`. */
   runOnce(options: OnceOptions): Promise<void> {
     return runOnce(this.#context, this.#state, options);
-  }
-
-  /** Lets no run begin until `act` has ended. */
-  async holdBack<T>(act: () => Promise<T>): Promise<T> {
-    this.#state.stepDowns++;
-    try {
-      return await act();
-    } finally {
-      this.#state.stepDowns--;
-    }
   }
 }
 

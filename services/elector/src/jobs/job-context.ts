@@ -1,7 +1,7 @@
 import type { NodeId, Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Term } from '../campaign/term.ts';
 import type { Clock } from '../clock.ts';
 import type { History } from '../history/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
@@ -10,9 +10,7 @@ import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 export interface JobContext extends EtcdJobStoreOptions {
   readonly history: EtcdJobStoreOptions['history'] & Pick<History, 'lineage'>;
   readonly id: NodeId;
-  readonly leadership: (options: {
-    readonly signal: AbortSignal;
-  }) => AsyncGenerator<Leadership, void, undefined>;
+  readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
   readonly line: () => readonly CandidateKey[];
   readonly clock: Clock;
   readonly random: Random;

@@ -9,6 +9,9 @@ import type { ElectionName, NodeId, Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { JobInfo } from '@herald/wire';
 import type { Leadership } from '../campaign/leadership.ts';
+import type { Term } from '../campaign/term.ts';
+import { runAs } from '../campaign/work.ts';
+import type { Work } from '../campaign/work.ts';
 import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
@@ -32,10 +35,6 @@ export interface DueRun extends Leadership {
 
 /** What the job of an election keeps from one schedule to the next. */
 export interface JobState {
-  /** A run is under way, so the leadership is not handed over by itself. */
-  isBusy: boolean;
-  /** Step-downs that are under way. A leadership that is handed over claims no run. */
-  stepDowns: number;
   /** See `JobLeader`. A schedule that forgot them would take the last run for one that is claimed and not begun. */
   begun: Run | undefined;
   end: JobLeader['end'];
@@ -49,8 +48,10 @@ export interface JobParts {
   readonly store: JobStore;
   readonly clock: Clock;
   readonly state: JobState;
-  /** Rejects when it has failed. When its leadership ends before it does, it was cut off. */
-  readonly work: (run: DueRun) => Promise<unknown>;
+  /** See `WorkOptions`. */
+  readonly finishMs: number | undefined;
+  /** Throws or rejects when it has failed. If it is told to stop before it ends, it was cut off. */
+  readonly work: (run: DueRun) => unknown;
   /** Called once for each run that has ended, also for those of earlier leaders. */
   readonly onEnd: (run: EndedRun) => void;
   readonly random: Random;
@@ -88,6 +89,8 @@ export class Job {
   /** Runs that this leadership has seen without an end. */
   #open: readonly Run[] = [];
   #isLeading = false;
+  /** What a hand-over waits for: the run from its claim on, and then the record of its result. */
+  #work: Work | undefined;
   readonly #ended = { ok: 0, failed: 0, 'cut-off': 0 };
   /** Where there is no record, due times before this are not made up for; and in which lineage that holds. */
   #sinceMs: number;
@@ -137,8 +140,9 @@ export class Job {
   }
 
   /** Begins what is due, one run after the other, until the leadership ends or `signal` aborts. */
-  async lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
-    const { clock, random, state } = this.#options;
+  async lead(term: Term, signal: AbortSignal): Promise<void> {
+    const { clock, random } = this.#options;
+    const leadership = term.open;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     const over = AbortSignal.any([signal, leadership.signal]);
     this.#open = [];
@@ -149,8 +153,7 @@ export class Job {
     this.#lineage = lineage;
     while (!over.aborted && leadership.isLeader()) {
       try {
-        const untilMs =
-          (await this.catchUp(leadership, signal)) ?? clock.dayMs() + pace.successorPollMs;
+        const untilMs = (await this.catchUp(term, signal)) ?? clock.dayMs() + pace.successorPollMs;
         backoff.reset();
         this.#trouble.clear();
         await this.#untilDue(untilMs, over);
@@ -160,9 +163,28 @@ export class Job {
         await clock.sleep(backoff.nextMs(), over);
       }
     }
-    state.isBusy = false;
+    await this.finish(term);
     this.#isLeading = false;
     this.#trouble.clear();
+  }
+
+  /** Writes a result that etcd has not taken yet, for as long as the term is held. No run follows. */
+  async finish(term: Term): Promise<void> {
+    const { clock, random } = this.#options;
+    const backoff = new Backoff({ ...pace.retryBackoff, random });
+    while (this.#work?.kind === 'result' && term.held.isLeader()) {
+      await this.catchUp(term, AbortSignal.abort()).catch(async (error: unknown) => {
+        this.#trouble.report(error);
+        await clock.sleep(backoff.nextMs(), term.held.signal);
+      });
+    }
+    this.rest();
+  }
+
+  /** Lets a hand-over go on without waiting for this job. */
+  rest(): void {
+    this.#work?.end();
+    this.#work = undefined;
   }
 
   /**
@@ -172,8 +194,9 @@ export class Job {
    * @returns when the next run is due; undefined: the leadership is over, or about to be
    * @throws ElectorError when etcd does not answer; `JOB_REFUSED` when its record cannot be continued
    */
-  async catchUp(leadership: Leadership, signal?: AbortSignal): Promise<number | undefined> {
-    const { clock, election, logger, state, store } = this.#options;
+  async catchUp(term: Term, signal?: AbortSignal): Promise<number | undefined> {
+    const { clock, election, logger, store } = this.#options;
+    const leadership = term.held;
     const found = await store.read();
     let held = found;
     while (leadership.isLeader()) {
@@ -185,25 +208,28 @@ export class Job {
           // A stale read can show the claim of a run that is long over. To write that claim again fails.
           if (held === found && found.record !== undefined)
             held = await this.#write(found.record, found, leadership);
-          await this.#begin(step.run, leadership);
+          // This process may have been paused for any time since the run was claimed.
+          if (!term.open.isLeader()) return this.#decline();
+          await this.#begin(step.run, term);
           break;
         case 'claim':
           // The next leader finds it due, or this one does, if it leads on.
-          if (state.stepDowns > 0 || signal?.aborted === true) return undefined;
-          state.isBusy = true;
+          if (term.isHandingOver || signal?.aborted === true) return this.#decline();
+          this.#hold(term, 'run');
           held = await this.#write(step.record, held, leadership);
           break;
         case 'write':
           held = await this.#write(step.record, held, leadership);
           break;
         case 'wait':
-          state.isBusy = false;
+          this.rest();
           this.#sinceMs = nowMs;
           if (step.untilMs < Infinity) {
             logger.info({ due: new Date(step.untilMs) }, 'waiting for the next run');
           }
           return step.untilMs;
         case 'refuse':
+          this.rest();
           throw futureRunError(election, step.last, nowMs);
         default:
           assertNever(step);
@@ -235,22 +261,33 @@ export class Job {
     return { record, revision: await this.#options.store.write(record, held.revision, token) };
   }
 
-  async #begin(run: Run, leadership: Leadership): Promise<void> {
+  async #begin(run: Run, term: Term): Promise<void> {
     const { clock, logger, state, work } = this.#options;
     const { attempt, dueMs } = run;
     const due = new Date(dueMs);
-    // This process may have been paused for any time since the run was claimed.
-    if (!leadership.isLeader()) return;
     state.begun = run;
     state.end = undefined;
     logger.info({ due, attempt, epoch: run.epoch }, 'run begins');
-    const working = work({ ...leadership, due, attempt }).then(
+    const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
       (): RunEnd => ({ result: 'ok', detail: '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
     );
     // After the leadership it is no longer awaited, here as on other machines.
-    const end = await untilAborted(working, leadership.signal);
-    if (end !== undefined && leadership.isLeader()) state.end = { ...end, atMs: clock.dayMs() };
+    const end = await untilAborted(working, term.held.signal);
+    // A run that was told to stop may return early, so what it returns does not count.
+    if (end === undefined || !term.open.isLeader()) return;
+    state.end = { ...end, atMs: clock.dayMs() };
+    this.#hold(term, 'result');
+  }
+
+  #hold(term: Term, kind: 'run' | 'result'): Work {
+    this.rest();
+    this.#work = term.begin(kind, { finishMs: this.#options.finishMs });
+    return this.#work;
+  }
+
+  #decline(): undefined {
+    this.rest();
   }
 
   /** Keeps the record, and reports each run that has ended since the last one. */

@@ -3,7 +3,7 @@
  * It stands for election until it leads and has done that run, or until it finds that another machine has begun it.
  */
 import type { ElectionName } from '@herald/core';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Term } from '../campaign/term.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
 import { EtcdJobStore, readHeldJob } from './etcd-job-store.ts';
@@ -20,6 +20,8 @@ export interface OnceOptions {
   readonly work: (run: DueRun) => Promise<unknown>;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
   readonly onEnd: (run: EndedRun) => void;
+  /** See `ScheduleOptions`. */
+  readonly finishTimeoutMs?: number | undefined;
   /** How long to wait for its turn. */
   readonly waitMs: number;
   readonly signal: AbortSignal;
@@ -77,6 +79,7 @@ export async function runOnce(
       onEnd,
       random,
       retry: false,
+      finishMs: options.finishTimeoutMs,
       state,
       store,
       schedule: schedule.at(startedMs),
@@ -92,12 +95,14 @@ export async function runOnce(
     { ms: 0, lineage: context.history.lineage },
   );
   let trouble: string;
+  let term: Term | undefined;
+  using _ = { [Symbol.dispose]: () => job.rest() };
   while (!signal.aborted) {
-    const leadership = await turnOf(context, signal);
+    term = await turnOf(context, signal);
     try {
-      if (leadership !== undefined) {
-        own.add(leadership.epoch);
-        if ((await job.catchUp(leadership)) !== undefined) return;
+      if (term !== undefined) {
+        own.add(term.ticket.epoch);
+        if ((await job.catchUp(term)) !== undefined) return;
       }
       const { record } = await store.read();
       if (isBegun(election, record, schedule, startedMs)) {
@@ -117,10 +122,11 @@ export async function runOnce(
     const why = trouble === '' ? `${leader} leads ${election}` : trouble;
     throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
   }
+  if (term !== undefined) await job.finish(term);
 }
 
 /** The present leadership, or one that begins within a moment. */
-async function turnOf(context: JobContext, signal: AbortSignal): Promise<Leadership | undefined> {
+async function turnOf(context: JobContext, signal: AbortSignal): Promise<Term | undefined> {
   using soon = context.clock.timeout(pace.onceLookMs, signal);
-  return (await context.leadership({ signal: soon.signal }).next()).value ?? undefined;
+  return (await context.terms(soon.signal).next()).value ?? undefined;
 }

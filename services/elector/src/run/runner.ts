@@ -3,7 +3,7 @@
  *
  * | what happens                        | how the command ends                               |
  * | ----------------------------------- | -------------------------------------------------- |
- * | leadership is given up on purpose   | SIGTERM, and SIGKILL after the stop timeout        |
+ * | a planned change of leader          | SIGTERM, and SIGKILL after the stop timeout        |
  * | renewals fail                       | SIGTERM, and SIGKILL at the leader's deadline      |
  * | the key or the lease is lost        | SIGKILL, since another one may lead already        |
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
@@ -16,6 +16,7 @@ import { aborted } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
+import type { Term } from '../campaign/term.ts';
 import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
@@ -37,13 +38,15 @@ export interface RunnerOptions {
   readonly logger: Logger;
 }
 
-/** With one election, a last will, and the runner's `stop` as its `beforeStepDown`. */
+/** With one election and a last will. */
 export type RunningElector = Pick<Elector, 'elections' | 'includeInLastWill'>;
 
 export class Runner {
   readonly #options: RunnerOptions;
   #group: CommandGroup | undefined;
   #exitCode: number | undefined;
+  /** A file that is being written must not appear after it was removed. */
+  #announcing = Promise.resolve();
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -70,11 +73,6 @@ export class Runner {
     return this.#exitCode;
   }
 
-  /** Resolves when nothing of the command is left. */
-  async stop(): Promise<void> {
-    await this.#group?.stop();
-  }
-
   /**
    * Runs the command whenever the elector leads, until the command ends by itself.
    *
@@ -86,29 +84,28 @@ export class Runner {
     const candidacy = candidacyOf(elector);
     await removeNotice(standby);
     const isStopping = (): boolean => stopping.aborted;
-    void aborted(stopping).then(() => this.stop());
+    // A command on standby has no term that would stop it.
+    void aborted(stopping).then(() => this.#group?.stop());
     for (;;) {
-      const first = standby === undefined ? await nextLeadership(candidacy, stopping) : undefined;
+      const first = standby === undefined ? await nextTerm(candidacy, stopping) : undefined;
       if (isStopping()) return 0;
-      const group = await this.#create(elector, first && variablesOf(candidacy, first));
+      const group = await this.#create(elector, first && variablesOf(candidacy, first.open));
       // Since the leadership was seen, this process may have been stopped for any time, or asked to end.
-      if (isStopping() || first?.isLeader() === false) group.kill();
+      if (isStopping() || first?.open.isLeader() === false) group.kill();
       else group.begin();
 
-      const leadership = first ?? (await nextLeadership(candidacy, group.over));
-      if (leadership !== undefined) await this.#lead(elector, candidacy, leadership, group);
-      const exitCode = await group.ended;
-      const hasEndedItself = !group.isStopped && leadership?.isLeader() !== false;
-      logger.info({ exitCode, hasEndedItself }, 'command ended');
-      elector.includeInLastWill(undefined);
-      await removeNotice(standby);
+      const term = first ?? (await nextTerm(candidacy, group.over));
+      const cleared = this.#clearAfter(elector, group);
+      if (term !== undefined) {
+        bind(candidacy, term, group, cleared);
+        await this.#announce(elector, term, group);
+      }
+      const exitCode = await cleared;
+      const hasEndedItself = !group.isStopped && term?.open.isLeader() !== false;
       if (isStopping()) return exitCode;
       if (hasEndedItself) {
         await candidacy.stepDown('its command ended');
         if (!restart) return exitCode;
-      } else if (leadership !== undefined) {
-        // The command was stopped because the leadership is being given up.
-        await aborted(leadership.signal);
       }
     }
   }
@@ -119,23 +116,23 @@ export class Runner {
    * @throws Error with the exit code, when that is not 0
    */
   async runDue(elector: RunningElector, run: DueRun): Promise<void> {
+    const candidacy = candidacyOf(elector);
     // Of an earlier leadership, which was ended with it.
     await this.#group?.ended;
     const group = await this.#create(elector, {
-      ...variablesOf(candidacyOf(elector), run),
+      ...variablesOf(candidacy, run),
       HERALD_DUE: formatTime(run.due.getTime()),
       HERALD_ATTEMPT: String(run.attempt),
     });
-    if (run.isLeader()) group.begin();
-    else group.kill();
-    await this.#lead(elector, candidacyOf(elector), run, group);
-    const exitCode = await group.ended;
+    const term = run.isLeader() ? candidacy.term : undefined;
+    if (term === undefined) group.kill();
+    else group.begin();
+    const cleared = this.#clearAfter(elector, group);
+    if (term !== undefined) bind(candidacy, term, group, cleared);
+    const exitCode = await cleared;
     this.#exitCode = exitCode;
-    this.#options.logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
-    elector.includeInLastWill(undefined);
-    // It was stopped because the leadership is being given up. The next leader finds a run that was cut off.
-    if (group.isStopped) await aborted(run.signal);
-    else if (exitCode !== 0) throw new Error(`exit code ${exitCode}`);
+    // If it was told to stop, the run is cut off whatever this returns.
+    if (exitCode !== 0) throw new Error(`exit code ${exitCode}`);
   }
 
   async #create(
@@ -150,30 +147,50 @@ export class Runner {
     return group;
   }
 
-  /** The command's leadership: ends the command in time, however it ends. */
-  async #lead(
-    elector: RunningElector,
-    candidacy: Candidacy,
-    leadership: Leadership,
-    group: CommandGroup,
-  ): Promise<void> {
+  /** @returns the command's exit code, when nothing of it is left and nothing marks it as the leader */
+  async #clearAfter(elector: RunningElector, group: CommandGroup): Promise<number> {
     const { logger, standby } = this.#options;
-    const kill = (): void => {
-      group.kill();
-    };
-    if (leadership.signal.aborted) kill();
-    leadership.signal.addEventListener('abort', kill, { once: true });
-    // The system may have given its number to another group by the time that the leadership ends.
-    void group.ended.then(() => {
-      leadership.signal.removeEventListener('abort', kill);
-    });
-    void stepDownInTime(candidacy, leadership, group.over);
+    const exitCode = await group.ended;
+    logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
+    await this.#announcing.catch(() => undefined);
+    await removeNotice(standby);
+    elector.includeInLastWill(undefined);
+    return exitCode;
+  }
+
+  async #announce(elector: RunningElector, term: Term, group: CommandGroup): Promise<void> {
+    const { logger, standby } = this.#options;
     if (standby === undefined) return;
-    const variables = variablesOf(candidacy, leadership);
+    const variables = variablesOf(candidacyOf(elector), term.open);
     elector.includeInLastWill({ id: group.id, leads: true });
-    await announceLeadership(standby, group, variables);
+    this.#announcing = announceLeadership(standby, group, variables);
+    await this.#announcing;
     logger.info({ pid: group.id, ...variables }, 'command leads');
   }
+}
+
+/** Makes the command the work of that term until `cleared`. It ends in time, however the term ends. */
+function bind(
+  candidacy: Candidacy,
+  term: Term,
+  group: CommandGroup,
+  cleared: Promise<unknown>,
+): void {
+  const { held, open } = term;
+  // The system may give its number to another group once it has ended.
+  const kill = (): void => {
+    if (!group.over.aborted) group.kill();
+  };
+  const stop = (): void => {
+    if (held.isLeader()) void group.stop();
+  };
+  if (held.signal.aborted) kill();
+  else if (open.signal.aborted) stop();
+  held.signal.addEventListener('abort', kill, { signal: group.over });
+  open.signal.addEventListener('abort', stop, { signal: group.over });
+  void stepDownInTime(candidacy, held, group.over);
+  const { end } = term.begin('command', { kill });
+  cleared.then(end, end);
 }
 
 function candidacyOf({ elections: [candidacy] }: RunningElector): Candidacy {
@@ -182,11 +199,8 @@ function candidacyOf({ elections: [candidacy] }: RunningElector): Candidacy {
 }
 
 /** The present leadership or the next one; undefined when `signal` aborts. */
-async function nextLeadership(
-  candidacy: Candidacy,
-  signal: AbortSignal,
-): Promise<Leadership | undefined> {
-  return (await candidacy.leadership({ signal }).next()).value ?? undefined;
+async function nextTerm(candidacy: Candidacy, signal: AbortSignal): Promise<Term | undefined> {
+  return (await candidacy.terms(signal).next()).value ?? undefined;
 }
 
 /** When renewals fail, the command gets the last part of the lease to end in good order. */
@@ -198,7 +212,8 @@ async function stepDownInTime(
   const noticeMs = pace.noticeMs(candidacy.profile.ttlSeconds * 1_000);
   const leftMs = (): number => leadership.leadingForMs() - noticeMs;
   while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
-  if (!over.aborted) await candidacy.stepDown('the lease is not renewed');
+  if (over.aborted || !leadership.isLeader()) return;
+  await candidacy.handOver('the lease is not renewed', { patience: 'work' });
 }
 
 /** What a command finds in its environment, or in the file of `--standby`. */

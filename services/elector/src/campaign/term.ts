@@ -1,0 +1,217 @@
+/**
+ * One leadership with its work, and how it is given up (P12):
+ *
+ *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
+ *                                `open` ends here                                       `held` ends here
+ *
+ * The ticket leads throughout, so its lease and its record are renewed, and whatever ends a ticket ends all waits at once.
+ * Each request for a hand-over walks these steps by itself. The most impatient one therefore decides, and a later request never
+ * extends a limit.
+ */
+import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
+import { defaults } from '../config.ts';
+import { isAborted } from '../wait.ts';
+import { toLeadership } from './leadership.ts';
+import type { Leadership } from './leadership.ts';
+import type { Ending, Ticket } from './lease.ts';
+import { callingWork, WorkInProgress } from './work.ts';
+import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
+
+/**
+ * What a hand-over waits for.
+ *
+ * - `all`: a planned change.
+ * - `work`: the same without step 1, because the lease is running out.
+ * - `none`: only for the record of a run that has just returned, and for work that it kills.
+ */
+export type Patience = 'all' | 'work' | 'none';
+
+export interface HandOverRequest {
+  readonly ending: Ending;
+  readonly reason?: string;
+  readonly patience: Patience;
+  /** With `none`: how long etcd may take to record a result. */
+  readonly resultMs?: number | undefined;
+  /** Whether the program made it, perhaps from the very work that it waits for. */
+  readonly isOwn?: boolean;
+  /** Called before step 2. If it rejects, the request is withdrawn. */
+  readonly prepare?: (() => Promise<void>) | undefined;
+  /** Withdraws the request, unless step 2 has come. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a hand-over is waiting for. */
+export interface HandOverProgress {
+  /** `finishing`: step 1, in which it leads as usual. `stopping`: step 3. */
+  readonly step: 'finishing' | 'stopping';
+  /** For people. */
+  readonly waitingFor: string;
+  /** Until the limit of this step. */
+  readonly leftMs: number;
+}
+
+export interface TermOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** The limit of step 3, and the default for that of step 1. */
+  readonly stopTimeoutMs: number;
+}
+
+const isOfJob: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
+const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
+const isAny: WorkFilter = () => true;
+
+export class Term {
+  readonly ticket: Ticket;
+  /** The leadership as loops and runs see it: it ends when nothing new may begin. */
+  readonly open: Leadership;
+  /** The leadership as work in progress sees it: it ends when a successor may begin. */
+  readonly held: Leadership;
+  readonly #options: TermOptions;
+  readonly #work = new WorkInProgress();
+  readonly #stopping = new AbortController();
+  /** Requests that are under way, each with the end of its present wait. */
+  readonly #requests = new Map<HandOverRequest, number>();
+  /** Cancel the timers of abandoned work. */
+  readonly #abandoned = new Set<() => void>();
+
+  /** @param ticket One that leads. */
+  constructor(ticket: Ticket, options: TermOptions) {
+    this.ticket = ticket;
+    this.#options = options;
+    this.held = toLeadership(ticket, ticket.signal);
+    this.open = toLeadership(ticket, this.#stopping.signal);
+    ticket.signal.addEventListener('abort', () => {
+      for (const cancel of this.#abandoned) cancel();
+      this.#stopping.abort(ticket.signal.reason);
+    });
+  }
+
+  /** Whether a hand-over has begun. Then no run is claimed, and health checks are ignored. */
+  get isHandingOver(): boolean {
+    return this.#requests.size > 0;
+  }
+
+  /** Whether a hand-over has begun that waits for work. */
+  get isPlanned(): boolean {
+    return [...this.#requests.keys()].some(({ patience }) => patience !== 'none');
+  }
+
+  get progress(): HandOverProgress | undefined {
+    const untilMs = Math.min(...this.#requests.values());
+    if (untilMs === Infinity) return undefined;
+    const isOpen = this.open.isLeader();
+    return {
+      step: isOpen ? 'finishing' : 'stopping',
+      waitingFor: this.#work.describe(isOpen ? isOfJob : isAny),
+      leftMs: Math.max(0, untilMs - this.#options.clock.nowMs()),
+    };
+  }
+
+  /** Whether work of one of these kinds is in progress; without kinds, of any. */
+  has(...kinds: readonly WorkKind[]): boolean {
+    return this.#work.has(({ kind }) => kinds.length === 0 || kinds.includes(kind));
+  }
+
+  /** Notes work that a hand-over has to wait for. Ask `open.isLeader()` first, unless it continues other work. */
+  begin(kind: WorkKind, options?: WorkOptions): Work {
+    return this.#work.begin(kind, options);
+  }
+
+  /**
+   * Ends work whose end may never be reported, such as a call whose caller is gone, after the stop timeout. Until then it may
+   * still take effect.
+   */
+  abandon({ end }: Work): void {
+    const { clock, stopTimeoutMs } = this.#options;
+    if (!this.held.isLeader()) return end();
+    const cancel = clock.after(stopTimeoutMs, () => {
+      this.#abandoned.delete(cancel);
+      end();
+    });
+    this.#abandoned.add(cancel);
+  }
+
+  /**
+   * Resolves when the ticket has ended, or the request was withdrawn. If there is nothing to wait for, the ticket ends before
+   * this returns.
+   */
+  async handOver(request: HandOverRequest): Promise<void> {
+    const { ending, patience, prepare, reason, signal } = request;
+    const caller = callingWork();
+    const isRun: WorkFilter = (work) => work !== caller && isOfJob(work);
+    const isAwaited: WorkFilter = (work) =>
+      patience === 'none' ? work.kind === 'result' : work !== caller;
+    this.#requests.set(request, Infinity);
+    try {
+      if (this.#work.has(isRun)) await this.#letRunFinish(request, isRun);
+      if (prepare !== undefined && this.held.isLeader()) await prepare();
+      if (signal?.aborted === true || !this.held.isLeader()) return;
+      this.#stopping.abort(this.ticket.endError(ending, reason));
+      if (this.#work.has(isAwaited)) await this.#letWorkEnd(request, isAwaited);
+      if (this.#work.has(isKillable)) await this.#kill();
+      this.ticket.end(ending, reason);
+    } finally {
+      this.#requests.delete(request);
+    }
+  }
+
+  async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
+    const { clock, stopTimeoutMs } = this.#options;
+    // The program may have seen a run return before its job has.
+    if (request.patience !== 'all') return clock.sleep(0);
+    const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
+    const { signal = this.open.signal } = request;
+    const over = AbortSignal.any([signal, this.open.signal]);
+    if (await this.#wait(request, isRun, limitMs, over)) return;
+    this.#log('warn', 'the run has not finished in time, and is told to stop', { limitMs });
+  }
+
+  async #letWorkEnd(request: HandOverRequest, isAwaited: WorkFilter): Promise<void> {
+    const { patience, resultMs = defaults.closeTimeoutMs } = request;
+    const limitMs = patience === 'none' ? resultMs : this.#options.stopTimeoutMs;
+    if (await this.#wait(request, isAwaited, limitMs, this.held.signal)) return;
+    const mayWaitForItself = this.has('loop', 'call') && this.#hasOwnRequest;
+    this.#log('warn', 'handing over although work is still in progress', {
+      waitingFor: this.#work.describe(isAwaited),
+      limitMs,
+      ...(mayWaitForItself && {
+        hint: 'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work',
+      }),
+    });
+  }
+
+  async #kill(): Promise<void> {
+    for (const { kill } of this.#work.list(isKillable)) kill?.();
+    await this.#work.untilEnded(isKillable, this.held.signal);
+  }
+
+  /** @returns false when the limit ended the wait */
+  async #wait(
+    request: HandOverRequest,
+    filter: WorkFilter,
+    limitMs: number,
+    over: AbortSignal,
+  ): Promise<boolean> {
+    const { clock } = this.#options;
+    if (over.aborted) return true;
+    if (request.patience !== 'none' && this.progress === undefined) {
+      const waitingFor = this.#work.describe(filter);
+      this.#log('info', 'waiting before the hand-over', { waitingFor, limitMs });
+    }
+    this.#requests.set(request, clock.nowMs() + limitMs);
+    using late = clock.timeout(limitMs, over);
+    await this.#work.untilEnded(filter, late.signal);
+    this.#requests.set(request, Infinity);
+    return isAborted(over) || !this.#work.has(filter);
+  }
+
+  get #hasOwnRequest(): boolean {
+    return [...this.#requests.keys()].some(({ isOwn }) => isOwn);
+  }
+
+  #log(level: 'info' | 'warn', text: string, fields: object): void {
+    this.#options.logger[level]({ epoch: this.ticket.epoch, ...fields }, text);
+  }
+}

@@ -1,0 +1,89 @@
+/** The work that is in progress under one leadership. A hand-over waits for it. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { Changes } from '../wait.ts';
+
+/** Each kind, in the words of the log and of `herald status`: for one, and for several. */
+const kinds = {
+  run: ['a run of the job', 'runs of the job'],
+  result: ["the record of a run's result", 'records of results'],
+  loop: ['the body of a leadership() loop', 'bodies of leadership() loops'],
+  call: ['a guarded call', 'guarded calls'],
+  command: ['the command', 'commands'],
+  delay: ['the fixed wait for its service', 'fixed waits'],
+} as const;
+
+export type WorkKind = keyof typeof kinds;
+
+export interface WorkOptions {
+  /** How long a run may take to finish before it is told to stop. Default: the stop timeout. */
+  readonly finishMs?: number | undefined;
+  /** Ends the work by force. A hand-over then waits for its end beyond any limit (P1.10). */
+  readonly kill?: () => void;
+}
+
+/** One piece of work. */
+export interface Work extends WorkOptions {
+  readonly kind: WorkKind;
+  /** Can be called again. */
+  readonly end: () => void;
+}
+
+export type WorkFilter = (work: Work) => boolean;
+
+export class WorkInProgress {
+  readonly #pieces = new Set<Work>();
+  readonly #ends = new Changes();
+
+  begin(kind: WorkKind, options: WorkOptions = {}): Work {
+    const end = (): void => {
+      if (this.#pieces.delete(work)) this.#ends.notify();
+    };
+    const work: Work = { ...options, kind, end };
+    this.#pieces.add(work);
+    return work;
+  }
+
+  has(filter: WorkFilter): boolean {
+    for (const work of this.#pieces) if (filter(work)) return true;
+    return false;
+  }
+
+  list(filter: WorkFilter): readonly Work[] {
+    return [...this.#pieces].filter(filter);
+  }
+
+  /** Resolves when no such work is left, or when `signal` aborts. */
+  async untilEnded(filter: WorkFilter, signal: AbortSignal): Promise<void> {
+    while (!signal.aborted && this.has(filter)) await this.#ends.next(signal);
+  }
+
+  /** Such as "a run of the job, 3 guarded calls". */
+  describe(filter: WorkFilter): string {
+    const counts = new Map<WorkKind, number>();
+    for (const { kind } of this.list(filter)) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    return [...counts]
+      .map(([kind, count]) => (count === 1 ? kinds[kind][0] : `${count} ${kinds[kind][1]}`))
+      .join(', ');
+  }
+}
+
+/**
+ * Tells which work a call comes from. Up to Node 22 this slows down every promise of the process while it is enabled, so it is
+ * used for runs only, and disabled between them.
+ */
+const context = new AsyncLocalStorage<Work>();
+let contextUsers = 0;
+
+/** Lets `callingWork` return `work` in `act` and in all that `act` starts. What `act` throws is a rejection. */
+export async function runAs<T>(work: Work, act: () => T): Promise<Awaited<T>> {
+  contextUsers++;
+  try {
+    return await context.run(work, act);
+  } finally {
+    if (--contextUsers === 0) context.disable();
+  }
+}
+
+export function callingWork(): Work | undefined {
+  return context.getStore();
+}
