@@ -2,7 +2,7 @@
  * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. What a file is called
  * decides when it runs:
  *
- *   *.test.ts          with `npm test`. The files of a folder share a process, and several folders run at a time
+ *   *.test.ts          with `npm test`. The files of a group share a process, and several groups run at a time
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
  *   *.slow.test.ts     with `npm run test:all`, or with `--slow`, which runs no others
  *
@@ -12,7 +12,7 @@
 import { spawnSync } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
@@ -21,6 +21,25 @@ import { assemblePackage } from './pack.mjs';
 
 /** Most files wait half of their time or more. Slow ones start whole clusters and compilers. */
 const CONCURRENCY = { fast: 6, slow: 4 };
+
+/**
+ * The fast tests that share a process, because loading and compiling the same modules again takes longer than most tests
+ * run. A file is in the group with the longest match, and one without a match is in a group of the rest. Groups with real
+ * processes go first: they take longest, and none shall be left to run alone at the end.
+ */
+const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
+const GROUPS = [
+  ['integration-tests'],
+  elector('campaign', 'guard', 'http'),
+  elector('command', 'etcd'),
+  elector('.', 'jobs'),
+  elector('history', 'simulation'),
+  ['packages/member', 'services/gossip-node'],
+  elector('last-will', 'run'),
+  ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
+  ['packages/program', 'packages/testbed'],
+  ['packages/client', 'packages/wire'],
+];
 
 /** Ends a file that hangs. Each test has its own deadlines, far below. */
 const TIMEOUT_MS = 15 * 60_000;
@@ -32,7 +51,7 @@ const isFast = !values.all && !values.slow;
 // The fast tests download nothing, and each of their processes would parse these certificates at its start.
 if (isFast) delete process.env.NODE_EXTRA_CA_CERTS;
 
-// Tests with real processes go first: they take longest, and none shall be left to run alone at the end.
+// Slow tests start in this order, so those with real processes go first.
 const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
 const folders = new Set(['integration-tests', 'services/elector', ...workspaces.toReversed()]);
 const files = [...Array.from(folders, (folder) => join(folder, 'src')), 'scripts']
@@ -50,7 +69,7 @@ const inContainers = files.filter((path) => path.includes('/containers/'));
 const hasEngine = inContainers.length > 0 && spawnSync('docker', ['info']).status === 0;
 const alone = files.filter((path) => path.includes('.timing.'));
 const together = files.filter((path) => !alone.includes(path) && !inContainers.includes(path));
-const groups = [
+const rounds = [
   { entries: entriesOf(together), concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
   { entries: [...alone, ...(hasEngine ? inContainers : [])].map(built), concurrency: 1 },
 ];
@@ -70,42 +89,47 @@ function built(path) {
   return path.replace('/src/', '/dist/').replace(/\.ts$/, '.js');
 }
 
-/**
- * One file for each process to start. The fast tests of a folder share one, because loading and compiling the same
- * modules for each file takes longer than most of them run.
- */
+/** One file for each process to start. */
 function entriesOf(paths) {
   const [slow, fast] = [true, false].map((isSlow) => {
     return paths.filter((path) => path.includes('.slow.') === isSlow);
   });
-  const shared = [...new Set(fast.map(dirname))].map((folder) => {
-    const entry = join('dist/tests', `${folder}.mjs`);
-    const inFolder = fast.filter((path) => dirname(path) === folder);
-    const named = Object.fromEntries(
-      inFolder.map((path) => [basename(path), resolve(built(path))]),
-    );
-    const [from, ...args] = [import.meta.resolve('./test-folder.mjs'), folder, named].map((each) =>
-      JSON.stringify(each),
-    );
-    mkdirSync(dirname(entry), { recursive: true });
-    writeFileSync(entry, `import { testFolder } from ${from};\ntestFolder(${args.join(', ')});\n`);
-    return entry;
-  });
-  return [...slow.map(built), ...shared];
+  const shared = [...GROUPS, undefined]
+    .map((group) => fast.filter((path) => groupOf(path) === group))
+    .filter((inGroup) => inGroup.length > 0);
+  return [...slow.map(built), ...shared.map(writeEntry)];
 }
 
-/** What happens in all groups, and one summary at the end. */
+function groupOf(path) {
+  const matches = GROUPS.flat().filter((folder) => path.startsWith(`${folder}/`));
+  const [longest] = matches.sort((a, b) => b.length - a.length);
+  return GROUPS.find((group) => group.includes(longest));
+}
+
+/** Writes the file that runs these test files in one process, and returns its path. */
+function writeEntry(paths) {
+  const entry = join('dist/tests', `${dirname(paths[0])}.mjs`);
+  const named = Object.fromEntries(paths.map((path) => [path, resolve(built(path))]));
+  const [from, files] = [import.meta.resolve('./test-group.mjs'), named].map((each) =>
+    JSON.stringify(each),
+  );
+  mkdirSync(dirname(entry), { recursive: true });
+  writeFileSync(entry, `import { testGroup } from ${from};\ntestGroup(${files});\n`);
+  return entry;
+}
+
+/** What happens in all rounds, and one summary at the end. */
 async function* results() {
   const totals = new Map();
   const skipped = [];
-  for (const { entries, concurrency } of groups) {
+  for (const { entries, concurrency } of rounds) {
     if (entries.length === 0) continue;
     const { signal } = interruption;
     for await (const event of run({ files: entries, concurrency, timeout: TIMEOUT_MS, signal })) {
       if (event.type === 'test:fail') process.exitCode = 1;
       const { name, skip } = event.data;
       if (event.type === 'test:pass' && typeof skip === 'string') skipped.push(`${skip}: ${name}`);
-      // The totals of a group are of no file.
+      // The totals of a round are of no file.
       if (event.type === 'test:diagnostic' && event.data.file === undefined) {
         const [name, count] = event.data.message.split(' ');
         totals.set(name, (totals.get(name) ?? 0) + Number(count));
