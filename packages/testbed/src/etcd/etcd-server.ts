@@ -75,12 +75,17 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<EtcdSer
   }
 }
 
+/** By the PATH that they are on. Looking for them starts three processes, and tests start many an etcd. */
+const foundPrograms = new Map<string | undefined, EtcdSource>();
+
 async function findPrograms(
   env: NodeJS.ProcessEnv,
   folder: string | undefined,
   options: Pick<StartEtcdOptions, 'log' | 'signal'>,
 ): Promise<BinarySource> {
-  const source = await findEtcd(env, { ...options, programs: true });
+  const source =
+    foundPrograms.get(env['PATH']) ?? (await findEtcd(env, { ...options, programs: true }));
+  foundPrograms.set(env['PATH'], source);
   if (source.kind === 'binary' && source.path.startsWith(folder ? resolve(folder) : '')) {
     return source;
   }

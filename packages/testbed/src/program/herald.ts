@@ -1,6 +1,6 @@
 /** Starts `herald`, as its users do. It is a program like any other here: nothing of it is imported. */
-import { mkdtempSync } from 'node:fs';
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -53,7 +53,7 @@ class HeraldProgram extends Program {
   override async [Symbol.asyncDispose](): Promise<void> {
     try {
       await super[Symbol.asyncDispose]();
-      const isGone = async (): Promise<boolean> => !(await isSomewhere(`TMPDIR=${this.#folder}`));
+      const isGone = (): boolean => !isSomewhere(`TMPDIR=${this.#folder}`);
       await eventually(`no process of ${this.name} to be left`, isGone);
       const isEmpty = async (): Promise<boolean> => (await readdir(this.#folder)).length === 0;
       await eventually(`no file of ${this.name} to be left`, isEmpty);
@@ -85,13 +85,19 @@ function plainEnvironment(): NodeJS.ProcessEnv {
 }
 
 /** Whether a process has this in its environment, which children inherit, whoever their parent is by now. */
-async function isSomewhere(variable: string): Promise<boolean> {
+function isSomewhere(variable: string): boolean {
   // Elsewhere than on Linux, files are looked at alone.
   if (process.platform !== 'linux') return false;
-  const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
-  // It may end while we look, or be somebody else's.
-  const read = (pid: string): Promise<string> =>
-    readFile(`/proc/${pid}/environ`, 'utf8').catch(() => '');
-  const environments = await Promise.all(pids.map(read));
-  return environments.some((environment) => environment.split('\0').includes(variable));
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return pids.some((pid) => environmentOf(pid).includes(variable));
+}
+
+/** Synchronous, because a promise for each of hundreds of processes costs more than the reading. */
+function environmentOf(pid: string): readonly string[] {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
+  } catch {
+    // It has ended meanwhile, or is somebody else's.
+    return [];
+  }
 }

@@ -10,4 +10,22 @@ if (!/^-?\d+$/.test(given)) {
 }
 fc.configureGlobal({ seed: Number(given) });
 
+const firstSurrogate = 0xd800;
+const surrogates = 0x800;
+
+/**
+ * Any code point, as a `unit` of `fc.string`. fast-check's own `binary` has the same values, but first fills a map with
+ * all of them, which takes two seconds.
+ */
+export const anyCharacter = fc.integer({ min: 0, max: 0x10ffff - surrogates }).map(
+  (index) => String.fromCodePoint(index < firstSurrogate ? index : index + surrogates),
+  // With the way back, fast-check also tries its list of dangerous strings, such as `__proto__`.
+  (text) => {
+    const [character, ...more] = typeof text === 'string' ? text : [];
+    const code = character?.codePointAt(0);
+    if (code === undefined || more.length > 0) throw new TypeError('not one character');
+    return code < firstSurrogate ? code : code - surrogates;
+  },
+);
+
 export { fc };

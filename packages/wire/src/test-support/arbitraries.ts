@@ -23,7 +23,7 @@ import type {
   SealedRecord,
   Version,
 } from '@herald/core';
-import { fc } from '@herald/testbed/properties';
+import { anyCharacter, fc } from '@herald/testbed/properties';
 import { encodeRecord } from '../index.ts';
 import type {
   CarriedRecord,
@@ -90,7 +90,7 @@ function fits(text: string, bytesMax: number): boolean {
   return Buffer.byteLength(text) <= bytesMax && !/[\uFFFD\p{Cs}]/u.test(text);
 }
 const text = (bytesMax: number) =>
-  fc.string({ unit: 'binary', maxLength: 24 }).filter((value) => fits(value, bytesMax));
+  fc.string({ unit: anyCharacter, maxLength: 24 }).filter((value) => fits(value, bytesMax));
 export const printable = (bytesMax: number) =>
   fc
     .string({ unit: 'grapheme', maxLength: 24 })

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fc } from '@herald/testbed/properties';
+import { anyCharacter, fc } from '@herald/testbed/properties';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 
 test('any bytes survive the way through a string', () => {
   fc.assert(
-    fc.property(fc.uint8Array(), fc.string({ unit: 'binary' }), (some, text) => {
+    fc.property(fc.uint8Array(), fc.string({ unit: anyCharacter }), (some, text) => {
       const bytes = Buffer.concat([Buffer.from(text), some]);
       assert.deepEqual(toBytes(fromBytes(bytes)), bytes);
       assert.equal(fromBytes(Buffer.from(text)), text);
