@@ -1,4 +1,4 @@
-/** The rows of the fault matrix that take longer; the first ones are in `fault-matrix.test.ts`. */
+/** The fault matrix (docs/RELIABILITY.md): real processes, one fault after the other, and the same witness for all. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { clusterKinds } from '../support/cluster.ts';
@@ -7,8 +7,6 @@ import { runRow } from './fault-row.ts';
 import { faultRows } from './fault-rows.ts';
 import { makeRows } from './make-rows.ts';
 
-const slow = faultRows.filter(({ isQuick }) => isQuick !== true);
-
 const titles: Readonly<Record<ClusterKind, string>> = {
   usual: '',
   'etcd-users': ', where etcd wants to know who calls',
@@ -16,7 +14,7 @@ const titles: Readonly<Record<ClusterKind, string>> = {
   'one-name': ', where members join by one name for all of them',
 };
 for (const kind of clusterKinds) {
-  const rows = slow.filter(({ on = 'usual' }) => on === kind);
+  const rows = faultRows.filter(({ on = 'usual' }) => on === kind);
   const more = kind === 'usual' ? checkWitness : undefined;
   makeRows(`P1, P2, P5, P6, P8: the fault matrix${titles[kind]}`, rows, { kind }, more);
 }

@@ -20,8 +20,6 @@ export interface FaultRow {
   readonly fault: string;
   /** Whether the time to recover is counted from the end of the fault: nothing can go on before. */
   readonly isCountedFromEnd?: true;
-  /** Made in every `npm test`; the others are made where there is time for them. */
-  readonly isQuick?: true;
   /** What its cluster has to be like, which is then one of its own; default: as usual. */
   readonly on?: ClusterKind;
   /** How the elector is started that leads when the row begins; default: as all others. */

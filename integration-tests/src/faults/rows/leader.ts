@@ -13,7 +13,6 @@ export const leaderRows: readonly FaultRow[] = [
   {
     id: 'leader-killed',
     fault: 'the leader is killed (SIGKILL)',
-    isQuick: true,
     run: (cluster) => recoveryFrom(cluster, (leader) => leader.kill()),
   },
   {
@@ -57,7 +56,6 @@ export const leaderRows: readonly FaultRow[] = [
   {
     id: 'leader-frozen',
     fault: 'the leader stands still past its lease (SIGSTOP), and goes on',
-    isQuick: true,
     run: freeze,
   },
   {

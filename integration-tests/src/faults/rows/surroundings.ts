@@ -17,7 +17,6 @@ export const surroundingRows: readonly FaultRow[] = [
     fault:
       'half of the nodes are cut off from everything else, and the leader steps down meanwhile',
     isCountedFromEnd: true,
-    isQuick: true,
     run: async (cluster) => {
       const far = new Set(cluster.nodeIds.slice(Math.floor(cluster.nodeIds.length / 2)));
       cluster.network.separate((name) => far.has(name));
