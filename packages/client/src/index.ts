@@ -14,7 +14,12 @@ export type {
 } from './client-options.ts';
 export type { HeardRecord, Work, WorkContext } from './work.ts';
 export { NotLeaderError } from './work-failure.ts';
-export type { FailureReader, NotLeaderDetails, WorkFailure } from './work-failure.ts';
+export type {
+  FailureReader,
+  HttpResponseHead,
+  NotLeaderDetails,
+  WorkFailure,
+} from './work-failure.ts';
 export type { AllowTargets } from './targets.ts';
 export type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './results.ts';

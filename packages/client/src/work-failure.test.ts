@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { NotLeaderError } from './work-failure.ts';
-import { firstOf, readSocketFailure } from './work-failure.ts';
+import { firstOf, NotLeaderError, readSocketFailure } from './work-failure.ts';
+import type { HttpResponseHead } from './work-failure.ts';
 
 const at = '127.0.0.1:80';
 
@@ -82,4 +82,17 @@ test('the first reader that understands decides', () => {
   assert.deepEqual(reader(421, at), { kind: 'not-sent' });
   assert.equal(reader(500, at), undefined);
   assert.equal(reader(new NotLeaderError(), at)?.kind, 'not-leader');
+});
+
+test("a 421 and the guard's refusal with any status are refusals, another server's 425 is none", () => {
+  const mark = { 'herald-reason': 'NOT_LEADER' };
+  const headers = { ...mark, 'herald-epoch': '17', 'herald-retry-after-ms': '100' };
+  const wanted = { name: 'NotLeaderError', epoch: 17n, retryAfterMs: 100 };
+  const check = (response: HttpResponseHead) => () => NotLeaderError.throwIfRefused(response);
+  assert.throws(check(new Response('', { status: 425, headers })), wanted);
+  assert.throws(check({ statusCode: 503, headers }), wanted);
+  assert.throws(check(new Response('', { status: 421 })), NotLeaderError);
+  assert.doesNotThrow(check(new Response('', { status: 425 })));
+  assert.doesNotThrow(check({ status: 200, headers }));
+  assert.doesNotThrow(check({ status: 425, headers: { ...mark, 'herald-epoch': 'soon' } }));
 });

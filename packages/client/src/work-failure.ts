@@ -5,7 +5,8 @@
  */
 import { ifGiven, parseEpoch, takeNumber } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
-import type { CarriedRecord } from '@herald/wire';
+import { readNotLeaderHeaders } from '@herald/wire';
+import type { CarriedRecord, HttpHeaders } from '@herald/wire';
 import { checked } from './errors.ts';
 
 export interface NotLeaderDetails {
@@ -20,6 +21,15 @@ export interface NotLeaderDetails {
   readonly retryAfterMs?: number;
   readonly cause?: unknown;
 }
+
+/** The head of an HTTP response, as `fetch`, `node:http` and most libraries give it. */
+export interface HttpResponseHead {
+  readonly status?: number | undefined;
+  readonly statusCode?: number | undefined;
+  readonly headers: { get(name: string): unknown } | HttpHeaders;
+}
+
+const misdirectedRequest = 421;
 
 /**
  * To be thrown by the work of `withLeader` when the service it asked refused because it does not lead,
@@ -39,6 +49,25 @@ export class NotLeaderError extends Error {
     this.known = details.known;
     this.retryAfterMs = checked(() => takeNumber(details.retryAfterMs ?? 0, 'retryAfterMs'));
   }
+
+  /**
+   * Throws a `NotLeaderError` if `response` is a refusal: one of the guard's middleware, whatever its status, or any 421.
+   * Another server's 425 or 503 is none.
+   */
+  static throwIfRefused({ status, statusCode, headers }: HttpResponseHead): void {
+    const code = status ?? statusCode ?? 0;
+    if (code < 400) return;
+    const refusal = readNotLeaderHeaders({ get: (name) => headerIn(headers, name) });
+    if (refusal === undefined && code !== misdirectedRequest) return;
+    const { epoch = null, retryAfterMs = 0 } = refusal ?? {};
+    throw new NotLeaderError(`the server does not lead (HTTP ${code})`, { epoch, retryAfterMs });
+  }
+}
+
+function headerIn(headers: HttpResponseHead['headers'], name: string): string[] {
+  const value =
+    typeof headers.get === 'function' ? headers.get(name) : (headers as HttpHeaders)[name];
+  return typeof value === 'string' ? [value] : [];
 }
 
 export type WorkFailure =

@@ -1,5 +1,5 @@
 /**
- * NOT_LEADER as a gRPC status, and back. Decides what such a refusal says twice: google.rpc.Status for
+ * NOT_LEADER as a gRPC status or as HTTP headers, and back. Decides what such a refusal says twice: google.rpc.Status for
  * programs that know nothing of Herald, and plain metadata for those that do, with the record's bytes
  * as they were issued. Readers use the plain metadata, and the rich status where that is absent.
  *
@@ -14,6 +14,7 @@ import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
 import { inRange } from './fields.ts';
 import { bytesIn, decimalIn, textIn } from './metadata-values.ts';
+import type { MetadataValues } from './metadata-values.ts';
 import { codecOf } from './proto.ts';
 import { carriedRecord } from './record-messages.ts';
 import type { CarriedRecord } from './record-messages.ts';
@@ -45,6 +46,8 @@ const keys = {
   election: 'herald-election',
   leader: 'herald-leader-bin',
   retryAfterMs: 'herald-retry-after-ms',
+  /** Only in HTTP. */
+  epoch: 'herald-epoch',
   richStatus: 'grpc-status-details-bin',
 } as const;
 
@@ -68,6 +71,35 @@ export function notLeaderStatus(refusal: NotLeader): StatusObject {
   const rich = encodeRichStatus({ code, message: details, errorInfo, retryAfterMs });
   metadata.set(keys.richStatus, rich);
   return { code, details, metadata };
+}
+
+/** The headers of a refusal in HTTP. They name the epoch of the record only, because proxies limit the size of headers. */
+export function notLeaderHeaders({
+  election,
+  known,
+  retryAfterMs,
+}: NotLeader): Record<string, string> {
+  return {
+    [keys.reason]: reason,
+    [keys.election]: election,
+    ...(known !== undefined && { [keys.epoch]: String(known.sealed.record.version.epoch) }),
+    ...(retryAfterMs !== undefined && { [keys.retryAfterMs]: String(retryAfterMs) }),
+  };
+}
+
+/** Reads what `notLeaderHeaders` wrote; undefined for other headers, and for those that break a rule. Never throws. */
+export function readNotLeaderHeaders(
+  headers: MetadataValues,
+): { readonly epoch: bigint | undefined; readonly retryAfterMs: number } | undefined {
+  try {
+    if (textIn(headers, keys.reason) !== reason) return undefined;
+    const retryAfterMs = decimalIn(headers, keys.retryAfterMs, BigInt(limits.validityMsMax));
+    const epoch = decimalIn(headers, keys.epoch, wireBounds.revisionMax);
+    return { epoch, retryAfterMs: Number(retryAfterMs ?? 0n) };
+  } catch (thrown) {
+    if (thrown instanceof WireError) return undefined;
+    throw thrown;
+  }
 }
 
 /**

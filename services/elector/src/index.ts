@@ -25,6 +25,8 @@ export type {
   GuardedCandidacy,
   GuardedElector,
   GuardInterceptorOptions,
+  GuardMiddleware,
+  GuardMiddlewareOptions,
 } from './guard/index.ts';
 export type { TokenLike, WholeNumber } from '@herald/core';
 export {

@@ -2,6 +2,7 @@
 export { compareTokens, Fence, fence } from './fence.ts';
 export type { FencingToken } from './fence.ts';
 export type { GuardInterceptorOptions } from './interceptor.ts';
+export type { GuardMiddleware, GuardMiddlewareOptions } from './middleware.ts';
 export { LeaderGuard, leaderGuard } from './leader-guard.ts';
 export type {
   CallerKnowledge,

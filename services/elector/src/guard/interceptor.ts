@@ -6,17 +6,19 @@
  *   another server. A call with one request is looked at twice, as it arrives and once more when its
  *   request is complete, since a slow sender may take longer than a leadership.
  * - Once the handler runs, a call never ends with NOT_LEADER: what it did cannot be known here.
- * - A call that answers with one message goes on to its end. Its handler has the leadership's signal, and
- *   what it writes is fenced.
+ * - A call that answers with one message goes on to its end, and a planned change waits for it. Its handler has the
+ *   leadership's signal, and what it writes is fenced.
  * - A call that answers with a stream would go on as if nothing had happened, so it is ended with ABORTED.
  */
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
-import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
+import type { ServerInterceptor } from '@grpc/grpc-js';
 import { takeFunction, takeYesNo } from '@herald/core';
 import { notLeaderStatus, readCaller } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../campaign/leadership.ts';
 import { checked } from '../errors.ts';
+import { GuardedCall } from './guarded-call.ts';
+import type { Door } from './guarded-call.ts';
 
 export interface GuardInterceptorOptions {
   /**
@@ -28,56 +30,52 @@ export interface GuardInterceptorOptions {
   readonly endStreams?: boolean;
 }
 
-/** What the interceptor asks; a `LeaderGuard` answers. */
-export interface CallGuard {
-  readonly election: string;
-  check(caller?: Caller): NotLeader | undefined;
-  leadership(): Leadership | undefined;
-}
-
 const standardServices = /^\/grpc\.(health|reflection)\./;
 
-export function guardInterceptor(
-  door: CallGuard,
-  options: GuardInterceptorOptions,
-): ServerInterceptor {
+export function guardInterceptor(door: Door, options: GuardInterceptorOptions): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
   const endStreams = checked(() => takeYesNo(options.endStreams ?? true, 'endStreams'));
-  const streams = new RunningStreams();
   return ({ path, requestStream, responseStream }, call) => {
     if (!guards(path)) return new ServerInterceptingCall(call);
+    const guarded = new GuardedCall(door);
     let caller: Caller | undefined;
-    let forget = (): void => undefined;
-    const refused = (): boolean => {
-      const refusal = door.check(caller);
+    const passes = (refusal: NotLeader | undefined): boolean => {
       if (refusal !== undefined) call.sendStatus(notLeaderStatus(refusal));
-      return refusal !== undefined;
+      return refusal === undefined;
     };
-    /** The last look before the handler runs; what it begins is ended with this very leadership. */
+    const abort = ({ epoch }: Leadership): void => {
+      const details = `the leadership of ${door.election} at epoch ${epoch} ended while this call ran`;
+      call.sendStatus({ code: status.ABORTED, details });
+    };
     const begins = (): boolean => {
-      const leadership = responseStream && endStreams ? door.leadership() : undefined;
-      if (refused()) return false;
-      if (leadership !== undefined) forget = streams.add(leadership, door.election, call);
+      if (!passes(guarded.begin(caller))) return false;
+      if (responseStream) guarded.stream(endStreams ? abort : undefined);
       return true;
     };
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
         caller = readCaller(metadata);
-        if (requestStream ? begins() : !refused()) next(metadata);
+        if (requestStream ? begins() : passes(door.check(caller))) next(metadata);
       })
       .withOnReceiveHalfClose((next) => {
         if (requestStream || begins()) next();
       })
+      // grpc-js reports every end of a call in this way, also when its status has been sent.
       .withOnCancel(() => {
-        forget();
+        guarded.close();
       })
       .build();
     return new ServerInterceptingCall(call, {
       start: (next) => {
         next(listener);
       },
+      // If the caller is gone, no status follows the message.
+      sendMessage: (message, next) => {
+        if (!responseStream) guarded.answer();
+        next(message);
+      },
       sendStatus: (ending, next) => {
-        forget();
+        guarded.answer();
         next(ending);
       },
     });
@@ -86,40 +84,4 @@ export function guardInterceptor(
 
 function isGuarded(path: string): boolean {
   return !standardServices.test(path);
-}
-
-/**
- * The streams that end with each leadership. One listener for all of them: an AbortSignal with a
- * listener per stream would be a leak in the eyes of Node.
- */
-class RunningStreams {
-  readonly #endings = new Map<AbortSignal, Set<() => void>>();
-
-  /** @returns forgets the stream, when it has ended by itself. */
-  add(
-    { epoch, signal }: Leadership,
-    election: string,
-    call: ServerInterceptingCallInterface,
-  ): () => void {
-    const details = `the leadership of ${election} at epoch ${epoch} ended while this call ran`;
-    const end = (): void => {
-      call.sendStatus({ code: status.ABORTED, details });
-    };
-    const endings = this.#endings.get(signal) ?? this.#listen(signal);
-    endings.add(end);
-    return () => {
-      endings.delete(end);
-    };
-  }
-
-  #listen(signal: AbortSignal): Set<() => void> {
-    const endings = new Set<() => void>();
-    this.#endings.set(signal, endings);
-    const endAll = (): void => {
-      this.#endings.delete(signal);
-      for (const end of endings) end();
-    };
-    signal.addEventListener('abort', endAll, { once: true });
-    return endings;
-  }
 }

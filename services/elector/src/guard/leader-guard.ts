@@ -11,12 +11,16 @@ import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@he
 import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
+import { Term } from '../campaign/term.ts';
 import { checked } from '../errors.ts';
 import { retryAfterMs } from '../retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
+import type { Door } from './guarded-call.ts';
 import { guardInterceptor } from './interceptor.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
+import { guardMiddleware } from './middleware.ts';
+import type { GuardMiddleware, GuardMiddlewareOptions } from './middleware.ts';
 
 /** What a guard needs of an elector; an `Elector` is one. */
 export interface GuardedElector {
@@ -41,11 +45,18 @@ export type CallerLike = TokenLike & Pick<CallerKnowledge, 'election'>;
 export class LeaderGuard {
   readonly #elector: GuardedElector;
   readonly #candidacy: GuardedCandidacy;
+  readonly #door: Door;
 
   /** Use `leaderGuard`. */
   constructor(elector: GuardedElector, candidacy: GuardedCandidacy) {
     this.#elector = elector;
     this.#candidacy = candidacy;
+    this.#door = {
+      election: candidacy.election,
+      check: (caller) => this.check(caller),
+      open: () => candidacy.currentLeadership(),
+      term: () => termOf(candidacy),
+    };
   }
 
   /** Name of the election. */
@@ -55,7 +66,8 @@ export class LeaderGuard {
 
   /**
    * Returns undefined if a call may begin now, or else the refusal. Pass that to `notLeaderStatus` for gRPC, or send it
-   * in the server's own protocol. Does not block.
+   * in the server's own protocol. Does not block. A planned change waits only for calls that pass `interceptor` or
+   * `middleware`, because only these report their end.
    *
    * @param caller What the caller knows. Default: nothing; then only this elector's own standing counts.
    * @throws InvalidValueError when the caller's election is no name; ElectorError `INVALID_ARGUMENT` when its lineage and
@@ -83,16 +95,30 @@ export class LeaderGuard {
     return { election, known: best.carried, retryAfterMs: waitMs === 0 ? undefined : waitMs };
   }
 
-  /** The current leadership, or undefined. A handler writes with its token, and stops when its signal aborts. */
+  /**
+   * The current leadership, or undefined. A handler writes with its token, and stops when its signal aborts. In a planned
+   * change it lasts while guarded calls are in progress.
+   */
   leadership(): Leadership | undefined {
-    return this.#candidacy.currentLeadership();
+    const term = termOf(this.#candidacy);
+    if (term === undefined) return this.#candidacy.currentLeadership();
+    return term.open.isLeader() || term.has('call') ? term.held : undefined;
   }
 
   /**
    * The guard in front of the methods of a grpc-js server: `new Server({ interceptors: [guard.interceptor()] })`.
    */
   interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
-    return guardInterceptor(this, options);
+    return guardInterceptor(this.#door, options);
+  }
+
+  /**
+   * The guard in front of the handlers of `node:http` or Express: `app.use(guard.middleware())`.
+   *
+   * @throws ElectorError `INVALID_ARGUMENT`
+   */
+  middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
+    return guardMiddleware(this.#door, options);
   }
 }
 
@@ -104,6 +130,12 @@ export class LeaderGuard {
 export function leaderGuard(elector: GuardedElector, election: string): LeaderGuard {
   checked(() => takeObject(elector, 'elector', 'what createElector returns', ['election']));
   return new LeaderGuard(elector, elector.election(election));
+}
+
+/** A program's own `GuardedCandidacy` has none. */
+function termOf(candidacy: GuardedCandidacy): Term | undefined {
+  const { term } = candidacy as { readonly term?: unknown };
+  return term instanceof Term ? term : undefined;
 }
 
 /** The least version of a leadership: a member that knows of it at all is not behind. */

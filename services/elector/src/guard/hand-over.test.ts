@@ -1,0 +1,303 @@
+/** Guarded calls of HTTP and gRPC during a planned change, with a real elector and real sockets. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
+import { connect } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { after, afterEach, before, describe, it } from 'node:test';
+import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
+import { parseNodeId } from '@herald/core';
+import { eventually, startEtcd } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import Fastify from 'fastify';
+import { election, newContestant } from '../testing/contest.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
+import type { GuardInterceptorOptions } from './interceptor.ts';
+import { leaderGuard } from './leader-guard.ts';
+import type { GuardMiddlewareOptions } from './middleware.ts';
+
+let etcd: EtcdServer;
+let prefixCount = 0;
+const disposals: (() => unknown)[] = [];
+
+before(async () => {
+  etcd = await startEtcd();
+});
+afterEach(async () => {
+  for (const dispose of disposals.splice(0).reverse()) await dispose();
+});
+after(() => etcd[Symbol.asyncDispose]());
+
+/** A leader with its guard. By default no limit ends a wait before the test has failed. */
+async function newLeader(stopTimeoutMs = 600_000) {
+  const id = parseNodeId('a');
+  const member = new MemoryGossip(id);
+  const prefix = `guard-${++prefixCount}`;
+  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, stopTimeoutMs };
+  const { candidacy, runtime } = await newContestant(given);
+  const term = await eventually('it leads', () => candidacy.term);
+  disposals.push(() => {
+    runtime.hurry();
+    return runtime.close();
+  });
+  const guard = leaderGuard({ id, member, election: () => candidacy }, election);
+  const handOver = () => candidacy.stepDown('test', { graceful: true });
+  const untilHandedOver = () => eventually('it has handed over', () => term.held.signal.aborted);
+  return { guard, term, handOver, untilHandedOver };
+}
+
+async function listen(server: HttpServer): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  disposals.push(() => {
+    server.close().closeAllConnections();
+  });
+  return (server.address() as AddressInfo).port;
+}
+
+/** A server whose handlers leave the answer to the test. */
+async function newHttpLeader(options?: GuardMiddlewareOptions, stopTimeoutMs?: number) {
+  const leader = await newLeader(stopTimeoutMs);
+  const guarded = leader.guard.middleware(options);
+  const begun: ServerResponse[] = [];
+  const server = createServer((request, response) => {
+    guarded(request, response, () => begun.push(response));
+  });
+  const port = await listen(server);
+  const next = () => eventually('a handler runs', () => begun.shift());
+  return { ...leader, server, begun, next, port, url: `http://127.0.0.1:${port}` };
+}
+
+function send(port: number, text: string): Socket {
+  const socket = connect(port, '127.0.0.1');
+  disposals.push(() => socket.destroy());
+  socket.write(text);
+  return socket;
+}
+
+const get = 'GET / HTTP/1.1\r\nhost: a\r\n\r\n';
+
+describe('P12: behind the middleware', () => {
+  it('a call in progress keeps the leadership until it is answered, and new calls are refused', async () => {
+    const { guard, handOver, next, term, untilHandedOver, url } = await newHttpLeader();
+    const answer = fetch(url);
+    const response = await next();
+    const before = guard.leadership();
+    void handOver();
+    const refused = await fetch(url);
+    assert.equal(refused.status, 421);
+    assert.equal(refused.headers.get('herald-reason'), 'NOT_LEADER');
+    assert.equal(refused.headers.get('herald-epoch'), String(term.held.epoch));
+    assert.equal(refused.headers.get('connection'), 'close');
+    assert.equal(guard.leadership(), before);
+    assert.deepEqual([before?.isLeader(), before?.signal.aborted], [true, false]);
+    response.end('paid');
+    assert.equal(await (await answer).text(), 'paid');
+    await untilHandedOver();
+  });
+
+  it('the guard gives no leadership while only other work is waited for', async () => {
+    const { guard, handOver, term } = await newLeader();
+    term.begin('loop');
+    void handOver();
+    assert.ok(term.held.isLeader());
+    assert.equal(guard.leadership(), undefined);
+  });
+
+  it('an answer counts until a slow reader has taken it', async () => {
+    const { handOver, next, port, term, untilHandedOver, url } = await newHttpLeader();
+    const socket = send(port, get);
+    (await next()).end(Buffer.alloc(32 << 20));
+    void handOver();
+    assert.equal((await fetch(url)).status, 421);
+    assert.ok(term.held.isLeader());
+    socket.resume();
+    await untilHandedOver();
+  });
+
+  it('calls whose caller is gone count until their handlers answer, also pipelined ones', async () => {
+    const { handOver, next, port, term, untilHandedOver } = await newHttpLeader();
+    const socket = send(port, get + get);
+    const [first, second] = [await next(), await next()];
+    socket.destroy();
+    await once(first, 'close');
+    void handOver();
+    first.end();
+    assert.equal(term.progress?.waitingFor, 'a guarded call');
+    second.end();
+    await untilHandedOver();
+  });
+
+  it('a call whose caller is gone is forgotten after the stop timeout', async () => {
+    const { next, port, term } = await newHttpLeader({}, 20);
+    const socket = send(port, get);
+    await next();
+    socket.destroy();
+    await eventually('it is forgotten', () => !term.has('call'));
+  });
+
+  it('a call whose caller left before the guard is not counted for ever', async () => {
+    const { guard, term } = await newLeader();
+    const server = createServer();
+    const socket = send(await listen(server), get);
+    const [request, response] = (await once(server, 'request')) as [
+      IncomingMessage,
+      ServerResponse,
+    ];
+    socket.destroy();
+    await once(response, 'close');
+    guard.middleware()(request, response, () => response.end());
+    assert.equal(term.has('call'), false);
+  });
+
+  it('server-sent events end when nothing new may begin, however their head was written', async () => {
+    const { handOver, next, term, url } = await newHttpLeader();
+    const type = 'text/event-stream; charset=utf-8';
+    const heads: ((response: ServerResponse) => unknown)[] = [
+      (response) => response.setHeader('Content-Type', type),
+      (response) => response.writeHead(200, { 'Content-Type': type }),
+      (response) => response.writeHead(200, 'OK', ['vary', 'content-type', 'content-type', type]),
+    ];
+    const ends: Promise<void>[] = [];
+    for (const writeHead of heads) {
+      const answer = fetch(url);
+      const response = await next();
+      writeHead(response);
+      response.write('data: 1\n\n');
+      ends.push(assert.rejects((await answer).text()));
+    }
+    ends.push(assert.rejects(fetch(url).then((answer) => answer.text())));
+    const late = await next();
+    term.begin('loop');
+    void handOver();
+    late.writeHead(200, { 'content-type': type }).write('data: 1\n\n');
+    assert.equal(term.progress?.waitingFor, 'the body of a leadership() loop');
+    await Promise.all(ends);
+  });
+
+  it('with endStreams: false they are neither ended nor waited for', async () => {
+    const { handOver, next, untilHandedOver, url } = await newHttpLeader({ endStreams: false });
+    const answer = fetch(url);
+    const response = await next();
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('1');
+    void handOver();
+    await untilHandedOver();
+    response.end('2');
+    assert.equal(await (await answer).text(), '12');
+  });
+
+  it('a slow sender gets its refusal at once, and its connection is not reset', async () => {
+    const { begun, handOver, port, server, term } = await newHttpLeader({ status: 425 });
+    term.begin('loop');
+    void handOver();
+    const size = 8 << 20;
+    const socket = send(port, `POST / HTTP/1.1\r\nhost: a\r\ncontent-length: ${size}\r\n\r\n`);
+    const [request] = (await once(server, 'request')) as [IncomingMessage];
+    assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 425 /);
+    socket.write(Buffer.alloc(size));
+    assert.deepEqual(await once(socket.resume(), 'close'), [false]);
+    assert.ok(request.complete);
+    assert.deepEqual([begun, term.has('call')], [[], false]);
+  });
+
+  it('a caller that knows a later leader is refused', async () => {
+    const { url } = await newHttpLeader();
+    const headers = { 'herald-election': election, 'herald-lineage': '9', 'herald-epoch': '1' };
+    assert.equal((await fetch(url, { headers })).status, 421);
+  });
+
+  it('a status that is no error is rejected', async () => {
+    const { guard } = await newLeader();
+    const wanted = { code: 'INVALID_ARGUMENT', message: /^status: .*400.*599/ };
+    assert.throws(() => guard.middleware({ status: 200 }), wanted);
+    assert.throws(() => guard.middleware(425 as never), { message: /^options: / });
+  });
+
+  it('Fastify is guarded with one hook', async () => {
+    const { guard, handOver, term, untilHandedOver } = await newLeader();
+    const guarded = guard.middleware();
+    const app = Fastify({ forceCloseConnections: true });
+    app.addHook('preHandler', (request, reply, next) => guarded(request.raw, reply.raw, next));
+    const answers: ((text: string) => void)[] = [];
+    app.post('/', () => new Promise((resolve) => answers.push(resolve)));
+    const url = await app.listen({ host: '127.0.0.1', port: 0 });
+    disposals.push(() => app.close());
+    const post = () => fetch(url, { method: 'POST', body: 'order' });
+    const answer = post();
+    const answerWith = await eventually('the handler runs', () => answers.shift());
+    void handOver();
+    assert.equal((await post()).status, 421);
+    assert.deepEqual([term.held.isLeader(), answers], [true, []]);
+    answerWith('paid');
+    assert.equal(await (await answer).text(), 'paid');
+    await untilHandedOver();
+  });
+});
+
+const same = (value: Buffer): Buffer => value;
+const one = Buffer.from('1');
+
+async function newGrpcLeader(options?: GuardInterceptorOptions) {
+  const leader = await newLeader();
+  const server = new Server({ interceptors: [leader.guard.interceptor(options)] });
+  type Call = ServerWritableStream<Buffer, Buffer>;
+  const begun: { call: Call; done: sendUnaryData<Buffer> }[] = [];
+  const handler = (call: Call, done: sendUnaryData<Buffer>) => void begun.push({ call, done });
+  server.register('/shop/Pay', handler as never, same, same, 'unary');
+  server.register('/shop/Watch', handler as never, same, same, 'serverStream');
+  const port = await new Promise<number>((resolve) => {
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, at) => resolve(at));
+  });
+  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+  disposals.push(() => {
+    client.close();
+    server.forceShutdown();
+  });
+  const pay = () => {
+    const call = client.makeUnaryRequest('/shop/Pay', same, same, one, () => undefined);
+    return { call, code: once(call, 'status').then(([ended]) => (ended as ServiceError).code) };
+  };
+  const watch = () => client.makeServerStreamRequest('/shop/Watch', same, same, one);
+  return { ...leader, pay, watch, next: () => eventually('a handler runs', () => begun.shift()) };
+}
+
+describe('P12: behind the interceptor', () => {
+  it('streams end at once, and a call with one answer keeps the leadership until it has left', async () => {
+    const { guard, handOver, next, pay, term, untilHandedOver, watch } = await newGrpcLeader();
+    const { code } = pay();
+    const { done } = await next();
+    const ended = once(watch().resume(), 'error');
+    await next();
+    void handOver();
+    assert.equal(((await ended)[0] as ServiceError).code, status.ABORTED);
+    assert.equal(await pay().code, status.FAILED_PRECONDITION);
+    assert.equal(guard.leadership()?.signal.aborted, false);
+    done(null, one);
+    assert.ok(term.has('call'), 'the answer has not left yet');
+    assert.equal(await code, status.OK);
+    await untilHandedOver();
+  });
+
+  it('a cancelled call counts until its handler answers', async () => {
+    const { handOver, next, pay, term, untilHandedOver } = await newGrpcLeader();
+    const sent = pay();
+    const { call, done } = await next();
+    sent.call.cancel();
+    await once(call, 'cancelled');
+    void handOver();
+    assert.equal(term.progress?.waitingFor, 'a guarded call');
+    done(null, one);
+    await untilHandedOver();
+  });
+
+  it('with endStreams: false a stream is not waited for', async () => {
+    const { handOver, next, untilHandedOver, watch } = await newGrpcLeader({ endStreams: false });
+    const ended = once(watch().resume(), 'end');
+    const { call } = await next();
+    void handOver();
+    await untilHandedOver();
+    call.end();
+    await ended;
+  });
+});
