@@ -33,6 +33,7 @@ export function mutate({ rule, name, file, from, to }) {
 const simulation = ['rules', 'leases', 'calls', 'electors-scenario'].map(
   (name) => `simulation/${name}`,
 );
+const handOvers = ['simulation/planned-change', 'simulation/electors-scenario'];
 
 export const mutations = [
   editsOf(
@@ -194,7 +195,7 @@ export const mutations = [
       [
         'P1.7',
         'a signal ends the process without a step-down',
-        '(elector) => elector.close()',
+        '(elector) => elector.stop()',
         '() => undefined',
       ],
     ],
@@ -380,12 +381,58 @@ export const mutations = [
       '...life, askedAtMs: clock.nowMs(),',
     ],
   ]),
+  editsOf('campaign/term.ts', handOvers, [
+    ['P12.1', 'a run is not let finish', 'if (this.#work.has(isOfJob))', 'if (false)'],
+    ['P12.1', "a run's own limit is ignored", 'this.#work.list(isRun)[0]?.finishMs ?? ', ''],
+    ['P12.1', 'the result is not waited for', " || kind === 'result';", ';'],
+    [
+      'P12.2',
+      'work is not told to stop',
+      'this.#stopping.abort(this.ticket.endError(ending, reason));',
+      '',
+    ],
+    ['P12.3', 'work in progress is not waited for', 'if (this.#work.has(isAwaited))', 'if (false)'],
+    [
+      'P12.3',
+      'work in progress loses its leadership at step 2',
+      'toLeadership(ticket, ticket.signal)',
+      'toLeadership(ticket, this.#stopping.signal)',
+    ],
+    ['P12.4', 'the wait has no limit', 'clock.timeout(limitMs, over)', 'clock.timeout(1e9, over)'],
+    ['P1.10', 'killed work is not waited for', 'if (this.#work.has(isKillable))', 'if (false)'],
+    ['P12.5', 'a run waits for itself', '? callingWork() :', '? undefined :'],
+    ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
+  ]),
+  editsOf('campaign/leadership-loops.ts', handOvers, [
+    ['P12.3', 'the body of a loop is no work', 'left = term;', 'left = term; work.end();'],
+  ]),
+  editsOf('campaign/campaign.ts', handOvers, [
+    ['P12.4', 'a failed check cuts a hand-over short', ' && !isHandingOver', ''],
+  ]),
+  editsOf('runtime.ts', handOvers, [
+    [
+      'P12.5',
+      'close() does not join a planned change',
+      "term?.isPlanned === true ? { ...manner, patience: 'all' } : manner",
+      'manner',
+    ],
+  ]),
+  editsOf('jobs/job.ts', handOvers, [
+    [
+      'P12.1',
+      'a run that was told to stop counts',
+      ' || !term.open.isLeader()) return;',
+      ') return;',
+    ],
+    ['P12.1', 'a run is claimed during a hand-over', 'term.isHandingOver || ', ''],
+    ['P12.1', 'a result is not written again', 'await this.finish(term);', 'this.rest();'],
+  ]),
   editsOf('jobs/job.ts', simulation, [
     [
       'P11.2',
       'the second check of the deadline is skipped',
-      'if (!term.open.isLeader()) return this.#decline();',
-      '',
+      'if (!term.open.isLeader()) {',
+      'if (false) {',
     ],
     ['P11.1', 'a claim that only a read has shown is begun', 'held === found &&', 'false &&'],
     [

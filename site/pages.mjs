@@ -10,6 +10,7 @@ export const sections = {
     'run a job once': 'docs/JOBS.md',
     lead: 'docs/LEAD.md',
     '… in Node': 'packages/cli/README.md',
+    'deploy without a failed call': 'docs/HANDOVER.md',
     'follow the leader': 'docs/FOLLOW.md',
     '… in a Node program': 'packages/client/README.md',
     '… with gRPC, in any language': 'docs/GRPC.md',

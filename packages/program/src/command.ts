@@ -100,7 +100,7 @@ export interface Command<Table extends OptionTable = OptionTable> {
    */
   readonly service?: { readonly log: 'stdout' | 'stderr'; readonly level: LogLevel };
   /** Time from the request to stop until the last resource is closed. `processLimits` has the default. */
-  shutdownTimeoutMs?(options: ParsedOptions<Table>): number;
+  shutdownTimeoutMs?(options: NoInfer<ParsedOptions<Table>>): number;
   /** Returns the exit code (default: 0), or throws an error that has one. */
   run(context: CommandContext<Table>): Promise<number | undefined> | Promise<void>;
 }

@@ -125,7 +125,10 @@ export class Term {
    */
   abandon({ end }: Work): void {
     const { clock, stopTimeoutMs } = this.#options;
-    if (!this.held.isLeader()) return end();
+    if (!this.held.isLeader()) {
+      end();
+      return;
+    }
     const cancel = clock.after(stopTimeoutMs, () => {
       this.#abandoned.delete(cancel);
       end();
@@ -139,13 +142,13 @@ export class Term {
    */
   async handOver(request: HandOverRequest): Promise<void> {
     const { ending, patience, prepare, reason, signal } = request;
-    const caller = callingWork();
+    const caller = request.isOwn === true ? callingWork() : undefined;
     const isRun: WorkFilter = (work) => work !== caller && isOfJob(work);
     const isAwaited: WorkFilter = (work) =>
       patience === 'none' ? work.kind === 'result' : work !== caller;
     this.#requests.set(request, Infinity);
     try {
-      if (this.#work.has(isRun)) await this.#letRunFinish(request, isRun);
+      if (this.#work.has(isOfJob)) await this.#letRunFinish(request, isRun);
       if (prepare !== undefined && this.held.isLeader()) await prepare();
       if (signal?.aborted === true || !this.held.isLeader()) return;
       this.#stopping.abort(this.ticket.endError(ending, reason));
@@ -160,7 +163,7 @@ export class Term {
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
     const { clock, stopTimeoutMs } = this.#options;
     // The program may have seen a run return before its job has.
-    if (request.patience !== 'all') return clock.sleep(0);
+    if (request.patience !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
     const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
     const { signal = this.open.signal } = request;
     const over = AbortSignal.any([signal, this.open.signal]);

@@ -209,12 +209,18 @@ export class Job {
           if (held === found && found.record !== undefined)
             held = await this.#write(found.record, found, leadership);
           // This process may have been paused for any time since the run was claimed.
-          if (!term.open.isLeader()) return this.#decline();
+          if (!term.open.isLeader()) {
+            this.rest();
+            return undefined;
+          }
           await this.#begin(step.run, term);
           break;
         case 'claim':
           // The next leader finds it due, or this one does, if it leads on.
-          if (term.isHandingOver || signal?.aborted === true) return this.#decline();
+          if (term.isHandingOver || signal?.aborted === true) {
+            this.rest();
+            return undefined;
+          }
           this.#hold(term, 'run');
           held = await this.#write(step.record, held, leadership);
           break;
@@ -284,10 +290,6 @@ export class Job {
     this.rest();
     this.#work = term.begin(kind, { finishMs: this.#options.finishMs });
     return this.#work;
-  }
-
-  #decline(): undefined {
-    this.rest();
   }
 
   /** Keeps the record, and reports each run that has ended since the last one. */

@@ -96,33 +96,36 @@ export async function runOnce(
   );
   let trouble: string;
   let term: Term | undefined;
-  using _ = { [Symbol.dispose]: () => job.rest() };
-  while (!signal.aborted) {
-    term = await turnOf(context, signal);
-    try {
-      if (term !== undefined) {
-        own.add(term.ticket.epoch);
-        if ((await job.catchUp(term)) !== undefined) return;
+  try {
+    while (!signal.aborted) {
+      term = await turnOf(context, signal);
+      try {
+        if (term !== undefined) {
+          own.add(term.ticket.epoch);
+          if ((await job.catchUp(term)) !== undefined) return;
+        }
+        const { record } = await store.read();
+        if (isBegun(election, record, schedule, startedMs)) {
+          const last = record?.runs.at(-1);
+          if (!own.has(last?.epoch ?? 0n) || last?.result !== undefined) return;
+          if (!here.isDone) throw new ElectorError('LEADERSHIP_ENDED', 'its run was cut off');
+        }
+        trouble = '';
+      } catch (error) {
+        if (isElectorError(error, 'JOB_REFUSED', 'LEADERSHIP_ENDED')) throw error;
+        trouble = describeTrouble(error);
+        await clock.sleep(pace.onceLookMs, signal);
       }
-      const { record } = await store.read();
-      if (isBegun(election, record, schedule, startedMs)) {
-        const last = record?.runs.at(-1);
-        if (!own.has(last?.epoch ?? 0n) || last?.result !== undefined) return;
-        if (!here.isDone) throw new ElectorError('LEADERSHIP_ENDED', 'its run was cut off');
-      }
-      trouble = '';
-    } catch (error) {
-      if (isElectorError(error, 'JOB_REFUSED', 'LEADERSHIP_ENDED')) throw error;
-      trouble = describeTrouble(error);
-      await clock.sleep(pace.onceLookMs, signal);
+      if (clock.nowMs() < here.untilMs) continue;
+      if (here.isDone) return;
+      const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
+      const why = trouble === '' ? `${leader} leads ${election}` : trouble;
+      throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
     }
-    if (clock.nowMs() < here.untilMs) continue;
-    if (here.isDone) return;
-    const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
-    const why = trouble === '' ? `${leader} leads ${election}` : trouble;
-    throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
+    if (term !== undefined) await job.finish(term);
+  } finally {
+    job.rest();
   }
-  if (term !== undefined) await job.finish(term);
 }
 
 /** The present leadership, or one that begins within a moment. */

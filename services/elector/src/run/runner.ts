@@ -80,7 +80,7 @@ export class Runner {
    * @returns the command's exit code; 0 if it did not run
    */
   async run(elector: RunningElector, stopping: AbortSignal): Promise<number> {
-    const { logger, restart, standby } = this.#options;
+    const { restart, standby } = this.#options;
     const candidacy = candidacyOf(elector);
     await removeNotice(standby);
     const isStopping = (): boolean => stopping.aborted;

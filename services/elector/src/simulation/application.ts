@@ -1,8 +1,12 @@
-/** The program around an elector: it has a job, changes its metadata, and remembers what it asked for last. */
+/** The program around an elector: it has a job and loops that work, changes its metadata, and remembers what it asked for last. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
+import type { Patience } from '../campaign/term.ts';
+import type { Candidacy } from '../candidacy.ts';
+import { defaults } from '../config.ts';
 import type { DueRun } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';
+import { HandOverChecks } from './hand-over-checks.ts';
 import type { Machine } from './machine.ts';
 import type { World } from './world.ts';
 
@@ -12,6 +16,10 @@ export interface ApplicationOptions {
   readonly retry: boolean;
   /** How long a run takes. */
   readonly runMs: () => number;
+  /** How long a piece of work takes in its loops. Default: it has none. */
+  readonly pieceMs?: (() => number) | undefined;
+  /** That of its elector. */
+  readonly stopTimeoutMs?: number;
 }
 
 export class Application {
@@ -24,12 +32,20 @@ export class Application {
   readonly #options: ApplicationOptions;
   #schedule: AbortController | undefined;
   #running: DueRun | undefined;
+  #checks: HandOverChecks | undefined;
 
   constructor(world: World, machine: Machine, options: ApplicationOptions) {
     this.machine = machine;
     this.#world = world;
     this.#options = options;
-    machine.onStart = (runtime) => {
+    const { pieceMs, stopTimeoutMs = defaults.stopTimeoutMs } = options;
+    machine.onStart = (runtime, { process }) => {
+      const checks = new HandOverChecks(machine.id, process, stopTimeoutMs, world.report);
+      this.#checks = checks;
+      for (const candidacy of runtime.candidacies.values()) {
+        void checks.follow(candidacy.terms());
+        if (pieceMs !== undefined) void this.#loop(candidacy, pieceMs);
+      }
       this.loads.clear();
       this.#running = undefined;
       this.#setSchedule(runtime);
@@ -41,6 +57,11 @@ export class Application {
       this.loads.set(election, load);
       return candidacies.get(election)?.proclaim({ metadata: { load } });
     }, delayMs);
+  }
+
+  /** Makes a call that gives a leadership up with that patience. */
+  giveUp(patience: Patience, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
+    this.machine.call((runtime) => this.#checks?.during(patience, () => act(runtime)), delayMs);
   }
 
   /** Ends its schedule, and sets it again after that time; 0: in the same turn. */
@@ -65,17 +86,29 @@ export class Application {
     }
   }
 
+  async #loop(candidacy: Candidacy, pieceMs: () => number): Promise<void> {
+    const { process } = this.machine.life;
+    for await (const { isLeader, signal } of candidacy.leadership()) {
+      let hasEnded = false;
+      this.#checks?.note({ signal, what: 'a loop', isOfJob: false, hasEnded: () => hasEnded });
+      while (isLeader()) await process.sleep(pieceMs());
+      hasEnded = true;
+    }
+  }
+
   async #work(run: DueRun): Promise<void> {
     const { retry, runMs } = this.#options;
     const { id, life } = this.machine;
-    const finished = this.#world.jobChecks.began(this.machine, run, retry ? 3 : 1);
+    const checked = this.#world.jobChecks.began(this.machine, run, retry ? 3 : 1);
+    const { signal } = run;
+    this.#checks?.note({ signal, what: 'a run', isOfJob: true, hasEnded: checked.isSettled });
     if (this.#running?.signal === run.signal) {
       this.#world.report(new BrokenPromise('P11', `${id} began a run beside its last one`));
     }
     this.runs.push(run);
     this.#running = run;
     await life.process.sleep(runMs());
-    finished();
+    checked.returned();
     if (this.#running === run) this.#running = undefined;
   }
 }

@@ -46,7 +46,8 @@ export class Checks {
         this.#break('P2', `${machine.id} refuses a healthy etcd: ${runtime.history.refusal ?? ''}`);
       }
       for (const [election, candidacy] of runtime.candidacies) {
-        const leadership = candidacy.currentLeadership();
+        // P1 also covers a leadership that is being handed over.
+        const leadership = candidacy.term?.held;
         if (leadership !== undefined) this.#checkLeader(machine, election, leadership);
       }
     }

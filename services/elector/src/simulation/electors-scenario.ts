@@ -15,6 +15,8 @@ const strikeCount = 24;
 /** How long a fault lasts at most, in leases. */
 const faultLeasesMax = 2.5;
 const operatorIntervalMs = 2_000;
+/** Some runs and pieces of work take longer. */
+const stopTimeoutMs = 3_000;
 /** Keeps the settings apart from what else the seed decides. */
 const settingsSalt = 0x5e771265;
 
@@ -34,6 +36,7 @@ export const electorsScenario: GuestScenario = {
 /**
  * How soon after the last late message somebody leads. Leases of the dead and of foreign candidates run out, and etcd may have
  * prolonged them. After a restore the operator waits for the last record. A refused password is tried only now and then.
+ * A planned change can wait twice.
  */
 function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
   const passwordMs = wasPasswordRefused ? pace.signInBackoff.capMs : 0;
@@ -42,6 +45,7 @@ function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
     foreignTtlSeconds * 1_000 +
     pace.retryBackoff.capMs +
     operatorIntervalMs +
+    2 * stopTimeoutMs +
     passwordMs
   );
 }
@@ -71,11 +75,15 @@ class Run {
       ttlSeconds: chance(0.8) ? 3 : 10,
       etcd: { isStatusForRoot: this.#isStatusForRoot, checksTokenOnRenewal: chance(0.5) },
     });
-    const [hasState, hasHealth, hasPriority, retry] = [0.5, 0.2, 0.2, 0.5].map(chance);
+    const [hasState, hasHealth, hasPriority, hasLoops, retry] = [0.5, 0.2, 0.2, 0.6, 0.5].map(
+      chance,
+    );
     const job = {
       election: pick(world, world.elections),
       retry: retry === true,
       runMs: () => 8_000 * random() ** 2,
+      pieceMs: hasLoops ? () => 200 + 4_000 * random() ** 2 : undefined,
+      stopTimeoutMs,
     };
     this.#applications = ['a', 'b', 'c'].map((id, index) => {
       const clock = {
@@ -84,6 +92,7 @@ class Run {
         dayErrorMs: 25_000 * (2 * random() - 1),
       };
       const elector = {
+        stopTimeoutMs,
         ...(hasState && { state: '/state' }),
         ...(hasHealth && { health: (): boolean => machine.isHealthy }),
         ...(hasPriority && { priority: index, preemptDelayMs: 2_000 }),

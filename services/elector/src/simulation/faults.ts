@@ -1,6 +1,8 @@
 /** All that can happen to electors, and all that their applications can do. Each fault ends by itself. */
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
+import type { Manner } from '../candidacy.ts';
+import { defaults } from '../config.ts';
 import type { Application } from './application.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
 import { clusterPath } from './lines.ts';
@@ -127,9 +129,12 @@ const ofKeys = {
 } satisfies Faults;
 
 const ofApplications = {
-  stepDown: ({ election, machine, world }) => {
+  stepDown: ({ application, election, world }) => {
     const to = pickOne([undefined, ...world.machines], world.random)?.id;
-    machine.call(({ candidacies }) => candidacies.get(election)?.stepDown('', { to }));
+    const manner = pickManner(world);
+    application.giveUp(manner.patience, ({ candidacies }) =>
+      candidacies.get(election)?.handOver('', manner, to),
+    );
   },
   proclaim: ({ application, election, world }) => {
     for (const delayMs of [0, 3 * world.random(), 3 * world.random()]) {
@@ -137,14 +142,22 @@ const ofApplications = {
     }
   },
   reschedule: ({ application, forMs, world }) => application.reschedule(pick(world, [0, 1, forMs])),
-  pause: ({ forMs, machine, world }) => {
-    machine.call((runtime) => runtime.pause());
+  pause: ({ application, forMs, machine, world }) => {
+    const manner = pickManner(world);
+    application.giveUp(manner.patience, (runtime) => runtime.pause(undefined, manner));
     machine.call((runtime) => runtime.resume(), pick(world, [1, forMs]));
   },
-  close: ({ forMs, machine }) => {
-    machine.call(async (runtime) => {
-      await runtime.close();
+  close: ({ application, forMs, machine, world }) => {
+    const manner = pickManner(world);
+    application.giveUp(manner.patience, async (runtime) => {
+      await runtime.close(undefined, manner);
       machine.crash(forMs);
+    });
+  },
+  secondSignal: ({ application, machine }) => {
+    application.giveUp('none', async (runtime) => {
+      runtime.hurry();
+      await machine.life.process.sleep(defaults.closeTimeoutMs + 1);
     });
   },
 } satisfies Faults;
@@ -158,6 +171,10 @@ export type FaultName = keyof typeof faults;
 /** Whether it can happen while etcd is down. */
 export function needsEtcd(name: FaultName): boolean {
   return name in ofEtcd || name in ofKeys;
+}
+
+function pickManner({ random }: World): Manner {
+  return { patience: random() < 0.7 ? 'all' : 'none' };
 }
 
 function disturbSome({ forMs, machine, world }: Strike, fate: () => Fate): void {

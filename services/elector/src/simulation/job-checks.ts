@@ -7,11 +7,18 @@ import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 
+export interface CheckedRun {
+  readonly returned: () => void;
+  /** Whether it has returned, and its result is in etcd unless it was told to stop. */
+  readonly isSettled: () => boolean;
+}
+
 export class JobChecks {
   readonly #report: Surroundings['report'];
   /** The epoch that has claimed each attempt. */
   readonly #claims = new Map<string, bigint>();
-  readonly #runs = new Map<string, 'begun' | 'finished'>();
+  readonly #runs = new Map<string, 'begun' | 'finished' | 'told'>();
+  readonly #recorded = new Set<string>();
 
   constructor(
     { etcd, report }: Pick<Surroundings, 'etcd' | 'report'>,
@@ -30,8 +37,7 @@ export class JobChecks {
     return this.#runs.size;
   }
 
-  /** @returns to be called when the run has finished */
-  began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): () => void {
+  began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): CheckedRun {
     const { attempt, due, token } = run;
     const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
     if (this.#runs.has(name)) this.#break(`${id} began ${name} a second time`);
@@ -41,7 +47,10 @@ export class JobChecks {
     if (attempt === 1 && due.getTime() > process.dayMs())
       this.#break(`${id} began ${name} before its time`);
     this.#runs.set(name, 'begun');
-    return () => this.#runs.set(name, 'finished');
+    return {
+      returned: () => this.#runs.set(name, run.isLeader() ? 'finished' : 'told'),
+      isSettled: () => this.#runs.get(name) === 'told' || this.#recorded.has(name),
+    };
   }
 
   #written(run: Run, lineage: number): void {
@@ -49,8 +58,9 @@ export class JobChecks {
     if ((this.#claims.get(name) ?? run.epoch) !== run.epoch)
       this.#break(`${run.by} claimed ${name} a second time`);
     this.#claims.set(name, run.epoch);
+    if (run.result === 'ok') this.#recorded.add(name);
     if (run.result === 'ok' && this.#runs.get(name) !== 'finished')
-      this.#break(`${name} is recorded as ok, and has not finished`);
+      this.#break(`${name} is recorded as ok, and has not finished, or was told to stop`);
   }
 
   #break(message: string): void {

@@ -153,7 +153,17 @@ export class Machine {
   }
 }
 
-const shownFields = ['election', 'version', 'epoch', 'due', 'result', 'reason', 'trouble'];
+const shownFields = [
+  'election',
+  'version',
+  'epoch',
+  'due',
+  'result',
+  'reason',
+  'trouble',
+  'waitingFor',
+  'hint',
+];
 
 function shown(value: unknown): readonly string[] {
   if (value instanceof Date) return [value.toISOString()];

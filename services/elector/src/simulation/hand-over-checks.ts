@@ -1,0 +1,83 @@
+/**
+ * P12, checked from the side of one program: it notes the work that it does and the calls that it makes, and compares them with
+ * the moments at which its leaderships end. Since P1 holds until then, work that has ended by then overlaps nothing.
+ */
+import { BrokenPromise } from '@herald/simulator';
+import type { Ending } from '../campaign/lease.ts';
+import type { Patience, Term } from '../campaign/term.ts';
+import type { Clock } from '../clock.ts';
+
+const onPurpose: readonly (Ending | undefined)[] = ['stepped-down', 'paused', 'closing'];
+const roundingMs = 2;
+
+/** Work under the leadership with that signal. */
+interface Noted {
+  readonly signal: AbortSignal;
+  readonly what: string;
+  readonly isOfJob: boolean;
+  readonly hasEnded: () => boolean;
+}
+
+export class HandOverChecks {
+  readonly #clock: Clock;
+  readonly #limitMs: number;
+  readonly #break: (message: string) => void;
+  /** Calls that give a leadership up, and have not ended. */
+  readonly #calls = new Set<{ readonly patience: Patience; readonly sinceMs: number }>();
+  #work: readonly Noted[] = [];
+
+  /** @param limitMs The elector's stop timeout, which is also the time for a run to finish. */
+  constructor(id: string, clock: Clock, limitMs: number, report: (error: unknown) => void) {
+    this.#clock = clock;
+    this.#limitMs = limitMs;
+    this.#break = (message) => report(new BrokenPromise('P12', `${id} ${message}`));
+  }
+
+  async during(patience: Patience, act: () => unknown): Promise<void> {
+    const call = { patience, sinceMs: this.#clock.nowMs() };
+    this.#calls.add(call);
+    try {
+      await act();
+    } finally {
+      this.#calls.delete(call);
+    }
+  }
+
+  note(work: Noted): void {
+    this.#work = [...this.#work.filter(({ hasEnded }) => !hasEnded()), work];
+  }
+
+  async follow(terms: AsyncIterable<Term>): Promise<void> {
+    for await (const term of terms) {
+      term.open.signal.addEventListener('abort', () => this.#told(term));
+    }
+  }
+
+  /** Step 2 has come, or the ticket has ended without it. */
+  #told(term: Term): void {
+    const { held, ticket } = term;
+    const toldAtMs = this.#clock.nowMs();
+    if (ticket.ending !== undefined && !onPurpose.includes(ticket.ending)) return;
+    const sinceMs = Math.min(...[...this.#calls].map((call) => call.sinceMs));
+    this.#checkWait(term, sinceMs, 'stopped', ({ isOfJob }) => isOfJob);
+    const checkEnd = (): void => {
+      if (onPurpose.includes(ticket.ending))
+        this.#checkWait(term, toldAtMs, 'handed over during', () => true);
+    };
+    if (held.signal.aborted) checkEnd();
+    else held.signal.addEventListener('abort', checkEnd);
+    this.#clock.after(this.#limitMs + roundingMs, () => {
+      if (held.isLeader()) this.#break('has not handed over after the stop timeout');
+    });
+  }
+
+  #checkWait({ open }: Term, sinceMs: number, did: string, counts: (work: Noted) => boolean): void {
+    if ([...this.#calls].some(({ patience }) => patience === 'none')) return;
+    const waitedMs = Math.max(0, this.#clock.nowMs() - sinceMs);
+    const cut = this.#work.find(
+      (work) => work.signal === open.signal && counts(work) && !work.hasEnded(),
+    );
+    if (cut === undefined || waitedMs >= this.#limitMs - roundingMs) return;
+    this.#break(`${did} ${cut.what} after ${waitedMs.toFixed(0)} ms`);
+  }
+}
