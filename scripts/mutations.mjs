@@ -117,7 +117,7 @@ export const mutations = [
     'last-will/guardian.ts',
     ['last-will/guardian'],
     [
-      ['P1.8', 'the guardian skips the check of its parent', '(await isDead(will.pid)) && ', ''],
+      ['P1.8', 'the guardian skips the check of its parent', ' && (await isDead(will.pid))', ''],
       [
         'P1.8',
         'a parent that outlives the wait counts as dead',
@@ -127,8 +127,8 @@ export const mutations = [
       [
         'P1.10',
         'the lease is given back while the command runs',
-        ' && (await isEnded(will.group))',
-        '',
+        'await isEnded(will.group)',
+        'true',
       ],
       [
         'P1.10',
@@ -139,8 +139,34 @@ export const mutations = [
       [
         'P1.10',
         'the command of a dead process outlives the deadline',
-        'if (lateMs > 0)',
-        'if (lateMs > 500)',
+        'overdueMs(group.deadline) < 0',
+        'overdueMs(group.deadline) < 500',
+      ],
+      ['P1.10', 'the notice of a dead process stays', 'await unmark(will.group);', ''],
+      ['P1.10', 'the notice of a stopped process stays', 'void unmark(group);', ''],
+    ],
+  ),
+  editsOf(
+    'last-will/process-session.ts',
+    ['last-will/process-session'],
+    [
+      [
+        'P1.10',
+        'only the group of the command is found',
+        'stat?.session === session',
+        'stat?.group === session',
+      ],
+      [
+        'P1.10',
+        'a process that ends during the search hides its child',
+        ' && !stats.includes(undefined)',
+        '',
+      ],
+      [
+        'P1.10',
+        'a later session with the same number is killed',
+        'startTicks !== undefined',
+        'startTicks === 0',
       ],
     ],
   ),

@@ -325,6 +325,13 @@ export class Candidacy {
     }
   }
 
+  /** @internal For a check that is made outside of the elector. It stays out of the election while there is a problem. */
+  reportHealth(problem: ElectorError | undefined): void {
+    if (problem === undefined) this.#healthTrouble.clear();
+    else this.#healthTrouble.report(problem);
+    this.#campaign.setHealth(problem, this.term?.isHandingOver === true);
+  }
+
   /** @internal Starts to campaign; it goes on until `close`. */
   start(): void {
     void this.#keepCheckingHealth();

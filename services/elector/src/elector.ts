@@ -4,6 +4,7 @@ import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
 import { planned, mannerOf } from './candidacy.ts';
 import type { Candidacy, GracefulOptions, Manner } from './candidacy.ts';
+import type { GuardedGroup } from './last-will/index.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
@@ -52,12 +53,12 @@ export class Elector implements AsyncDisposable {
   }
 
   /**
-   * @internal Names a process group that must not outlive this elector's leases: if this process dies, it is ended before the
+   * @internal Names a command that must not outlive this elector's leases: if this process dies, it is ended before the
    * leases are given back. Needs `lastWill`.
    *
-   * @param group its number, and whether it does the leader's work now; undefined when it has ended
+   * @param group undefined when it has ended
    */
-  includeInLastWill(group: { readonly id: number; readonly leads: boolean } | undefined): void {
+  includeInLastWill(group: GuardedGroup | undefined): void {
     this.#runtime.lastWill?.include(group);
   }
 

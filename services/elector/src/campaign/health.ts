@@ -36,7 +36,7 @@ export class NoAnswer extends Error {}
 export async function* healthOf(
   check: HealthCheck | undefined,
   service: () => CheckedService,
-  { clock, trouble }: { readonly clock: Clock; readonly trouble: TroubleLog },
+  { clock, trouble }: { readonly clock: Clock; readonly trouble?: TroubleLog },
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   const { answersToReturn, intervalMs, silencesMax, timeoutMs } = pace.health;
@@ -59,9 +59,9 @@ export async function* healthOf(
     }
     if (isFit) {
       answersNeeded = answersToReturn;
-      trouble.clear();
+      trouble?.clear();
     } else if (problem !== undefined) {
-      trouble.report(problem);
+      trouble?.report(problem);
     }
     yield isFit ? undefined : problem;
     await next;

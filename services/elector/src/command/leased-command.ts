@@ -44,7 +44,12 @@ export function shutdownTimeoutMsOf({
   return finishTimeoutMs + stopTimeoutMs + closingMs;
 }
 
-export function passSignalsOn(runner: Runner): void {
+/** @param stopping Aborts at the first SIGTERM or SIGINT. */
+export function passSignalsOn(runner: Runner, stopping: AbortSignal): void {
+  // A second signal ends this process at once. Its guardian would give the command until the deadline.
+  process.once('exit', () => {
+    if (stopping.aborted) runner.kill();
+  });
   for (const name of passedOn) {
     process.on(name, () => {
       runner.passOn(name);

@@ -97,7 +97,7 @@ export const onceCommand = defineCommand({
       restart: false,
       standby: undefined,
     });
-    passSignalsOn(runner);
+    passSignalsOn(runner, signal);
     try {
       const settings = settingsOf(context, election);
       const { electorAddress, isBegun } = await lookAtEtcd(settings, election, schedule, startedMs);

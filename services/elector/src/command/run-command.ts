@@ -5,22 +5,25 @@ import {
   aborted,
   defineCommand,
   defineOptions,
+  durationMs,
   exitCodes,
   onOff,
   parsedBy,
   ProcessError,
 } from '@herald/program';
 import type { OptionProblem, ParsedOptions } from '@herald/program';
+import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options.ts';
 import type { DueRun } from '../jobs/index.ts';
-import { parseStandby, Runner } from '../run/index.ts';
+import { CommandCheck, parseStandby, Runner } from '../run/index.ts';
 import { serveElector } from './elector-command.ts';
 import { campaignOptions, checkCampaignOptions } from './elector-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
+import { createHealthCheck, parseServiceCheck } from './service-check.ts';
 
 const runOptions = defineOptions({
   election: {
@@ -80,6 +83,25 @@ const runOptions = defineOptions({
       'then holds the election, the lineage and the epoch',
     group: 'Command',
   },
+  check: {
+    flag: '--check <how>',
+    env: 'HERALD_CHECK',
+    schema: parsedBy(parseServiceCheck),
+    default: 'off',
+    description:
+      'Health check of the command while it leads: http://HOST:PORT/PATH, grpc://HOST:PORT, tcp, which only connects to ' +
+      '--address, or off. A command that fails it is killed, and a standby leads',
+    group: 'Command',
+  },
+  startTimeoutMs: {
+    flag: '--start-timeout <duration>',
+    env: 'HERALD_START_TIMEOUT',
+    schema: durationMs({ minMs: 1_000, maxMs: 86_400_000 }),
+    default: '45s',
+    description:
+      'Time for the command to pass its first --check, from the moment at which it leads',
+    group: 'Command',
+  },
   ...leasedOptions,
 });
 
@@ -108,6 +130,19 @@ function scheduleProblems(options: RunOptions): readonly OptionProblem[] {
   refuse('--standby', standby !== undefined, rule);
   refuse('--no-wait', noWait, rule);
   return [...checkJob(schedule, timezone), ...problems];
+}
+
+/** A check that does not apply is no error, because HERALD_CHECK may be set for all of Herald's processes on a machine. */
+function checkOf(options: RunOptions, logger: Logger): CommandCheck | undefined {
+  const { check, schedule, startTimeoutMs } = options;
+  if (check === 'off') return undefined;
+  if (schedule !== undefined) {
+    logger.warn('--check: is ignored with --schedule, because a job does not serve');
+    return undefined;
+  }
+  const health = createHealthCheck(check, [electionOf(options)]);
+  if (health === undefined) logger.warn('--check: tcp is ignored without --address');
+  return health && new CommandCheck(health, startTimeoutMs);
 }
 
 export const runCommand = defineCommand({
@@ -140,9 +175,11 @@ export const runCommand = defineCommand({
         'write the command after --, as in -- ./report.sh',
       );
     }
-    const runner = new Runner({ command, logger, restart, standby, stopTimeoutMs });
-    passSignalsOn(runner);
+    const check = checkOf(options, logger);
+    const runner = new Runner({ check, command, logger, restart, standby, stopTimeoutMs });
+    passSignalsOn(runner, signal);
     const elector = await serveElector(context, {
+      checksPortOnly: check !== undefined && options.check === 'tcp',
       elections: [electionOf(options)],
       lastWill: true,
       stopTimeoutMs,

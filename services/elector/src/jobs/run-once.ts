@@ -69,7 +69,7 @@ export async function runOnce(
   /** Leaderships of this process. */
   const own = new Set<bigint>();
   /** Whether its run has ended, and how long it waits for its turn, or to write that down. */
-  const here = { isDone: false, untilMs: clock.nowMs() + waitMs };
+  const here = { isDone: false, isCutOff: false, untilMs: clock.nowMs() + waitMs };
   const job = new Job(
     {
       clock,
@@ -88,6 +88,7 @@ export async function runOnce(
           await work(run);
         } finally {
           here.isDone = run.isLeader();
+          here.isCutOff = !here.isDone;
           here.untilMs = clock.nowMs() + waitMs;
         }
       },
@@ -102,13 +103,15 @@ export async function runOnce(
       try {
         if (term !== undefined) {
           own.add(term.ticket.epoch);
-          if ((await job.catchUp(term)) !== undefined) return;
+          const nextMs = await job.catchUp(term);
+          if (here.isCutOff) throw cutOffError();
+          if (nextMs !== undefined) return;
         }
         const { record } = await store.read();
         if (isBegun(election, record, schedule, startedMs)) {
           const last = record?.runs.at(-1);
           if (!own.has(last?.epoch ?? 0n) || last?.result !== undefined) return;
-          if (!here.isDone) throw new ElectorError('LEADERSHIP_ENDED', 'its run was cut off');
+          if (!here.isDone) throw cutOffError();
         }
         trouble = '';
       } catch (error) {
@@ -126,6 +129,10 @@ export async function runOnce(
   } finally {
     job.rest();
   }
+}
+
+function cutOffError(): ElectorError {
+  return new ElectorError('LEADERSHIP_ENDED', 'its run was cut off');
 }
 
 /** The present leadership, or one that begins within a moment. */

@@ -5,6 +5,7 @@ import type { ChildProcess } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -114,6 +115,31 @@ describe('a guardian', { skip, concurrency: true }, () => {
     assert.ok(!(await isHeld()));
   });
 
+  test("P1.10: removes the notice of a stopped process at the leader's deadline", async (context) => {
+    await using folder = await temporaryFolder('herald-notice');
+    const { will } = await grant(context, etcd);
+    const { group } = await startCommand(context, true);
+    const notice = { path: `${folder.path}/leads`, text: 'HERALD_EPOCH=7' };
+    const files = [notice.path, `${notice.path}.part`];
+    for (const file of files) await writeFile(file, notice.text);
+    const stopped = { ...will, pid: process.pid, group: { ...group, notice } };
+    startGuardian(context, stopped, deadline.untilMs);
+    await eventually('the file and its draft to go', () => !files.some((file) => existsSync(file)));
+  });
+
+  test("P1.10: removes the notice of a dead process, but not a successor's", async (context) => {
+    await using folder = await temporaryFolder('herald-notice');
+    const notice = { path: `${folder.path}/leads`, text: 'HERALD_EPOCH=7' };
+    for (const text of [notice.text, 'HERALD_EPOCH=8']) {
+      const { will } = await grant(context, etcd);
+      const { group } = await startCommand(context, false);
+      await writeFile(notice.path, text);
+      const dead = { ...will, group: { ...group, notice } };
+      await startGuardian(context, dead, deadline.untilMs).endPipe();
+      assert.equal(existsSync(notice.path), text !== notice.text);
+    }
+  });
+
   test('leaves its token out if authentication was switched off', async (context) => {
     const { will, isHeld } = await grant(context, etcd);
     const user = { username: 'former', password: 'secret' };
@@ -179,6 +205,12 @@ describe('the will that a guardian is sent', { skip }, () => {
     assert.equal(sent().group?.deadline.untilMs, 5_000);
     lastWill.keep(1n, 6_000, route);
     assert.equal(sent().group?.deadline.untilMs, 6_000);
+  });
+
+  test('names a command that runs before the first lease', (context) => {
+    const { lastWill, sent } = open(context);
+    lastWill.include({ id: 7, leads: false });
+    assert.deepEqual([sent().group?.id, sent().leaseIds], [7, []]);
   });
 
   test('P1.3: has it on the clock of the machine, which lacks earlier suspensions', (context) => {

@@ -1,6 +1,6 @@
 /**
  * The guardian of a last will: a process that waits until the one that started it is dead, gives its leases back to
- * etcd, and ends. Where a command runs only under the lease (`herald run`), it ends that first; also if the process still
+ * etcd, and ends. Where a command runs only under the lease (`herald run`), it ends that first, and removes its notice; also if the process still
  * lives but no longer renews the lease, because it is stopped.
  *
  * One guardian runs beside each elector that has a will, so it has to be small: it loads little but Node's own modules, and
@@ -9,7 +9,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';
 import type { LeasedGroup, Will } from './last-will.ts';
-import { isGroupAlive, signalGroup } from './process-group.ts';
+import { removeNotice } from './notice.ts';
+import { ProcessSession } from './process-session.ts';
 import { revokeLeases } from './revoke.ts';
 
 /** The pipe ends a moment before the system has done with the process. */
@@ -32,30 +33,44 @@ for await (const chunk of process.stdin.setEncoding('utf8')) {
   endWait();
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }
-endWait();
-if (will !== undefined && (await isDead(will.pid)) && (await isEnded(will.group))) {
-  await revokeLeases(will);
+if (will !== undefined && (await isDead(will.pid))) {
+  const hasEnded = await isEnded(will.group);
+  await unmark(will.group);
+  if (hasEnded) await revokeLeases(will);
 }
 process.exit();
 
 /** SIGKILL when the leader's deadline passes and no later one has arrived. */
-function endInTime({ id, deadline }: LeasedGroup): () => void {
-  return atDeadline(deadline, () => {
-    signalGroup(id, 'SIGKILL');
+function endInTime(group: LeasedGroup): () => void {
+  return atDeadline(group.deadline, () => {
+    void unmark(group);
+    void isKilled(new ProcessSession(group));
   });
 }
 
-/** Ends the group, which has until the leader's deadline to do so in good order. False: it cannot be ended. */
+/** Ends the command, which has until the leader's deadline to do so in good order. False: it cannot be ended. */
 async function isEnded(group: LeasedGroup | undefined): Promise<boolean> {
   if (group === undefined) return true;
-  signalGroup(group.id, 'SIGTERM');
-  while (isGroupAlive(group.id)) {
-    const lateMs = overdueMs(group.deadline);
-    if (lateMs > 0) signalGroup(group.id, 'SIGKILL');
-    if (lateMs > deathMsMax) return false;
+  const session = new ProcessSession(group);
+  session.terminate();
+  while (overdueMs(group.deadline) < 0 && session.isAlive()) await pause(pollMs);
+  return isKilled(session);
+}
+
+/** Kills what is left. False: something outlasts SIGKILL. */
+async function isKilled(session: ProcessSession): Promise<boolean> {
+  session.kill();
+  const untilMs = performance.now() + deathMsMax;
+  while (session.isAlive()) {
+    if (performance.now() > untilMs) return false;
     await pause(pollMs);
   }
   return true;
+}
+
+async function unmark(group: LeasedGroup | undefined): Promise<void> {
+  // Nobody could be told of a failure, and the file would outlast a lease that runs out, too.
+  if (group?.notice !== undefined) await removeNotice(group.notice).catch(() => undefined);
 }
 
 /**

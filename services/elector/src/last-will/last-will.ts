@@ -23,6 +23,8 @@ import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Deadline } from './deadline.ts';
+import type { Notice } from './notice.ts';
+import type { SessionIdentity } from './process-session.ts';
 
 /** How the guardian reaches etcd: as its elector does. */
 interface Access {
@@ -45,12 +47,15 @@ export interface Will extends Access {
   readonly group?: LeasedGroup | undefined;
 }
 
-/** A process group that has to end before the leases are given back. */
-export interface LeasedGroup {
-  /** Its number in the system. */
-  readonly id: number;
+/** The session of a command, which has to end before the leases are given back. */
+export interface GuardedGroup extends SessionIdentity {
   /** Whether it does the leader's work: then it also has to end in time if this process is stopped. */
   readonly leads: boolean;
+  /** Is removed when the session is ended. */
+  readonly notice?: Notice | undefined;
+}
+
+export interface LeasedGroup extends GuardedGroup {
   /** Of the leader. */
   readonly deadline: Deadline;
 }
@@ -72,7 +77,7 @@ export class LastWill implements AsyncDisposable {
   readonly #backoff: Backoff;
   readonly #leaseIds = new Set<bigint>();
   #deadline: Deadline = { untilMs: 0, since: systemClock.leads };
-  #group: Pick<LeasedGroup, 'id' | 'leads'> | undefined;
+  #group: GuardedGroup | undefined;
   #access: Access | undefined;
   #guardian: ChildProcess | undefined;
   #startedAtMs = 0;
@@ -114,11 +119,11 @@ export class LastWill implements AsyncDisposable {
   }
 
   /**
-   * The guardian ends this process group before it gives leases back. It knows of it when this returns.
+   * The guardian ends this command before it gives leases back. It knows of it when this returns.
    *
    * @param group undefined when that one has ended
    */
-  include(group: Pick<LeasedGroup, 'id' | 'leads'> | undefined): void {
+  include(group: GuardedGroup | undefined): void {
     this.#group = group;
     this.#sendWill();
   }
@@ -180,11 +185,12 @@ export class LastWill implements AsyncDisposable {
    * returns, whether the guardian reads already or not.
    */
   #sendWill(): void {
-    if (this.#access === undefined) return;
+    // A command on standby can run before the first lease, as during a pause.
+    const access = this.#access ?? { endpoints: [], tls: {}, token: '' };
     const leaseIds = [...this.#leaseIds].map(String);
     const { ttlMs } = this.#options;
     const group = this.#group && { ...this.#group, deadline: this.#deadline };
-    const will: Will = { pid: process.pid, leaseIds, ttlMs, group, ...this.#access };
+    const will: Will = { pid: process.pid, leaseIds, ttlMs, group, ...access };
     this.#guardian?.stdin?.write(`${JSON.stringify(will)}\n`);
   }
 

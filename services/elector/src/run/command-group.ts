@@ -1,26 +1,28 @@
-/** A command and all that it starts, as one process group: it has ended when no process of the group is left. */
+/** A command and all that it starts, as one session: it has ended when no process of the session is left. */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isGroupAlive, signalGroup } from '../last-will/index.ts';
+import { ProcessSession } from '../last-will/index.ts';
 
 const pollMs = 5;
 
 /**
- * Waits until it may begin, then becomes the command. So its guardian knows of the group before anything of the
+ * Waits until it may begin, then becomes the command. So its guardian knows of the session before anything of the
  * command runs. If this process dies in between, the command never begins.
  */
 const startScript = 'read -r _ <&3 || exit 0; exec 3<&-; exec "$@"';
 
 export class CommandGroup {
-  /** The group's number in the system. */
+  /** The command's number in the system. */
   readonly id: number;
-  /** The exit code of the command, when no process of the group is left. As in a shell, 128 + n after signal n. */
+  /** The exit code of the command, when no process of the session is left. As in a shell, 128 + n after signal n. */
   readonly ended: Promise<number>;
   readonly #over = new AbortController();
+  readonly #exited = new AbortController();
+  readonly #session: ProcessSession;
   readonly #process: ChildProcess;
   readonly #stopTimeoutMs: number;
   #killTimer: NodeJS.Timeout | undefined;
@@ -38,7 +40,7 @@ export class CommandGroup {
     stopTimeoutMs: number,
   ): Promise<CommandGroup> {
     const child = spawn('/bin/sh', ['-c', startScript, 'sh', ...command], {
-      detached: true, // in a group of its own
+      detached: true, // in a session of its own
       env: { ...process.env, ...env },
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
     });
@@ -48,9 +50,20 @@ export class CommandGroup {
 
   private constructor(child: ChildProcess, id: number, stopTimeoutMs: number) {
     this.id = id;
+    this.#session = ProcessSession.of(id);
     this.#process = child;
     this.#stopTimeoutMs = stopTimeoutMs;
     this.ended = this.#untilEnded();
+  }
+
+  /** For its guardian. */
+  get identity(): ProcessSession['identity'] {
+    return this.#session.identity;
+  }
+
+  /** Aborts when the command itself has ended. What it has started may still run. */
+  get exited(): AbortSignal {
+    return this.#exited.signal;
   }
 
   /** Aborts when it has ended. */
@@ -83,15 +96,17 @@ export class CommandGroup {
 
   /** SIGKILL to all of it, now. */
   kill(): void {
+    if (this.over.aborted) return;
     this.#isStopped = true;
-    signalGroup(this.id, 'SIGKILL');
+    this.#session.kill();
   }
 
   async #untilEnded(): Promise<number> {
     const [code, signal] = (await once(this.#process, 'exit')) as [number | null, NodeJS.Signals];
+    this.#exited.abort();
     // What the command left behind would go on working.
     this.#terminate();
-    while (isGroupAlive(this.id)) await pause(pollMs);
+    while (this.#session.isAlive()) await pause(pollMs);
     clearTimeout(this.#killTimer);
     this.#over.abort();
     return code ?? 128 + constants.signals[signal];
@@ -99,7 +114,7 @@ export class CommandGroup {
 
   #terminate(): void {
     if (this.#killTimer !== undefined) return;
-    this.#killTimer = setTimeout(signalGroup, this.#stopTimeoutMs, this.id, 'SIGKILL');
-    signalGroup(this.id, 'SIGTERM');
+    this.#killTimer = setTimeout(() => this.#session.kill(), this.#stopTimeoutMs);
+    this.#session.terminate();
   }
 }

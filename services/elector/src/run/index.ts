@@ -1,4 +1,5 @@
 /** Runs a command only while an elector leads. */
+export { CommandCheck } from './command-check.ts';
 export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';
 export { parseStandby } from './standby.ts';

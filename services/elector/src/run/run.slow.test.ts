@@ -1,11 +1,14 @@
 /** `herald run` with real commands, where a guardian, etcd or the command itself is out of the ordinary. */
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, startEtcd, startHerald } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import {
+  escaping,
   guardianOf,
   listening,
   lives,
@@ -45,6 +48,30 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     await only.ended();
     noneOverlapped(only);
   });
+
+  for (const [signal, event] of [
+    ['SIGTERM', '"herald run" is asked to end'],
+    ['SIGKILL', '"herald run" is killed'],
+    ['SIGSTOP', '"herald run" is stopped'],
+    ['SIGUSR1', 'the command ends by itself'],
+  ] as const) {
+    test(`P1.10: ${event}: neither work in another process group nor the file of --standby is left for the next leader`, async () => {
+      const file = join(scene.folder, signal);
+      const { inLine, run, runOther } = scene.newElection(escaping);
+      const waiting = ['env', 'HERALD_EPOCH=0', ...escaping];
+      await using first = runOther(waiting, 'a', '--standby', file, '--stop-timeout', '200ms');
+      await runs(first);
+      await eventually('the file', () => existsSync(file));
+      await using next = run('b', '--stop-timeout', '0ms');
+      await inLine(2);
+      first.signal(signal);
+      await next.logged('leadership started');
+      assert.ok(!existsSync(file));
+      await runs(next);
+      noneOverlapped(first, next);
+      first.signal('SIGCONT');
+    });
+  }
 
   test('a command gets the signals that it listens for, and only its elector tells it that it leads', async () => {
     const { inLine, run } = scene.newElection(listening);

@@ -6,6 +6,7 @@
  * | a planned change of leader          | SIGTERM, and SIGKILL after the stop timeout        |
  * | renewals fail                       | SIGTERM, and SIGKILL at the leader's deadline      |
  * | the key or the lease is lost        | SIGKILL, since another one may lead already        |
+ * | it fails its check                  | SIGKILL, and then the leadership is given up       |
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
  *
@@ -22,9 +23,11 @@ import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { formatTime } from '../jobs/index.ts';
-import { hasHandler } from '../last-will/index.ts';
+import { hasHandler, removeNotice, writeNotice } from '../last-will/index.ts';
+import { untilAborted } from '../wait.ts';
+import type { CommandCheck } from './command-check.ts';
 import { CommandGroup } from './command-group.ts';
-import { removeNotice, announceLeadership } from './standby.ts';
+import { noticeOf, removeStaleNotice } from './standby.ts';
 import type { Standby } from './standby.ts';
 
 export interface RunnerOptions {
@@ -35,6 +38,8 @@ export interface RunnerOptions {
   readonly restart: boolean;
   /** How the command learns that it leads, if it runs before that. */
   readonly standby: Standby | undefined;
+  /** Applies from the moment at which the command leads: on standby it need not serve. Not to runs of a job. */
+  readonly check?: CommandCheck | undefined;
   readonly logger: Logger;
 }
 
@@ -45,8 +50,6 @@ export class Runner {
   readonly #options: RunnerOptions;
   #group: CommandGroup | undefined;
   #exitCode: number | undefined;
-  /** A file that is being written must not appear after it was removed. */
-  #announcing = Promise.resolve();
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -68,6 +71,11 @@ export class Runner {
     group.signal(signal);
   }
 
+  /** SIGKILL to all of the command, if it runs. */
+  kill(): void {
+    this.#group?.kill();
+  }
+
   /** Of the last run of a job; undefined before its end. */
   get exitCode(): number | undefined {
     return this.#exitCode;
@@ -80,9 +88,9 @@ export class Runner {
    * @returns the command's exit code; 0 if it did not run
    */
   async run(elector: RunningElector, stopping: AbortSignal): Promise<number> {
-    const { restart, standby } = this.#options;
+    const { check, restart, standby } = this.#options;
     const candidacy = candidacyOf(elector);
-    await removeNotice(standby);
+    await removeStaleNotice(standby);
     const isStopping = (): boolean => stopping.aborted;
     // A command on standby has no term that would stop it.
     void aborted(stopping).then(() => this.#group?.stop());
@@ -95,10 +103,12 @@ export class Runner {
       else group.begin();
 
       const term = first ?? (await nextTerm(candidacy, group.over));
-      const cleared = this.#clearAfter(elector, group);
+      const announced = term && this.#announce(elector, term, group);
+      const cleared = this.#clearAfter(elector, group, announced);
       if (term !== undefined) {
         bind(candidacy, term, group, cleared);
-        await this.#announce(elector, term, group);
+        void check?.watch(candidacy, term, group.exited, stopping);
+        await announced;
       }
       const exitCode = await cleared;
       const hasEndedItself = !group.isStopped && term?.open.isLeader() !== false;
@@ -142,30 +152,39 @@ export class Runner {
     const { command, logger, stopTimeoutMs } = this.#options;
     const group = await CommandGroup.create(command, variables ?? {}, stopTimeoutMs);
     this.#group = group;
-    elector.includeInLastWill({ id: group.id, leads: variables !== undefined });
+    elector.includeInLastWill({ ...group.identity, leads: variables !== undefined });
     logger.info({ pid: group.id, ...variables }, 'command starts');
     return group;
   }
 
   /** @returns the command's exit code, when nothing of it is left and nothing marks it as the leader */
-  async #clearAfter(elector: RunningElector, group: CommandGroup): Promise<number> {
-    const { logger, standby } = this.#options;
+  async #clearAfter(
+    elector: RunningElector,
+    group: CommandGroup,
+    announced?: Promise<void>,
+  ): Promise<number> {
     const exitCode = await group.ended;
-    logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
-    await this.#announcing.catch(() => undefined);
-    await removeNotice(standby);
+    this.#options.logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
+    // `run` reports a failure.
+    await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
     return exitCode;
   }
 
+  /** Tells a command on standby that it leads. Resolves when no file says so any more. */
   async #announce(elector: RunningElector, term: Term, group: CommandGroup): Promise<void> {
     const { logger, standby } = this.#options;
     if (standby === undefined) return;
     const variables = variablesOf(candidacyOf(elector), term.open);
-    elector.includeInLastWill({ id: group.id, leads: true });
-    this.#announcing = announceLeadership(standby, group, variables);
-    await this.#announcing;
+    const notice = standby.kind === 'file' ? noticeOf(standby.path, variables) : undefined;
+    elector.includeInLastWill({ ...group.identity, leads: true, notice });
+    if (standby.kind === 'signal' && term.open.isLeader()) group.signal(standby.signal);
+    if (notice !== undefined) await writeNotice(notice, () => term.open.isLeader());
     logger.info({ pid: group.id, ...variables }, 'command leads');
+    if (notice === undefined) return;
+    // A lost leadership does not wait for a command that outlasts SIGKILL.
+    await untilAborted(group.ended, term.held.signal);
+    await removeNotice(notice);
   }
 }
 
@@ -177,9 +196,8 @@ function bind(
   cleared: Promise<unknown>,
 ): void {
   const { held, open } = term;
-  // The system may give its number to another group once it has ended.
   const kill = (): void => {
-    if (!group.over.aborted) group.kill();
+    group.kill();
   };
   const stop = (): void => {
     if (held.isLeader()) void group.stop();

@@ -1,8 +1,8 @@
 /** `--standby`: how a command that is already running learns that it leads. */
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { resolve } from 'node:path';
-import type { CommandGroup } from './command-group.ts';
+import type { Notice } from '../last-will/index.ts';
 
 /** A signal, or the path of a file that is there while the command leads. */
 export type Standby =
@@ -19,22 +19,13 @@ export function parseStandby(given: string): Standby {
   throw new Error('must be a file, or a signal that a program can take, such as SIGUSR1');
 }
 
-/** @param variables The file has a line `NAME=value` for each, so that a shell can read it with `.` */
-export async function announceLeadership(
-  standby: Standby,
-  group: CommandGroup,
-  variables: Readonly<Record<string, string>>,
-): Promise<void> {
-  if (standby.kind === 'signal') {
-    group.signal(standby.signal);
-    return;
-  }
+/** The file has a line `NAME=value` for each variable, so that a shell can read it with `.` */
+export function noticeOf(path: string, variables: Readonly<Record<string, string>>): Notice {
   const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`);
-  await writeFile(`${standby.path}.part`, lines.join(''));
-  await rename(`${standby.path}.part`, standby.path);
+  return { path, text: lines.join('') };
 }
 
-/** Removes the file of the last leadership, also if an earlier process left it behind when it was killed. */
-export async function removeNotice(standby: Standby | undefined): Promise<void> {
+/** Removes a file that an earlier process left behind, as when its machine lost power. */
+export async function removeStaleNotice(standby: Standby | undefined): Promise<void> {
   if (standby?.kind === 'file') await rm(standby.path, { force: true });
 }

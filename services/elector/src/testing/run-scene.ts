@@ -45,6 +45,15 @@ export const stubborn = [
    echo "runs $HERALD_EPOCH"
    while :; do sleep 0.1; done`,
 ];
+/** Its work has the lock, is in a process group of its own, and ignores SIGTERM. */
+export const escaping = [
+  'bash',
+  '-c',
+  `exec 9>"$0"; flock -n 9 || { echo overlap; exit 1; }
+   trap 'exit 7' USR1
+   set -m
+   sh -c 'trap "" TERM; echo "runs $HERALD_EPOCH"; exec sleep 600' & wait`,
+];
 export const python = [
   'python3',
   '-uc',

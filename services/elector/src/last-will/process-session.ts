@@ -1,0 +1,193 @@
+/**
+ * Sessions of the system: a command and all that it has started, in whatever process groups. For the guardian: only Node's own
+ * modules.
+ *
+ * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child that is
+ * being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
+ */
+import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
+import { constants } from 'node:os';
+
+export interface SessionIdentity {
+  /** Its number in the system, which is also that of its first process and its first group. */
+  readonly id: number;
+  /** When its first process was started. Once the session is empty, the system may give the number to a later one. */
+  readonly startTicks?: number | undefined;
+}
+
+/** Bounds a search on a machine whose other processes come and go faster than they can be read. */
+const roundsMax = 32;
+
+export class ProcessSession {
+  readonly identity: SessionIdentity;
+  /** As found last. While one of them runs, no search is needed, which has to read every process of the machine. */
+  #members: readonly ProcessStat[] = [];
+  #isKilled = false;
+  #hasEnded = false;
+
+  constructor(identity: SessionIdentity) {
+    this.identity = identity;
+  }
+
+  /** @param pid A child that leads a session, and whose exit has not been reported yet. */
+  static of(pid: number): ProcessSession {
+    return new ProcessSession({ id: pid, startTicks: readStat(pid)?.startTicks });
+  }
+
+  /** SIGTERM to each of its processes, once. */
+  terminate(): void {
+    const groups = new Set([this.identity.id, ...this.#findGroups()]);
+    if (!this.#hasEnded) for (const group of groups) signalGroup(group, 'SIGTERM');
+  }
+
+  /** SIGKILL to each of its processes, also to those that `isAlive` finds later. */
+  kill(): void {
+    if (this.#isOver()) return;
+    this.#isKilled = true;
+    const killed = new Set<number>();
+    // The command itself does not have to wait for the search.
+    let groups = [this.identity.id];
+    for (let round = 0; round < roundsMax && groups.length > 0; round++) {
+      for (const group of groups) {
+        signalGroup(group, 'SIGKILL');
+        killed.add(group);
+      }
+      groups = this.#findGroups().filter((group) => !killed.has(group));
+    }
+  }
+
+  /** Whether anything of it can still run. Cheap enough to be polled. */
+  isAlive(): boolean {
+    const { id } = this.identity;
+    if (this.#isOver()) return false;
+    const isWatched = this.#members.some(({ pid, group }) => {
+      const now = readStat(pid);
+      return now?.session === id && now.group === group && canRun(now);
+    });
+    if (isWatched) return true;
+    const groups = this.#findGroups();
+    if (this.#isKilled) for (const group of groups) signalGroup(group, 'SIGKILL');
+    return groups.length > 0;
+  }
+
+  #findGroups(): readonly number[] {
+    const { id } = this.identity;
+    if (this.#isOver()) return [];
+    if (!hasProc) {
+      this.#hasEnded = !signalGroup(id, 0);
+      return this.#hasEnded ? [] : [id];
+    }
+    this.#members = search(id);
+    // `/proc` can hide processes, and its own group is signalled all the same.
+    this.#hasEnded = this.#members.length === 0 && !signalGroup(id, 0);
+    return [...new Set(this.#members.map(({ group }) => group))];
+  }
+
+  /** Whether its number must not be used any more. */
+  #isOver(): boolean {
+    const { id, startTicks } = this.identity;
+    if (!this.#hasEnded && startTicks !== undefined) {
+      this.#hasEnded = (readStat(id)?.startTicks ?? startTicks) !== startTicks;
+    }
+    return this.#hasEnded;
+  }
+}
+
+/**
+ * Whether a process has a handler for the signal. False when it is gone; true where the system does not report it. The runtimes
+ * of Go and Java have one for SIGHUP, and end the program unless it has another.
+ */
+export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
+  if (process.platform !== 'linux') return true;
+  try {
+    const [, mask = '0'] =
+      /^SigCgt:\s*(\w+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
+    return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
+  } catch {
+    return false;
+  }
+}
+
+/** @returns whether the group exists */
+function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-id, signal);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'ESRCH';
+  }
+}
+
+/**
+ * The processes of a session; none unless one of them can run.
+ *
+ * A process can fork and end between the listing and the reading. So none found is no proof, until a further listing has only
+ * such new processes as can be read and belong to other sessions.
+ */
+function search(session: number): readonly ProcessStat[] {
+  const seen = new Set<string>();
+  for (let round = 0; round < roundsMax; round++) {
+    // The youngest are the first to go.
+    const names = readdirSync('/proc').reverse();
+    const fresh = names.filter((name) => !seen.has(name) && /^\d+$/.test(name));
+    for (const name of fresh) seen.add(name);
+    const stats = fresh.map((name) => readStat(Number(name)));
+    const own = stats.filter((stat): stat is ProcessStat => stat?.session === session);
+    // The group of one that has just ended may hold its child.
+    if (own.some(canRun)) return own;
+    if (round > 0 && own.length === 0 && !stats.includes(undefined)) break;
+  }
+  return [];
+}
+
+interface ProcessStat {
+  readonly pid: number;
+  readonly state: string;
+  readonly group: number;
+  readonly session: number;
+  readonly threadCount: number;
+  readonly startTicks: number;
+}
+
+/** Process 1 of a container often leaves the dead where they are. One whose first thread has ended only looks dead. */
+function canRun({ state, threadCount }: ProcessStat): boolean {
+  return !'ZX'.includes(state) || threadCount > 1;
+}
+
+/** `readFileSync` would allocate 64 KiB for each process. The fields that are used fit into this. */
+const statBuffer = Buffer.alloc(1_024);
+
+/** Undefined if the process is gone. See proc_pid_stat(5). */
+function readStat(pid: number): ProcessStat | undefined {
+  if (!hasProc) return undefined;
+  let file: number | undefined;
+  try {
+    file = openSync(`/proc/${pid}/stat`, 'r');
+    const text = statBuffer.toString('latin1', 0, readSync(file, statBuffer));
+    // "PID (NAME) STATE PARENT GROUP SESSION …"; the name can hold anything.
+    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
+    const [state = '', , group, session] = fields;
+    // It is being removed, and no longer shows where it belonged.
+    if (session === undefined || session === '-1') return undefined;
+    return {
+      pid,
+      state,
+      group: Number(group),
+      session: Number(session),
+      threadCount: Number(fields[17]),
+      startTicks: Number(fields[19]),
+    };
+  } catch {
+    return undefined;
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
+/** The `/proc` of another PID namespace does not count: its numbers name other processes. */
+const hasProc = ((): boolean => {
+  try {
+    return process.platform === 'linux' && readlinkSync('/proc/self') === String(process.pid);
+  } catch {
+    return false;
+  }
+})();

@@ -1,0 +1,84 @@
+/**
+ * `--check`: a command that leads and does not serve is killed, and its elector stays out of the election for a while.
+ *
+ * The elector's own health check does not fit: it must pass before the elector stands, but the command runs only afterwards.
+ */
+import type { Candidacy } from '../candidacy.ts';
+import { healthOf } from '../campaign/health.ts';
+import type { HealthCheck } from '../campaign/health.ts';
+import type { Term } from '../campaign/term.ts';
+import { processClock } from '../clock.ts';
+import { pace } from '../config.ts';
+import { ElectorError } from '../errors.ts';
+
+/**
+ * How long an elector stays out after so many failures in a row, unless the election has no other candidate. Only a new start
+ * can show that the command works again, and with a higher priority that start would interrupt a leader that works.
+ */
+const stayOutMs = (failureCount: number): number => 60_000 * Math.min(2 ** (failureCount - 1), 30);
+/** The least time, in which a successor's key becomes known, and which keeps a lone command from restarting without a pause. */
+const stayOutMsMin = 3_000;
+
+export class CommandCheck {
+  readonly #check: HealthCheck;
+  readonly #startTimeoutMs: number;
+  /** Since a command last passed a check. */
+  #failureCount = 0;
+
+  /** @param startTimeoutMs From the beginning of a leadership until the command has to pass its first check. */
+  constructor(check: HealthCheck, startTimeoutMs: number) {
+    this.#check = check;
+    this.#startTimeoutMs = startTimeoutMs;
+  }
+
+  /**
+   * Checks the command of this term. After a failure it resolves when the elector stands again.
+   *
+   * @param exited Ends the checks.
+   * @param stopping Ends the wait after a failure.
+   */
+  async watch(
+    candidacy: Candidacy,
+    term: Term,
+    exited: AbortSignal,
+    stopping: AbortSignal,
+  ): Promise<void> {
+    const problem = await this.#untilFailed(candidacy, term, exited);
+    if (problem === undefined) return;
+    this.#failureCount++;
+    // The hand-over comes first, so that the ticket outlasts the command (P1.10).
+    const ended = term.handOver({ ending: 'unhealthy', reason: problem.message, patience: 'none' });
+    candidacy.reportHealth(problem);
+    await ended;
+
+    const untilMs = processClock.nowMs() + stayOutMs(this.#failureCount);
+    await processClock.sleep(stayOutMsMin, stopping);
+    while (!stopping.aborted && candidacy.line.length > 0 && processClock.nowMs() < untilMs) {
+      await processClock.sleep(pace.health.intervalMs, stopping);
+    }
+    if (!stopping.aborted) candidacy.reportHealth(undefined);
+  }
+
+  async #untilFailed(
+    candidacy: Candidacy,
+    term: Term,
+    exited: AbortSignal,
+  ): Promise<ElectorError | undefined> {
+    const service = () => ({ election: candidacy.election, address: candidacy.profile.address });
+    const over = AbortSignal.any([exited, term.open.signal]);
+    const startedByMs = processClock.nowMs() + this.#startTimeoutMs;
+    let hasStarted = false;
+    for await (const problem of healthOf(this.#check, service, { clock: processClock }, over)) {
+      if (problem === undefined) {
+        hasStarted = true;
+        this.#failureCount = 0;
+      } else if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {
+        const when = hasStarted
+          ? 'its command was killed'
+          : `its command was killed, because it did not serve within ${this.#startTimeoutMs / 1_000} s (--start-timeout)`;
+        return new ElectorError('UNHEALTHY', `${problem.message}; ${when}`);
+      }
+    }
+    return undefined;
+  }
+}
