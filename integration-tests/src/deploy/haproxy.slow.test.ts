@@ -39,7 +39,7 @@ test('P9: HAProxy sends callers to the leader, and takes them away from one that
       .replace('bind :8080', `bind 127.0.0.1:${front}`)
       .replaceAll(/10\.0\.0\.(\d):8080/g, `127.0.0.$1:${port}`)
       // HAProxy spreads its first checks over this time, and callers come before them.
-      .replace('inter 500ms', 'inter 3s')
+      .replace('inter 100ms', 'inter 3s')
       .replace('port 9400', `port ${http}`),
   );
 

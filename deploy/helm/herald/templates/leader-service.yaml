@@ -8,7 +8,7 @@ global
 defaults
   mode tcp
   log global
-  timeout connect 2s
+  timeout connect 100ms
   timeout client 1h
   timeout server 1h
 
@@ -20,15 +20,26 @@ resolvers cluster
 # `bind :8080` would be IPv4 alone.
 frontend callers
   bind "${POD_IP}:8080,127.0.0.1:8080"
+  tcp-request inspect-delay 200ms
+  tcp-request content accept if { nbsrv(leader) le 1 }
+  tcp-request content reject if WAIT_END
   default_backend leader
 
-# Each elector says of itself whether it leads. Who is connected to one that does not any more is disconnected.
+# New connections wait for a leader. Those to a leader that is handing over stay, and those to a former one are ended.
 backend leader
+  retries 200
+  option redispatch 1
   option httpchk GET /leader
-  default-server check port 9400 inter 500ms fall 1 rise 1 on-marked-down shutdown-sessions resolvers cluster init-addr none
+  http-check disable-on-404
+  http-check expect error-status L7OKC ! hdr name herald-handing-over
+  http-check expect status 200
+  timeout check 200ms
+  default-server check port 9400 inter 100ms fastinter 1ms fall 20 rise 1 on-marked-down shutdown-sessions
+  default-server resolvers cluster init-addr none
   {{- range $number := until (int .Values.electors.replicas) }}
   server {{ $elector }}-{{ $number }} {{ $elector }}-{{ $number }}.{{ $domain }}:{{ $.Values.electors.port }}
   {{- end }}
+  server nobody 127.0.0.1:1 backup no-check
 
 frontend health
   mode http

@@ -102,6 +102,18 @@ describe('P9: GET /leader', () => {
     assert.equal((await http.ask('/leader', { method: 'HEAD' })).status, 503);
   });
 
+  test('P12: marks its 503 while the leader is handing over', async () => {
+    const standby = candidacy(payments, { epoch: undefined });
+    for (const [state, expected] of [
+      ['leading', 'true'],
+      ['waiting', null],
+    ] as const) {
+      await using http = await serve(new MemoryGossip(id), { ...standby, state });
+      const { status, headers } = await http.ask('/leader');
+      assert.deepEqual([status, headers.get('herald-handing-over')], [503, expected]);
+    }
+  });
+
   test('names the leader that is known when it does not lead', async () => {
     const gossip = new MemoryGossip(id);
     await using http = await serve(gossip, candidacy(payments, { epoch: undefined }));

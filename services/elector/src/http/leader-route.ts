@@ -62,7 +62,10 @@ export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector): void 
       404: { description: 'It takes no part in this election' },
       503: {
         description: 'It does not lead; known is the leader it knows of',
-        headers: { 'retry-after': 'In seconds' },
+        headers: {
+          'retry-after': 'In seconds',
+          'herald-handing-over': 'Present while its work in progress may still finish',
+        },
       },
     },
     handle: ({ query: { election } }, reply) => {
@@ -107,6 +110,8 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
       : { known: leaderReply({ ...carried, record: carried.sealed.record, status, validForMs }) };
   // The header counts in seconds, and 0 would be an invitation to ask in a circle.
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
+  // A proxy must not end connections yet.
+  if (state === 'leading') reply.header('herald-handing-over', 'true');
   const detail = `this elector does not lead ${election}: it is ${state}`;
   return sendProblem(reply, 503, 'not-leading', detail, { election, state, ...known });
 }

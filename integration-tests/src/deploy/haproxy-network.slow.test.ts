@@ -1,0 +1,237 @@
+/** The shipped HAProxy files in front of machines that hand over, pause, lose packets and vanish. */
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import type { RequestListener } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { after, afterEach, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { eventually, ownNetwork, startEtcd, startHerald, startProgram } from '@herald/testbed';
+import type { Machine, Program } from '@herald/testbed';
+import { checkPort, servicePort, startHaproxy } from './haproxy.ts';
+import type { Haproxy } from './haproxy.ts';
+
+const network = ownNetwork();
+const [a, b] = [await network.machine('a'), await network.machine('b')];
+const hosts = [a.address, b.address];
+const etcd = await startEtcd({ host: network.address });
+const copy = [process.execPath, fileURLToPath(new URL('http-copy.js', import.meta.url))];
+const checkSyn = `tcp dport ${checkPort} tcp flags == syn`;
+const ofHaproxy = `tcp dport { ${servicePort}, ${checkPort} }`;
+/** Twice as many as it takes to cut connections. */
+const manyChecks = 40;
+
+afterEach(async () => {
+  await Promise.all([a, b].map((machine) => machine.run('nft', 'flush', 'ruleset')));
+  await network.cutOff();
+});
+after(() => etcd[Symbol.asyncDispose]());
+
+/** Applies a rule of nftables to the packets that reach the machine, in place of any earlier one. */
+async function filter(machine: Machine, rule: string): Promise<void> {
+  const chain = `chain input { type filter hook input priority 0; ${rule}; }`;
+  await machine.run('nft', `flush ruleset; table inet test { ${chain}; }`);
+}
+
+/** Waits until the rule's `counter` has seen so many packets. */
+async function untilCounted(machine: Machine, packets: number): Promise<void> {
+  await eventually(`${packets} packets at ${machine.name}`, async () => {
+    const [, counted] = /packets (\d+)/.exec(await machine.run('nft', 'list', 'ruleset')) ?? [];
+    return Number(counted) >= packets;
+  });
+}
+
+async function untilChecked(machine: Machine): Promise<void> {
+  await filter(machine, `${checkSyn} counter`);
+  await untilCounted(machine, manyChecks);
+}
+
+function untilServedBy(haproxy: Haproxy, { name }: Machine): Promise<boolean> {
+  return eventually(`${name} to serve`, async () => (await haproxy.call('/')) === `200 ${name}`);
+}
+
+describe('P12: HAProxy in TCP mode', () => {
+  let elections = 0;
+
+  /** `a` leads. Its lease and its stop timeout outlast the test, so only a signal changes the leader. */
+  async function startPair() {
+    const election = `payments-${++elections}`;
+    const run = (on: Machine): Program =>
+      startHerald(
+        [
+          ...['run', '--id', on.name, '--election', election, '--etcd', String(etcd.endpoints[0])],
+          ...['--listen', `${on.address}:7400`, '--http-listen', `${on.address}:${checkPort}`],
+          ...[
+            '--log-level',
+            'info',
+            '--ttl',
+            '120s',
+            '--stop-timeout',
+            '60s',
+            '--',
+            ...copy,
+            on.name,
+          ],
+        ],
+        {},
+        { on },
+      );
+    const leader = run(a);
+    await leader.logged('serving');
+    const standby = run(b);
+    await standby.logged('elector ready');
+    const haproxy = await startHaproxy('haproxy.cfg', hosts);
+    await untilServedBy(haproxy, a);
+    return {
+      leader,
+      haproxy,
+      [Symbol.asyncDispose]: async () => {
+        await Promise.all([haproxy[Symbol.asyncDispose](), standby.stop()]);
+        await leader.stop();
+      },
+    };
+  }
+
+  test('a call in flight finishes during a hand-over, and new callers wait for the successor', async () => {
+    await using pair = await startPair();
+    const { leader, haproxy } = pair;
+    const inFlight = haproxy.call('/slow');
+    const { pid } = await leader.logged('call began', ({ path }) => path === '/slow');
+    leader.signal('SIGTERM');
+    await leader.logged('waiting before the hand-over');
+    const held = [haproxy.call('/'), haproxy.call('/')];
+    await untilChecked(a);
+    process.kill(Number(pid), 'SIGUSR2');
+    assert.deepEqual(await Promise.all([inFlight, ...held]), ['200 a', '200 b', '200 b']);
+  });
+
+  test('a connection survives a pause of 1.2 s, lost SYNs and 10 % packet loss', async () => {
+    await using pair = await startPair();
+    const { leader, haproxy } = pair;
+    const held = await haproxy.hold();
+    leader.pause();
+    await delay(1_200);
+    leader.resume();
+    await untilChecked(a);
+    assert.equal(held.closed, false, 'after the pause');
+
+    await filter(a, `${checkSyn} numgen inc mod 1000000 < 12 counter drop`);
+    await untilCounted(a, 12);
+    await untilChecked(a);
+    assert.equal(held.closed, false, 'after 1.2 s in which no check arrived');
+
+    await filter(a, `${ofHaproxy} numgen random mod 10 == 0 drop`);
+    for (let calls = 0; calls < 20; calls++) assert.equal(await haproxy.call('/'), '200 a');
+    assert.equal(held.closed, false, 'after packet loss');
+  });
+
+  const losses: Record<string, (leader: Program) => unknown> = {
+    'whose machine is lost': () => network.cutOff(a),
+    'whose process hangs': (leader) => leader.pause(),
+  };
+  for (const [which, lose] of Object.entries(losses)) {
+    test(`connections to a leader ${which} are ended`, async () => {
+      await using pair = await startPair();
+      const held = await pair.haproxy.hold();
+      await lose(pair.leader);
+      await eventually('the connection to end', () => held.closed, { timeoutMs: 15_000 });
+      await network.cutOff();
+    });
+  }
+});
+
+describe('P12: HAProxy in HTTP mode', () => {
+  async function startCopy(on: Machine): Promise<Program> {
+    const program = startProgram([...copy, on.name, String(etcd.endpoints[0]), on.address], { on });
+    await program.logged('serving');
+    return program;
+  }
+
+  for (const lossPercent of [0, 5]) {
+    test(`a rolling restart with ${lossPercent} % packet loss fails no call and runs none twice`, async (t) => {
+      const copies = [await startCopy(a), await startCopy(b)];
+      t.after(async () => {
+        for (const each of copies.toReversed()) await each.stop();
+      });
+      await using haproxy = await startHaproxy('haproxy-http.cfg', hosts);
+      await untilServedBy(haproxy, a);
+      for (const machine of [a, b])
+        await filter(machine, `${ofHaproxy} numgen random mod 100 < ${lossPercent} drop`);
+      const calls: Promise<string>[] = [];
+      // Larger than HAProxy's default buffer.
+      const body = 'x'.repeat(40_000);
+      const load = setInterval(() => calls.push(haproxy.call(`/call/${calls.length}`, body)), 20);
+      t.after(() => clearInterval(load));
+      for (let change = 0; change < 4; change++) {
+        const [from, to] = change % 2 === 0 ? [a, b] : [b, a];
+        await copies[change]?.stop();
+        await untilServedBy(haproxy, to);
+        copies.push(await startCopy(from));
+      }
+      clearInterval(load);
+      const failed = (await Promise.all(calls)).filter((answer) => !answer.startsWith('200 '));
+      assert.deepEqual(failed, []);
+      for (const each of copies.toReversed()) await each.stop();
+      const ran = copies.flatMap((each) => each.loggedSoFar('call began'));
+      assert.equal(ran.filter(({ path }) => path !== '/').length, calls.length);
+    });
+  }
+
+  test('a call in flight ends if its machine is lost, and not just because it is slow', async () => {
+    await using leader = await startCopy(a);
+    await using haproxy = await startHaproxy('haproxy-http.cfg', hosts);
+    await untilServedBy(haproxy, a);
+    let answer: string | undefined;
+    void haproxy.call('/slow').then((ended) => (answer = ended));
+    await leader.logged('call began', ({ path }) => path === '/slow');
+    await untilChecked(a);
+    assert.equal(answer, undefined);
+    await network.cutOff(a);
+    assert.match(await eventually('its end', () => answer, { timeoutMs: 15_000 }), /^50[24] /);
+  });
+
+  /** A server that passes every check, as a former leader does until the next one. */
+  async function startLoneServer(listener: RequestListener) {
+    const service = createServer(listener).listen(servicePort);
+    const checks = createServer((_request, response) => response.end()).listen(checkPort);
+    const haproxy = await startHaproxy('haproxy-http.cfg', [network.address]);
+    return {
+      haproxy,
+      [Symbol.asyncDispose]: async () => {
+        await haproxy[Symbol.asyncDispose]();
+        await Promise.all([service[Symbol.asyncDispose](), checks[Symbol.asyncDispose]()]);
+      },
+    };
+  }
+
+  test('a refused call is repeated with its body, after a pause', async () => {
+    const arrivalsMs: number[] = [];
+    await using server = await startLoneServer((request, response) => {
+      if (arrivalsMs.push(performance.now()) <= 5) response.writeHead(425).end();
+      else void text(request).then(({ length }) => response.end(String(length)));
+    });
+    assert.equal(await server.haproxy.call('/', 'x'.repeat(60_000)), '200 60000');
+    assert.ok(Math.max(...arrivalsMs) - Math.min(...arrivalsMs) > 400, 'five pauses of 100 ms');
+  });
+
+  test('a call that is too large or may have run is not repeated, and no connection is reused', async () => {
+    const [paths, sockets] = [[] as unknown[], new Set()];
+    await using server = await startLoneServer((request, response) => {
+      paths.push(request.url);
+      sockets.add(request.socket);
+      void text(request).then(() => {
+        if (request.url === '/crash') request.socket.destroy();
+        else response.writeHead(Number(request.url?.slice(1))).end();
+      });
+    });
+    const { haproxy } = server;
+    assert.equal(await haproxy.call('/425', 'x'.repeat(1_000_000)), '425 ');
+    assert.equal(await haproxy.call('/503'), '503 ');
+    assert.match(await haproxy.call('/crash'), /^502 /);
+    const held = await haproxy.hold('/200');
+    held.write('GET /204 HTTP/1.1\r\nhost: leader\r\n\r\n');
+    await eventually('the second call of one caller', () => paths.includes('/204'));
+    assert.deepEqual(paths, ['/425', '/503', '/crash', '/200', '/204']);
+    assert.equal(sockets.size, paths.length);
+  });
+});

@@ -1,0 +1,72 @@
+/** A real HAProxy with a file that operators copy, and its callers. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { request } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { eventually, startProgram, takeFreePorts, temporaryFolder } from '@herald/testbed';
+import { deployFolder } from './tools.ts';
+
+/** As in the files. */
+export const servicePort = 8080;
+export const checkPort = 9400;
+
+export interface Haproxy extends AsyncDisposable {
+  /** A POST over a new connection. Resolves with the status and the body, as `200 a`, or with the error. */
+  call(path: string, body?: string): Promise<string>;
+  /** A connection that has been served once, and stays open. */
+  hold(path?: string): Promise<Socket>;
+}
+
+/**
+ * @param hosts Replace the file's servers.
+ * @param edit Any further change to the file.
+ */
+export async function startHaproxy(
+  file: 'haproxy.cfg' | 'haproxy-http.cfg',
+  hosts: readonly string[],
+  edit = (configuration: string): string => configuration,
+): Promise<Haproxy> {
+  const [port = 0] = await takeFreePorts(1);
+  const shipped = await readFile(join(deployFolder, 'haproxy', file), 'utf8');
+  const configuration = shipped
+    .replace('bind :8080', `bind 127.0.0.1:${port}`)
+    .replaceAll(/^ {2}server .* (10\.0\.0\.(\d)):.*\n/gm, (line, sample: string, number) => {
+      const host = hosts[Number(number) - 1];
+      return host === undefined ? '' : line.replace(sample, host);
+    });
+  await using folder = await temporaryFolder('herald-haproxy');
+  const path = join(folder.path, file);
+  await writeFile(path, edit(configuration));
+  const program = startProgram(['haproxy', '-db', '-f', path]);
+  await eventually('HAProxy to listen', () => {
+    assert.ok(program.isRunning, program.stderr);
+    const socket = connect(port, '127.0.0.1');
+    return once(socket, 'connect').then(
+      () => socket.destroy(),
+      () => false,
+    );
+  });
+  return {
+    call: (path, body = '') => post(port, path, body).catch(String),
+    hold: async (path = '/') => {
+      const socket = connect(port, '127.0.0.1');
+      socket.on('error', () => undefined); // a reset is one way to end it
+      socket.write(`GET ${path} HTTP/1.1\r\nhost: leader\r\n\r\n`);
+      await once(socket, 'data');
+      return socket.resume();
+    },
+    [Symbol.asyncDispose]: () => program[Symbol.asyncDispose](),
+  };
+}
+
+async function post(port: number, path: string, body: string): Promise<string> {
+  const call = request({ host: '127.0.0.1', port, path, method: 'POST', agent: false }).end(body);
+  call.on('error', () => undefined); // the answer may come before all of the body was sent
+  const [response] = (await once(call, 'response')) as [IncomingMessage];
+  return `${response.statusCode} ${await text(response)}`;
+}
