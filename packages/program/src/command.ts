@@ -124,6 +124,8 @@ export interface CommandContext<Table extends OptionTable> {
    * the error if the resource cannot be closed in time.
    */
   readonly own: <Owned extends Resource>(name: string, resource: Owned) => Owned;
+  /** Sets what is done before a second signal ends the process. It has a second at most. */
+  readonly onSecondSignal: (act: () => Promise<void>) => void;
 }
 
 /** Keeps a table's literal types, and checks its form at the place where it is written. */

@@ -2,6 +2,7 @@
  * The parts of this package for libraries. They load neither the options of commands nor the packages that these need.
  */
 export { takeEndpoint } from './endpoint.ts';
+export { processLimits } from './limits.ts';
 export { parseListenAddress } from './listen-address.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { silentLogger } from './log/log-levels.ts';

@@ -7,6 +7,8 @@ export const processLimits = {
    * received it from the terminal.
    */
   repeatedSignalWindowMs: 500,
+  /** Time for a command's last action after a second signal, such as giving a lease back. */
+  secondSignalTimeoutMs: 1_000,
   /** Log lines that wait for a slow reader. Further lines are dropped. */
   logBufferBytesMax: 1_048_576,
   /** Pause before the next attempt if the log's pipe is full. */

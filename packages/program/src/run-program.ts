@@ -3,7 +3,7 @@
  * the rest of its log, and exits with the right code.
  *
  * The first SIGINT or SIGTERM aborts the command's signal, after which the command has a limited time to end. A
- * second signal ends the process at once.
+ * second signal ends the process at once, or after the short action that the command has set for it.
  */
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
@@ -43,6 +43,7 @@ export interface ProgramIo {
   readonly signal: AbortSignal;
   /** Resolves with the first uncaught error. The state of the process can no longer be trusted then. */
   readonly uncaught?: Promise<unknown>;
+  readonly onSecondSignal?: (act: () => Promise<void>) => void;
   readonly openLog?: (to: 'stdout' | 'stderr') => LogDestination;
 }
 
@@ -52,7 +53,8 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   const stop = (reason: string): void => {
     stopping.abort(reason);
   };
-  stopOnSignals(program.name, stop);
+  const second: SecondSignal = {};
+  stopOnSignals(program.name, stop, second);
   // The reader of the output is gone, as in `… | head`. Errors of standard error cannot be reported anywhere.
   process.stdout.on('error', (error) => {
     stop(`standard output failed: ${describeError(error)}`);
@@ -70,6 +72,9 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
       process.stderr.write(text);
     },
     signal: stopping.signal,
+    onSecondSignal: (act) => {
+      second.act = act;
+    },
     uncaught: new Promise((resolve) => {
       process.on('uncaughtException', (error, origin) => {
         crashes.push(error);
@@ -87,7 +92,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   });
   await Promise.all(logs.map((log) => log.flush()));
   await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
-  return process.exit(crashes.length > 0 ? exitCodes.failed : exitCode);
+  return process.exit(second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode));
 }
 
 /** Runs a program with a single command, which is not named on the command line. */
@@ -138,7 +143,7 @@ async function runCommand(
   name: string,
   version: string,
   { options, operands, warnings }: ParsedCommandLine,
-  { note, openLog, print, signal, uncaught }: ProgramIo,
+  { note, onSecondSignal = () => undefined, openLog, print, signal, uncaught }: ProgramIo,
 ): Promise<number> {
   const { service } = command;
   const shutdownTimeoutMs = command.shutdownTimeoutMs?.(options) ?? processLimits.shutdownTimeoutMs;
@@ -174,6 +179,7 @@ async function runCommand(
         logger,
         signal: scope.signal,
         own,
+        onSecondSignal,
       };
       exitCode = (await command.run(context)) ?? exitCodes.ok;
     }),
@@ -239,7 +245,13 @@ function describeProblems(name: string, problems: readonly OptionProblem[]): str
   return `${name}: bad options, nothing was done\n${lines.join('')}Run ${name} --help for every option.\n`;
 }
 
-function stopOnSignals(name: string, stop: (reason: string) => void): void {
+interface SecondSignal {
+  act?: () => Promise<void>;
+  /** Set when it has come. */
+  exitCode?: number;
+}
+
+function stopOnSignals(name: string, stop: (reason: string) => void, second: SecondSignal): void {
   let firstMs: number | undefined;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
@@ -247,9 +259,16 @@ function stopOnSignals(name: string, stop: (reason: string) => void): void {
       if (firstMs === undefined) {
         firstMs = nowMs;
         stop(`stopped by ${signal}`);
-      } else if (nowMs - firstMs > processLimits.repeatedSignalWindowMs) {
+      } else if (
+        nowMs - firstMs > processLimits.repeatedSignalWindowMs &&
+        second.exitCode === undefined
+      ) {
         process.stderr.write(`${name}: second signal (${signal}), ending at once\n`);
-        process.exit(128 + constants.signals[signal]);
+        second.exitCode = 128 + constants.signals[signal];
+        const exit = (): never => process.exit(second.exitCode);
+        if (second.act === undefined) return exit();
+        setTimeout(exit, processLimits.secondSignalTimeoutMs);
+        second.act().then(exit, exit);
       }
     });
   }

@@ -82,6 +82,19 @@ export const job = message({
 });
 export type JobInfo = ValueOf<typeof job>;
 
+const handOver = message({
+  /**
+   * - `finishing`: a run of its job finishes, and it leads as usual.
+   * - `stopping`: nothing new begins, and work in progress ends.
+   */
+  step: choice(['finishing', 'stopping']),
+  /** For people, such as "3 guarded calls". */
+  waitingFor: detail,
+  /** Until the limit of this step, in milliseconds. */
+  leftMs: cappedNumber(Number.MAX_SAFE_INTEGER),
+});
+export type HandOver = ValueOf<typeof handOver>;
+
 const electionStatus = sparse(
   message({
     election: electionName,
@@ -109,6 +122,8 @@ const electionStatus = sparse(
     candidates: optional(uint32, 0),
     /** All that is checked of the service is that its port is open, which it also is where the service hangs. */
     checksPortOnly: asIs<boolean | undefined>(),
+    /** Present while the leader waits for its work before it hands over. `state` is still `leading`. */
+    handOver: optional(handOver),
   }),
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;

@@ -127,7 +127,8 @@ export class Candidacy {
   get trouble(): string {
     return (
       this.#loop.troubleIn(this.election) ||
-      this.#healthTrouble.text ||
+      // A service that stops closes its port.
+      (this.term?.isHandingOver === true ? '' : this.#healthTrouble.text) ||
       (this.#job.current?.trouble ?? '')
     );
   }

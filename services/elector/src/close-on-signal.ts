@@ -1,38 +1,89 @@
 /**
- * Electors step down on SIGTERM and SIGINT before their process ends. Then the program ends it, if it listens for the signal
- * itself; otherwise the signal does, as it would have done without an elector.
+ * On SIGTERM and SIGINT electors hand over before their process ends (P12), and a second signal skips the waits. Then the
+ * program ends the process, if it listens for the signal itself; otherwise the signal does, as it would without an elector.
  */
 import { constants } from 'node:os';
+import { monotonicNowMs } from '@herald/program/clock';
+import { processLimits } from '@herald/program/embedding';
 
+/** Copies of Herald in one process call each other through this, so it can only grow by optional members. */
 interface Closable {
   stop(): Promise<void>;
+  hurry(): void;
+}
+
+/** What the signals so far have asked for. */
+interface Shutdown {
+  readonly sinceMs: number;
+  /** A signal that the program did not listen for. */
+  endBy?: NodeJS.Signals;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
+/** Listeners for signals do not keep a process alive, so it could exit with 0 while they pass the signal on. */
+const passOnMs = 1_000;
 
-/** All electors of the process share one listener, so that any other one is the program's. */
 const open = new Set<Closable>();
+let shutdown: Shutdown | undefined;
 
-/** @returns stops that; call it when the elector has closed. */
+const sharedKey = Symbol.for('herald.closeOnSignal');
+const shared = process as { [sharedKey]?: typeof register };
+
+/**
+ * All electors of the process share one listener, even those of another copy of Herald, so that the process ends after the
+ * last of them.
+ *
+ * @returns stops that; call it when the elector has closed.
+ */
 export function closeOnSignal(elector: Closable): () => void {
-  if (open.size === 0) for (const signal of signals) process.prependListener(signal, closeAll);
+  return (shared[sharedKey] ??= register)(elector);
+}
+
+function register(elector: Closable): () => void {
+  if (open.size === 0) for (const signal of signals) process.prependListener(signal, onSignal);
   open.add(elector);
   return () => {
     open.delete(elector);
-    if (open.size === 0) for (const signal of signals) process.off(signal, closeAll);
+    if (open.size === 0) for (const signal of signals) process.off(signal, onSignal);
   };
 }
 
-function closeAll(signal: NodeJS.Signals): void {
-  // Counted before the others are called: those added with `once` are gone afterwards.
-  const isProgramListening = process.listenerCount(signal) > 1;
-  void Promise.all([...open].map((elector) => elector.stop())).then(() => {
-    if (!isProgramListening) endBy(signal);
-  });
+function onSignal(signal: NodeJS.Signals): void {
+  // Looked at before the others are called: those added with `once` are gone afterwards.
+  const others = process.listeners(signal).filter((listener) => listener !== onSignal);
+  const nowMs = monotonicNowMs();
+  if (shutdown === undefined) {
+    shutdown = { sinceMs: nowMs };
+    void stopAll(shutdown);
+  } else if (nowMs - shutdown.sinceMs > processLimits.repeatedSignalWindowMs) {
+    for (const elector of open) elector.hurry();
+  }
+  // Also for a repeat: a handler may end the program by removing itself and sending the signal again.
+  if (others.every(actsOnlyAlone)) shutdown.endBy ??= signal;
 }
 
-/** Without a listener the signal ends the process; but not process 1 of a container, which it does not reach. */
+async function stopAll(asked: Shutdown): Promise<void> {
+  while (open.size > 0) await Promise.all([...open].map((elector) => elector.stop()));
+  shutdown = undefined;
+  if (asked.endBy !== undefined) endBy(asked.endBy);
+}
+
+/**
+ * Whether a listener ends the process only if no other one is there, as those of `signal-exit` and of earlier builds of Herald
+ * do. It has left the signal to us, so we must not leave it to that listener. Node has no mark for this, but such a listener
+ * has to count the listeners, and a handler that shuts a program down has no reason to.
+ */
+function actsOnlyAlone(listener: NodeJS.SignalsListener): boolean {
+  return countsSignalListeners.test(Function.prototype.toString.call(listener));
+}
+
+/** Matches `.listeners(signal)` and `.listenerCount('SIGTERM')`, but not `.listeners('request')`. */
+const countsSignalListeners = /\.(listeners|rawListeners|listenerCount)\((?!\s*['"`](?!SIG))/;
+
+/** Delivers the signal as if there had been no elector. Without a listener it does not reach process 1 of a container. */
 function endBy(signal: NodeJS.Signals): void {
+  const hasListeners = process.emit(signal, signal);
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);
-  process.kill(process.pid, signal);
+  if (hasListeners) setTimeout(() => undefined, passOnMs);
+  else process.kill(process.pid, signal);
 }

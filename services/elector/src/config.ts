@@ -29,6 +29,8 @@ export const electorLimits = {
   preemptDelayMsMin: 1_000,
   preemptDelayMsMax: 86_400_000,
   stopTimeoutMsMax: 600_000,
+  /** Nobody takes new work during this wait. */
+  stopDelayMsMax: 300_000,
   /** A run that takes longer than a day keeps a deployment waiting for too long. */
   finishTimeoutMsMax: 86_400_000,
   /** The longest time that a timer of the platform takes. */

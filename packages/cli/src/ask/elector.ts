@@ -19,7 +19,19 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { awaitHandOver } from './await-hand-over.ts';
 import { findMember } from './members.ts';
+
+/** How long each question may take without `--timeout`. A pause also waits until the successors lead. */
+const silenceMs = { stepDown: 5_000, pause: 10_000 } as const;
+
+const handOverTimeout = (defaultMs: number) =>
+  ({
+    flag: '--timeout <duration>',
+    schema: timeout('').schema,
+    optional: true,
+    description: `Time limit, such as 500ms or 10s; default: as long as the leader waits for its work, and ${defaultMs / 1_000}s more`,
+  }) as const;
 
 const stepDownOptions = {
   election,
@@ -46,7 +58,7 @@ const stepDownOptions = {
     default: 'asked by an operator',
     description: "For the elector's log",
   },
-  timeoutMs: timeout('5s'),
+  timeoutMs: handOverTimeout(silenceMs.stepDown),
   json,
   ...security,
 } as const;
@@ -55,12 +67,12 @@ export const stepDownCommand = (asking: Asking) =>
   askCommand({
     name: 'step-down',
     description:
-      'Asks the leader of an election to step down. The first standby, or the elector in --to, takes over at once. ' +
-      'Needs the certificate of an operator.',
+      'Asks the leader of an election to step down. The first standby, or the elector in --to, takes over as soon as ' +
+      "the leader's work has ended. Needs the certificate of an operator.",
     options: stepDownOptions,
     examples: ['herald step-down --election payments --to elector-2 --keys keys/operator'],
-    run: async ({ options, print, signal }) => {
-      const { election, reason, requireStandby, timeoutMs, to } = options;
+    run: async ({ note, options, print, signal }) => {
+      const { election, reason, requireStandby, timeoutMs = silenceMs.stepDown, to } = options;
       const { address: asked, id } =
         options.elector === undefined
           ? await leadingElector(asking, options, signal)
@@ -70,21 +82,25 @@ export const stepDownCommand = (asking: Asking) =>
       if (id !== undefined) checkAnswers(id, asked, status);
       const standbys = standbysIn(status);
       // One that does not lead says so itself.
-      const isLeading = status.elections.some(({ state }) => state === 'leading');
-      if (requireStandby && isLeading && standbys !== 'some') {
+      if (requireStandby && isLeading(status) && standbys !== 'some') {
         const why =
           standbys === 'none'
             ? `nobody is on standby for ${election}`
             : `the elector at ${asked} is of an earlier build, and cannot tell whether there is a standby`;
         throw new ProcessError('FAILED', `${why}: nothing was changed`);
       }
-      const response = await operator.stepDown({
-        election,
-        reason,
-        signal,
-        timeoutMs,
-        ...(to && { to }),
-      });
+      const response = await awaitHandOver(
+        (call) => operator.stepDown({ election, reason, ...call, ...(to && { to }) }),
+        {
+          operator,
+          elector: asked,
+          election,
+          timeoutMs: options.timeoutMs,
+          silenceMs: silenceMs.stepDown,
+          signal,
+          report: (line) => note(`herald step-down: ${line}\n`),
+        },
+      );
       const { epoch, steppedDown, successor } = response;
       const hasStandby = standbys === 'unknown' ? undefined : standbys === 'some';
       if (options.json) print(toLine({ election, ...response, hasStandby }));
@@ -100,6 +116,10 @@ export const stepDownCommand = (asking: Asking) =>
       return successor === to ? exitCodes.ok : exitCodes.failed;
     },
   });
+
+function isLeading({ elections }: StatusResponse): boolean {
+  return elections.some(({ state }) => state === 'leading');
+}
 
 /** Whether anybody can take over from the leader that was asked about its election. */
 function standbysIn({ elections: [asked] }: StatusResponse): 'some' | 'none' | 'unknown' {
@@ -136,24 +156,21 @@ async function leadingElector(
   signal: AbortSignal,
 ): Promise<{ readonly address: string; readonly id: string }> {
   await using client = openClient(asking, options);
-  const { timeoutMs } = options;
+  const { timeoutMs = silenceMs.stepDown } = options;
   const { electorAddress, leaderId } = await client.getLeader({ signal, timeoutMs });
   if (electorAddress !== undefined) return { address: electorAddress, id: leaderId };
   const message = `${leaderId} leads, and is no elector of Herald: it cannot be asked to step down`;
   throw new ProcessError('FAILED', message);
 }
 
-/** A pause waits until the successors lead. */
-const pauseOptions = { join, timeoutMs: timeout('10s'), json, ...security } as const;
-
 export const pauseCommand = (asking: Asking) =>
   askElector(asking, {
     name: 'pause',
     description:
       'Keeps an elector out of all elections until "herald resume", even if it is restarted. If it leads, the first standby ' +
-      'takes over at once. Needs the certificate of an operator.',
+      'takes over as soon as its work has ended. Needs the certificate of an operator.',
     format: formatPaused,
-    isDone: (status) => namesakesIn(status).length === 0,
+    isDone: (status) => !isLeading(status) && namesakesIn(status).length === 0,
   });
 
 export const resumeCommand = (asking: Asking) =>
@@ -176,21 +193,42 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
   askCommand({
     name,
     description,
-    options: pauseOptions,
+    options: {
+      join,
+      timeoutMs: name === 'pause' ? handOverTimeout(silenceMs.pause) : timeout('10s'),
+      json,
+      ...security,
+    },
     operands: '<elector>',
     examples: [`herald ${name} elector-2 --keys keys/operator --join 10.0.0.1:7400`],
-    run: async ({ operands, options, print, signal }) => {
+    run: async ({ note, operands, options, print, signal }) => {
       const [id, ...more] = operands;
       if (id === undefined || more.length > 0) {
         const fix = `name one elector by its id, as in "herald ${name} elector-2"; "herald members" lists them`;
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
-      const { timeoutMs } = options;
-      const { contact } = await findMember(id, asking, options, signal, 'elector');
+      const { timeoutMs = silenceMs.pause } = options;
+      const { contact } = await findMember(
+        id,
+        asking,
+        { ...options, timeoutMs },
+        signal,
+        'elector',
+      );
       const elector = contact.address;
       await using operator = createOperator({ elector, ...connect(asking, options) });
       checkAnswers(id, elector, await operator.status({ signal, timeoutMs }));
-      const status = await operator[name]({ signal, timeoutMs });
+      const status =
+        name === 'resume'
+          ? await operator.resume({ signal, timeoutMs })
+          : await awaitHandOver((call) => operator.pause(call), {
+              operator,
+              elector,
+              timeoutMs: options.timeoutMs,
+              silenceMs: silenceMs.pause,
+              signal,
+              report: (line) => note(`herald pause: ${line}\n`),
+            });
       print(options.json ? electorLine(elector, status) : format(status));
       return isDone(status) ? exitCodes.ok : exitCodes.failed;
     },
@@ -205,6 +243,8 @@ function electorLine(address: string, status: StatusResponse): string {
 /** What `herald pause` has done, and who leads now. */
 function formatPaused(status: StatusResponse): string {
   const { electorId } = status;
+  if (isLeading(status))
+    return `${electorId} was resumed before it had handed over, and leads on\n`;
   const namesakes = namesakesIn(status);
   const lines = status.elections.map(({ election }) => {
     const state = electionState(election, [status]);

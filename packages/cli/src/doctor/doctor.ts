@@ -28,7 +28,7 @@ import type { Asking, Connection } from '../ask/asking.ts';
 import { toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from '../status/cluster-state.ts';
-import { problemsOf } from '../status/problems.ts';
+import { handOversOf, problemsOf } from '../status/problems.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding } from './finding.ts';
@@ -176,10 +176,15 @@ async function checkCluster(
   }
   const { cluster, elections } = state;
   const problems = problemsOf(state);
-  if (problems.length > 0)
-    return problems.map(({ problem, remedy }) => finding('cluster', cluster, problem, remedy));
+  const handOvers = handOversOf(state).map((text) => finding('cluster', cluster, text));
+  if (problems.length > 0) {
+    const wrong = problems.map(({ problem, remedy }) =>
+      finding('cluster', cluster, problem, remedy),
+    );
+    return [...wrong, ...handOvers];
+  }
   const found = `${counted(elections.length, 'election')} with a leader and somebody to take over`;
-  return [finding('cluster', cluster, found)];
+  return [finding('cluster', cluster, found), ...handOvers];
 }
 
 async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {

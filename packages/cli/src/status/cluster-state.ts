@@ -83,7 +83,7 @@ export interface ElectorState {
 
 export type CandidacyState = Pick<
   ElectionStatus,
-  'election' | 'state' | 'place' | 'trouble' | 'candidates' | 'checksPortOnly'
+  'election' | 'state' | 'place' | 'trouble' | 'candidates' | 'checksPortOnly' | 'handOver'
 >;
 
 export interface Look {
@@ -169,14 +169,17 @@ export function electorState(
     address,
     silence: undefined,
     answeredBy: undefined,
-    elections: chosen.map(({ candidates, checksPortOnly, election, place, state, trouble }) => ({
-      election,
-      state,
-      place,
-      trouble,
-      candidates,
-      checksPortOnly,
-    })),
+    elections: chosen.map(
+      ({ candidates, checksPortOnly, election, handOver, place, state, trouble }) => ({
+        election,
+        state,
+        place,
+        trouble,
+        candidates,
+        checksPortOnly,
+        handOver,
+      }),
+    ),
   };
 }
 

@@ -3,6 +3,7 @@
  * cluster said of itself.
  */
 import { counted } from '@herald/core';
+import { describeWaits } from '../ask/await-hand-over.ts';
 import { formatSpan, listNames } from '../output.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 
@@ -39,6 +40,19 @@ export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): r
 
 /** What is not wrong, and worth to know. */
 export function notesOf(state: ClusterState): readonly string[] {
+  return [...handOversOf(state), ...laxChecksOf(state)];
+}
+
+export function handOversOf({ electors }: ClusterState): readonly string[] {
+  return electors.flatMap(({ electorId, elections }) =>
+    Array.from(
+      describeWaits(elections).values(),
+      (wait) => `${electorId} is handing over: ${wait}`,
+    ),
+  );
+}
+
+function laxChecksOf(state: ClusterState): readonly string[] {
   const lax = standingsIn(state).filter(({ checksPortOnly }) => checksPortOnly === true);
   if (lax.length === 0) return [];
   return [

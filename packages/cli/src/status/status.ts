@@ -141,11 +141,14 @@ function formatElectors(electors: readonly ElectorState[], screen: Screen): stri
   return formatTable(['ELECTOR', 'STATE', 'ELECTION', 'ADDRESS'], rows, screen);
 }
 
-function formatCandidacy({ place, state, trouble }: CandidacyState, { tone }: Screen): string {
+function formatCandidacy(
+  { handOver, place, state, trouble }: CandidacyState,
+  { tone }: Screen,
+): string {
   const hint = trouble === '' || state === 'refusing' ? '' : ', in trouble';
   switch (state) {
     case 'leading':
-      return `${tone('leading', 'good')}${hint}`;
+      return `${tone(handOver === undefined ? 'leading' : 'handing over', 'good')}${hint}`;
     case 'waiting':
       return `standby${place < 2 ? '' : place === 2 ? ', next to lead' : `, place ${place}`}${hint}`;
     case 'refusing':

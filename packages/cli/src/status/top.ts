@@ -75,7 +75,13 @@ function redrawn(text: string, { size }: Screen): string {
 
 /** What changes only when something happens. */
 function summaryOf(state: ClusterState): string {
-  const leaders = state.elections.map((each) => `${each.election}: ${leaderText(each)}`);
+  const candidacies = state.electors.flatMap(({ elections }) => elections);
+  const changing = new Set<string>(
+    candidacies.flatMap(({ election, handOver }) => (handOver ? election : [])),
+  );
+  const leaders = state.elections.map((each) => {
+    return `${each.election}: ${leaderText(each)}${changing.has(each.election) ? ' (handing over)' : ''}`;
+  });
   const problems = problemsOf(state).map(({ problem }) => problem);
   return `${leaders.join(', ')}; ${problems.length === 0 ? 'all is well' : problems.join('; ')}`;
 }

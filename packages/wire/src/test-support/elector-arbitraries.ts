@@ -63,6 +63,13 @@ const electionStatus = plain({
   job: optional(job),
   candidates: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   checksPortOnly: fc.boolean(),
+  handOver: optional(
+    plain({
+      step: fc.constantFrom('finishing', 'stopping'),
+      waitingFor: printable(limits.detailBytesMax),
+      leftMs: measure(Number.MAX_SAFE_INTEGER),
+    }),
+  ),
 });
 
 export const statusResponse = plain({

@@ -15,6 +15,7 @@ import { MemberError } from '@herald/member';
 import type { MemberObserver } from '@herald/member';
 import { aborted, defineCommand, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
+import { processLimits } from '@herald/program/embedding';
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
 import { defaults } from '../config.ts';
@@ -35,6 +36,7 @@ import type { campaignOptions, CampaignCommandOptions } from './elector-options.
 import { etcdAccess, etcdPathsOf } from './etcd-files.ts';
 import { createMeter, exposeCandidacies, exposeHistory, exposeJobs } from './metrics.ts';
 import { createHealthCheck } from './service-check.ts';
+import { delayHandOvers, stopTimeoutMsFor } from './stop-delay.ts';
 
 export const electorCommand = defineCommand({
   name: 'elector',
@@ -47,12 +49,27 @@ export const electorCommand = defineCommand({
     '  --etcd https://10.0.0.9:2379 --advertise 10.0.0.1:7400 --join 10.0.0.2:7400',
   ],
   service: { log: 'stdout', level: 'info' },
+  shutdownTimeoutMs: ({ stopDelayMs }) => stopDelayMs + processLimits.shutdownTimeoutMs,
   check: (options) => checkCampaignOptions(options, options.elections),
   run: async (context) => {
-    const { check, elections, lastWill } = context.options;
+    const { check, elections, lastWill, stopDelayMs } = context.options;
     const health = createHealthCheck(check, elections);
     const checksPortOnly = check === 'tcp';
-    const elector = await serveElector(context, { elections, lastWill, health, checksPortOnly });
+    const stopTimeoutMs = stopTimeoutMsFor(stopDelayMs);
+    const elector = await serveElector(context, {
+      elections,
+      lastWill,
+      health,
+      checksPortOnly,
+      stopTimeoutMs,
+    });
+    if (stopDelayMs > 0)
+      for (const each of elector.elections) void delayHandOvers(each, stopDelayMs);
+    // Without a last will, nobody else would give the lease back.
+    context.onSecondSignal(() => {
+      elector.hurry();
+      return elector.close();
+    });
     await aborted(context.signal);
     await elector.leave();
   },

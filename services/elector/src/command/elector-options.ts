@@ -132,6 +132,16 @@ export const electorOptions = defineOptions({
     group: commonOptionsHeading,
   },
   ...campaignOptions,
+  stopDelayMs: {
+    flag: '--stop-delay <duration>',
+    env: 'HERALD_STOP_DELAY',
+    schema: durationMs({ minMs: 0, maxMs: electorLimits.stopDelayMsMax }),
+    default: '0s',
+    description:
+      'Time for the service to end its work in a planned change of leader: /leader answers 503 for this long before a ' +
+      'successor leads',
+    group: 'Election',
+  },
   lastWill: {
     flag: '--last-will',
     env: 'HERALD_LAST_WILL',

@@ -50,8 +50,8 @@ export function exposeCandidacies(registry: Registry, candidacies: readonly Cand
       },
     });
   };
-  show('leading', '1 while this elector leads, by its own deadline', (each) =>
-    Number(each.isLeader()),
+  show('leading', '1 while this elector leads or hands over, by its own deadline', (each) =>
+    Number(each.term !== undefined),
   );
   show('waiting', '1 while this elector is on standby', (each) => Number(each.state === 'waiting'));
   show('paused', '1 while this elector is paused by an operator', (each) =>

@@ -61,7 +61,7 @@ export function addLeaderRoute(routes: HttpRoutes, elector: AskedElector): void 
       ...invalidRequest,
       404: { description: 'It takes no part in this election' },
       503: {
-        description: 'It does not lead; known is the leader it knows of',
+        description: 'It does not lead, or is handing over; known is the leader it knows of',
         headers: {
           'retry-after': 'In seconds',
           'herald-handing-over': 'Present while its work in progress may still finish',
@@ -112,6 +112,9 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
   // A proxy must not end connections yet.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
-  const detail = `this elector does not lead ${election}: it is ${state}`;
+  const detail =
+    state === 'leading'
+      ? `this elector is handing ${election} over: nothing new may begin`
+      : `this elector does not lead ${election}: it is ${state}`;
   return sendProblem(reply, 503, 'not-leading', detail, { election, state, ...known });
 }

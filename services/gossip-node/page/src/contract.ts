@@ -26,6 +26,8 @@ export interface ElectionFacts {
   readonly sinceMs: number;
   readonly ageMs: number;
   readonly validForMs: number;
+  /** Present while the leader waits for its work before it hands over. */
+  readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
 }
 
 export interface JobFacts {

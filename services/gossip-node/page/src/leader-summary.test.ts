@@ -35,6 +35,12 @@ describe('P9: the state of an election', () => {
     });
   }
 
+  it('P12: a leader that is handing over is shown with what it waits for, and is well', () => {
+    const handOver = { step: 'finishing', waitingFor: 'a run of the job' } as const;
+    const { tone, detail } = leaderSummary({ ...facts, handOver }, 0, false);
+    assert.deepEqual([tone, detail], ['good', 'is handing over, and waits for a run of the job']);
+  });
+
   it('counts down the rest of the lease', () => {
     const { leaseLeft, leaseText, detail } = leaderSummary(facts, 1_000, false);
     assert.equal(leaseLeft, 0.5);

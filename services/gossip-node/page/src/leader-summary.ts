@@ -24,7 +24,7 @@ export function leaderSummary(
   sinceUpdateMs: number,
   isLost: boolean,
 ): LeaderSummary {
-  const { status, leader, unknownHolder } = facts;
+  const { status, handOver, leader, unknownHolder } = facts;
   const ageMs = facts.ageMs + sinceUpdateMs;
   const lastedMs = facts.sinceMs + sinceUpdateMs;
   const validForMs = Math.max(0, facts.validForMs - sinceUpdateMs);
@@ -48,7 +48,10 @@ export function leaderSummary(
   return {
     tone: 'good',
     headline: leader.id,
-    detail: `has led for ${formatSpan(lastedMs)}`,
+    detail:
+      handOver === undefined
+        ? `has led for ${formatSpan(lastedMs)}`
+        : `is handing over, and waits for ${handOver.waitingFor}`,
     leaseLeft: validForMs / (ageMs + validForMs),
     leaseText: `${(validForMs / 1_000).toFixed(1)} s left`,
   };

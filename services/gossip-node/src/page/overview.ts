@@ -10,7 +10,7 @@ import type { ServerEvent } from '@herald/program/http';
 import type { MemberInfo } from '@herald/wire';
 import { knownLeaderIn } from '../http/index.ts';
 import type { LeaderSource } from '../http/index.ts';
-import type { JobBoard } from './job-board.ts';
+import type { ElectorReports } from './elector-reports.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Interval of updates. It grows if updates would take more than this share of a core. */
@@ -31,14 +31,14 @@ export interface OverviewSource extends LeaderSource, Pick<AnsweringMember, 'mem
 export class Overview {
   readonly #member: OverviewSource;
   readonly #timeline: Timeline;
-  readonly #jobs: JobBoard | undefined;
+  readonly #reports: ElectorReports | undefined;
   #parts: readonly OverviewPart[] = [];
   #nextUpdateMs = 0;
 
-  constructor(member: OverviewSource, timeline: Timeline, jobs?: JobBoard) {
+  constructor(member: OverviewSource, timeline: Timeline, reports?: ElectorReports) {
     this.#member = member;
     this.#timeline = timeline;
-    this.#jobs = jobs;
+    this.#reports = reports;
   }
 
   parts(): readonly OverviewPart[] {
@@ -46,8 +46,8 @@ export class Overview {
     if (startMs < this.#nextUpdateMs) return this.#parts;
     const members = this.#member.members().members.map(memberFacts);
     const timeline = this.#timeline.events(this.#member.nowMs());
-    this.#jobs?.refresh(startMs);
-    const jobs = this.#jobs?.jobs ?? [];
+    this.#reports?.refresh(startMs);
+    const jobs = this.#reports?.jobs ?? [];
     this.#parts = [
       this.#elections(),
       { event: 'jobs', data: jobs, key: JSON.stringify(jobs) },
@@ -66,13 +66,17 @@ export class Overview {
       .elections()
       .flatMap((election) => knownLeaderIn(this.#member.answer(election)) ?? []);
     const data = known.map((each) => {
-      const sinceMs = this.#timeline.sinceMs(each.record.election) ?? nowMs;
-      return { ...leaderReply(each), sinceMs: Math.max(0, Math.round(nowMs - sinceMs)) };
+      const { election, version } = each.record;
+      const sinceMs = Math.max(0, Math.round(nowMs - (this.#timeline.sinceMs(election) ?? nowMs)));
+      const handOver =
+        each.status === 'current' ? this.#reports?.handOverOf(election, version.epoch) : undefined;
+      return { ...leaderReply(each), sinceMs, handOver };
     });
     const key = known.map(({ record, status }) =>
       [record.election, formatVersion(record.version), status].join(' '),
     );
-    return { event: 'elections', data, key: key.join() };
+    const handOvers = JSON.stringify(data.map(({ handOver }) => handOver));
+    return { event: 'elections', data, key: key.join() + handOvers };
   }
 }
 

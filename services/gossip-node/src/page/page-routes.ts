@@ -6,8 +6,8 @@ import { heraldVersion } from '@herald/program';
 import type { EventStreams, HttpRoutes, ServerEvent } from '@herald/program/http';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
-import { JobBoard } from './job-board.ts';
-import type { AskElector } from './job-board.ts';
+import { ElectorReports } from './elector-reports.ts';
+import type { AskElector } from './elector-reports.ts';
 import { updateEveryMs, Overview } from './overview.ts';
 import type { OverviewSource } from './overview.ts';
 import { addPageFiles } from './page-files.ts';
@@ -35,8 +35,8 @@ export function addPageRoutes(
   member: PageMember,
   { askElector, isLab, streams }: PageOptions,
 ): void {
-  const jobs = askElector && new JobBoard(member, askElector);
-  const overview = new Overview(member, observe(member), jobs);
+  const reports = askElector && new ElectorReports(member, askElector);
+  const overview = new Overview(member, observe(member), reports);
   const { cluster, nodeId } = member;
   const node = { cluster, nodeId, version: heraldVersion, lab: isLab };
   addPageFiles(routes);

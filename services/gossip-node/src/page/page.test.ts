@@ -16,7 +16,7 @@ import type { JobInfo } from '@herald/wire';
 import { createGossipNode } from '../gossip-node.ts';
 import type { GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
-import type { AskElector } from './job-board.ts';
+import type { AskElector } from './elector-reports.ts';
 import { addPageFiles } from './page-files.ts';
 
 const listen = { host: '127.0.0.1', port: 0 };
@@ -49,6 +49,7 @@ interface Overview {
     readonly version: { readonly epoch: string };
     readonly leader: { readonly id: string };
     readonly sinceMs: number;
+    readonly handOver?: object;
   }[];
   members?: readonly { readonly id: string; readonly standing: string; readonly linked: boolean }[];
   jobs?: readonly { readonly election: string; readonly last?: { readonly result: string } }[];
@@ -135,6 +136,28 @@ test('has the jobs of leading electors, each of which is asked seldom', async ()
   ]);
   await readUntil(server.url, (seen) => (seen.jobs?.length ?? 0) > 0);
   assert.deepEqual(asked, ['10.0.0.1:7400'], 'all readers share its answer');
+});
+
+test('P12: has the hand-over of a leader, but not for its successor', async () => {
+  await using node = await startNode('n1');
+  const shown = { step: 'stopping', waitingFor: 'a guarded call' } as const;
+  const askElector: AskElector = () => {
+    const election = parseElectionName('payments');
+    const standing = { state: 'leading', epoch: 17n, leadingForMs: 1, ledForMs: 1 } as const;
+    const [best, handOver] = [node.member.answer(election), { ...shown, leftMs: 1 }];
+    const elections = [{ ...standing, election, handOver, best, place: 1, trouble: '' }];
+    return Promise.resolve({ electorId: parseNodeId('a'), elections });
+  };
+  await using server = await serve((routes) => addNodeRoutes(routes, node.member, { askElector }));
+  const record = leader('a', 17n, 60_000);
+  assert.ok(record.kind === 'leader');
+  const electorAddress = parseAddress('10.0.0.1:7400');
+  node.member.publish({ ...record, leader: { ...record.leader, electorAddress } });
+  const during = await readUntil(server.url, (seen) => seen.elections?.[0]?.handOver !== undefined);
+  assert.deepEqual(during.elections?.[0]?.handOver, shown);
+  node.member.publish(leader('b', 18n, 60_000));
+  const later = await readUntil(server.url, (seen) => seen.elections?.[0]?.leader?.id === 'b');
+  assert.equal(later.elections?.[0]?.handOver, undefined);
 });
 
 /** `fetch` undoes encodings by itself. */

@@ -1,10 +1,10 @@
 /**
- * Jobs for the page. Gossip does not carry them, so the electors that lead are asked, but only while somebody has the
+ * Jobs and hand-overs for the page. Gossip does not carry them, so the electors that lead are asked, but only while somebody has the
  * page open. The cost for electors does not depend on the number of readers.
  */
 import type { Address } from '@herald/core';
 import { ElectorClient, insecureChannel } from '@herald/wire';
-import type { JobInfo, JobRun, StatusResponse, TlsKeeper } from '@herald/wire';
+import type { HandOver, JobInfo, JobRun, StatusResponse, TlsKeeper } from '@herald/wire';
 import type { LeaderSource } from '../http/index.ts';
 
 /** Asks an elector for the status of all its elections. */
@@ -16,6 +16,8 @@ export interface JobFacts {
   readonly nextDueMs?: number | undefined;
   readonly last?: Pick<JobRun, 'dueMs' | 'electorId' | 'result'> | undefined;
 }
+
+export type HandOverFacts = Pick<HandOver, 'step' | 'waitingFor'>;
 
 /** How often an elector is asked, and how many are asked at a time. */
 const askEveryMs = 10_000;
@@ -41,11 +43,15 @@ export function createAskElector(tls: TlsKeeper | undefined): AskElector {
     });
 }
 
-export class JobBoard {
+export class ElectorReports {
   readonly #member: LeaderSource;
   readonly #ask: AskElector;
   readonly #lastAskedMs = new Map<Address, number>();
   readonly #jobs = new Map<string, JobFacts>();
+  readonly #handOvers = new Map<
+    string,
+    { readonly epoch: bigint; readonly facts: HandOverFacts }
+  >();
 
   constructor(member: LeaderSource, ask: AskElector) {
     this.#member = member;
@@ -55,6 +61,12 @@ export class JobBoard {
   /** The last known jobs, ordered by election. */
   get jobs(): readonly JobFacts[] {
     return [...this.#jobs.values()].sort((a, b) => (a.election < b.election ? -1 : 1));
+  }
+
+  /** What this leadership was last known to wait for before it hands over. */
+  handOverOf(election: string, epoch: bigint): HandOverFacts | undefined {
+    const known = this.#handOvers.get(election);
+    return known?.epoch === epoch ? known.facts : undefined;
   }
 
   /** Asks the electors whose last answer is oldest. Their answers appear later. */
@@ -86,10 +98,16 @@ export class JobBoard {
   }
 
   #update({ elections }: StatusResponse): void {
-    for (const { election, job, state } of elections) {
+    for (const { election, epoch, handOver, job, state } of elections) {
       if (state !== 'leading') continue;
       if (job === undefined) this.#jobs.delete(election);
       else this.#jobs.set(election, factsOf(election, job));
+      if (handOver === undefined) {
+        this.#handOvers.delete(election);
+      } else {
+        const { step, waitingFor } = handOver;
+        this.#handOvers.set(election, { epoch, facts: { step, waitingFor } });
+      }
     }
   }
 }

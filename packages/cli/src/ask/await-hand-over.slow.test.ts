@@ -1,0 +1,145 @@
+/** What operators see of a real leader that finishes its work before it hands over. */
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { after, before, describe, test } from 'node:test';
+import { createElector } from '@herald/elector';
+import type { Elector } from '@herald/elector';
+import { exitCodes } from '@herald/program';
+import { ProgramHere, runHere } from '@herald/program/testing';
+import { eventually, patienceMs, startEtcd, startHerald } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import { createProgram } from '../program.ts';
+
+describe('P12: a leader that hands over', { concurrency: 2 }, () => {
+  let etcd: EtcdServer;
+  before(async () => {
+    etcd = await startEtcd();
+  });
+  after(() => etcd[Symbol.asyncDispose]());
+
+  /** `one` leads, and is busy with a loop or a run until `finish`. `two` is on standby. */
+  async function startBusy(cluster: string, kind: 'loop' | 'run') {
+    const start = (id: string, join: string[]): Promise<Elector> =>
+      createElector({
+        ...{ id, cluster, join, insecure: true, listen: '127.0.0.1:0', elections: ['payments'] },
+        ...{ ttlSeconds: 60, stopTimeoutMs: 600_000, handleSignals: false },
+        etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
+      });
+    const one = await start('one', []);
+    const payments = one.election('payments');
+    const events = new EventEmitter();
+    const [begun, finished] = [once(events, 'begun'), once(events, 'finished')];
+    const work = (): Promise<unknown> => (events.emit('begun'), finished);
+    const loop = async (): Promise<void> => {
+      for await (const { isLeader } of payments.leadership()) if (isLeader()) await work();
+    };
+    if (kind === 'loop') void loop();
+    else payments.schedule('0 3 1 6 *', work, { since: new Date(0) });
+    await begun;
+    const two = await start('two', [one.address]);
+    await eventually('two is on standby', () => payments.line.length === 2);
+    const argv = (words: string): string[] => [
+      ...words.split(' '),
+      '--insecure',
+      '--join',
+      one.address,
+    ];
+    return {
+      one,
+      two,
+      finish: () => events.emit('finished'),
+      begin: (words: string) => new ProgramHere(createProgram(), argv(words)),
+      run: (words: string) => runHere(createProgram(), argv(words)),
+      [Symbol.asyncDispose]: async () => {
+        events.emit('finished');
+        await Promise.all([one.close(), two.close()]);
+      },
+    };
+  }
+  const stepDown = 'step-down --election payments';
+  const untilWaiting = (command: { readonly stderr: string }): Promise<unknown> =>
+    eventually('it reports the wait', () => command.stderr.includes('waits up to'));
+
+  test('step-down outlasts a shorter --timeout, and keeps its output clean', async () => {
+    await using scene = await startBusy('patient', 'loop');
+    await using patient = scene.begin(`${stepDown} --json`);
+    await untilWaiting(patient);
+    const impatient = await scene.run(`${stepDown} --timeout 6s`);
+    assert.equal(impatient.exit, exitCodes.unavailable);
+    assert.match(impatient.stderr, /the hand-over goes on[^]*within 6000 ms/);
+    scene.finish();
+    assert.equal(await patient.ended(), exitCodes.ok);
+    assert.equal((JSON.parse(patient.stdout) as { steppedDown: boolean }).steppedDown, true);
+    assert.equal(
+      patient.stderr,
+      'herald step-down: the leader of payments begins nothing new, and waits up to 10 min for the body of a leadership() loop',
+    );
+  });
+
+  test('it goes on without the command, and is shown as no problem', async () => {
+    await using scene = await startBusy('shown', 'loop');
+    const command = scene.begin(stepDown);
+    await untilWaiting(command);
+    await command.stop();
+    assert.match(command.stderr, /the hand-over goes on without this command/);
+    const status = await eventually('all is well', async () => {
+      const ended = await scene.run('status --timeout 10s');
+      return ended.exit === exitCodes.ok && ended;
+    });
+    assert.match(status.stdout, /^one +handing over +payments/m);
+    assert.match(status.stdout, /^Note: one is handing over: .* leadership\(\) loop$/m);
+    const { stdout: json } = await scene.run('status --timeout 10s --json');
+    assert.match(json, /"state":"leading".*"handOver":\{"step":"stopping"/);
+    assert.match(json, /"leaseLeftMs":[1-9]/);
+    assert.match((await scene.run('doctor --timeout 10s')).stdout, /ok .*one is handing over/);
+    await using top = scene.begin('top');
+    await eventually('top shows it', () => top.stdout.includes('payments: one (handing over)'));
+    await using verified = scene.begin('leader --election payments --verify --timeout 1m');
+    const unverified = await scene.run('leader --election payments --verify --timeout 1s');
+    assert.equal(unverified.exit, exitCodes.unavailable, unverified.stdout);
+    scene.finish();
+    await verified.ended();
+    assert.match(verified.stdout, /payments is led by two/);
+  });
+
+  test('pause waits for a run, and fails if the elector is resumed meanwhile', async () => {
+    await using scene = await startBusy('paused', 'run');
+    await using withdrawn = scene.begin('pause one');
+    await untilWaiting(withdrawn);
+    assert.match(withdrawn.stderr, /leads as usual, and waits up to 10 min for a run of the job/);
+    await scene.one.resume();
+    assert.equal(await withdrawn.ended(), exitCodes.failed);
+    assert.match(withdrawn.stdout, /was resumed/);
+    await using pause = scene.begin('pause one');
+    await untilWaiting(pause);
+    scene.finish();
+    assert.equal(await pause.ended(), exitCodes.ok);
+    assert.match(pause.stdout, /one is paused/);
+  });
+
+  test('step-down gives up on an elector that hangs during the wait', async () => {
+    await using elector = startHerald([
+      ...[
+        'elector',
+        '--id',
+        'a',
+        '--cluster',
+        'hangs',
+        '--election',
+        'payments',
+        '--stop-delay',
+        '5m',
+      ],
+      ...['--etcd', etcd.endpoint, '--ttl', '60s', '--listen', '127.0.0.1:0'],
+      ...['--http-listen', '127.0.0.1:0'],
+    ]);
+    const { address } = await elector.logged('elector ready');
+    await elector.logged('HTTP server ready');
+    const words = [...stepDown.split(' '), '--insecure', '--join', String(address)];
+    await using command = new ProgramHere(createProgram(), words);
+    await untilWaiting(command);
+    elector.pause();
+    assert.equal(await command.ended(), exitCodes.unavailable);
+    assert.match(command.stderr, /did not answer within 5000 ms/);
+  });
+});

@@ -1,0 +1,102 @@
+/**
+ * Waits for the answer to `step-down` or `pause`. The leader finishes its work first, which can take hours, so no fixed time
+ * limit fits. The leader is asked what it waits for, and the limit counts from the last such report.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { HeraldClientError } from '@herald/client';
+import type { Operator } from '@herald/client';
+import type { ElectionStatus, HandOver } from '@herald/wire';
+import { formatSpan, listNames } from '../output.ts';
+
+const askEveryMs = 250;
+/** The longest that a call can wait, and that a run can be given. */
+const orderMsMax = 86_400_000;
+
+export interface HandOverWait {
+  readonly operator: Pick<Operator, 'status'>;
+  /** `host:port`, for messages. */
+  readonly elector: string;
+  /** Default: all elections of the elector. */
+  readonly election?: string;
+  /** Limit of the whole wait, if the user gave one. */
+  readonly timeoutMs: number | undefined;
+  /** Otherwise: how long the elector may neither answer nor report a hand-over. */
+  readonly silenceMs: number;
+  readonly signal: AbortSignal;
+  /** Takes a line for people. */
+  readonly report: (line: string) => void;
+}
+
+type Order<Answer> = (call: { signal: AbortSignal; timeoutMs: number }) => Promise<Answer>;
+
+/** @throws HeraldClientError */
+export async function awaitHandOver<Answer>(
+  order: Order<Answer>,
+  wait: HandOverWait,
+): Promise<Answer> {
+  const { elector, report, signal, silenceMs, timeoutMs } = wait;
+  const over = new AbortController();
+  const silence = timeoutMs === undefined ? setTimeout(() => over.abort(), silenceMs) : undefined;
+  const either = AbortSignal.any([signal, over.signal]);
+  const seen = { lines: new Set<string>() };
+  const watching = (async () => {
+    for await (const waits of waitsOf(wait, either)) {
+      silence?.refresh();
+      for (const [key, line] of waits) if (!seen.lines.has(key)) report(line);
+      seen.lines = new Set(waits.keys());
+    }
+  })();
+  try {
+    return await order({ signal: either, timeoutMs: timeoutMs ?? orderMsMax });
+  } catch (error) {
+    const isLate = error instanceof HeraldClientError && error.code === 'DEADLINE_EXCEEDED';
+    if (seen.lines.size > 0 && (signal.aborted || isLate)) {
+      report('the hand-over goes on without this command: "herald status" shows it');
+    } else if (signal.aborted) {
+      report('the order is not withdrawn: "herald status" shows whether it was carried out');
+    }
+    if (!over.signal.aborted) throw error;
+    const message = `the elector at ${elector} did not answer within ${silenceMs} ms`;
+    throw new HeraldClientError('DEADLINE_EXCEEDED', message, { cause: error });
+  } finally {
+    over.abort();
+    await watching;
+    clearTimeout(silence);
+  }
+}
+
+/** Each report of a hand-over, as lines by what they wait for. Ends when `signal` aborts. */
+async function* waitsOf(
+  { election, operator, silenceMs }: HandOverWait,
+  signal: AbortSignal,
+): AsyncGenerator<ReadonlyMap<string, string>> {
+  const question = { signal, timeoutMs: silenceMs, ...(election !== undefined && { election }) };
+  while (await sleep(askEveryMs, true, { signal }).catch(() => false)) {
+    // If the elector is gone, the order fails too, and says why.
+    const status = await operator.status(question).catch(() => undefined);
+    const waits = describeWaits(status?.elections ?? []);
+    if (waits.size > 0) yield waits;
+  }
+}
+
+/** One line for all elections that wait for the same. The keys leave out the time, which changes with each report. */
+export function describeWaits(
+  elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
+): ReadonlyMap<string, string> {
+  const alike = new Map<string, { readonly names: string[]; readonly handOver: HandOver }>();
+  for (const { election, handOver } of elections) {
+    if (handOver === undefined) continue;
+    const key = `${handOver.step} ${handOver.waitingFor}`;
+    const known = alike.get(key);
+    if (known === undefined) alike.set(key, { names: [election], handOver });
+    else known.names.push(election);
+  }
+  return new Map(
+    Array.from(alike, ([key, { names, handOver }]) => {
+      const { leftMs, step, waitingFor } = handOver;
+      const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
+      const waits = `waits up to ${formatSpan(leftMs)} for ${waitingFor}`;
+      return [key, `the leader of ${listNames(names)} ${meanwhile}, and ${waits}`];
+    }),
+  );
+}

@@ -1,0 +1,79 @@
+/**
+ * A leader with one piece of work, which ends on SIGUSR2. Nothing but its elector keeps it alive. The arguments after etcd and
+ * the cluster name the parts of the program, in the order in which they are set up.
+ */
+import { once } from 'node:events';
+import { writeSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { createElector } from '../create-elector.ts';
+import type { Elector } from '../elector.ts';
+import type * as CloseOnSignal from '../close-on-signal.ts';
+
+type OnExit = (hook: () => void) => void;
+
+const [etcd = '', cluster = '', ...names] = process.argv.slice(2);
+const say = (msg: string): void => void writeSync(1, `${JSON.stringify({ msg })}\n`);
+// Testcontainers brings both major versions of signal-exit. Only version 3 is a function, and only 4 has `onExit`.
+const require = createRequire(import.meta.url);
+const requireOfLockfile = createRequire(require.resolve('proper-lockfile'));
+
+const start = (): Promise<Elector> =>
+  createElector({
+    etcd,
+    cluster,
+    elections: ['payments'],
+    insecure: true,
+    listen: '127.0.0.1:0',
+    ttlSeconds: 60,
+    stopTimeoutMs: 600_000,
+  });
+
+async function work(leader: Elector): Promise<void> {
+  for await (const { signal } of leader.election('payments').leadership()) {
+    signal.addEventListener('abort', () => say('told'));
+    const ended = once(process, 'SIGUSR2');
+    say('works');
+    await ended;
+    say('worked');
+  }
+}
+
+let elector: Elector | undefined;
+const parts: Readonly<Record<string, () => unknown>> = {
+  elector: async () => (elector = await start()),
+  'signal-exit-3': () => (requireOfLockfile('signal-exit') as OnExit)(() => say('hook')),
+  'signal-exit-4': () => (require('signal-exit') as { onExit: OnExit }).onExit(() => say('hook')),
+  'last-listener': () =>
+    process.on('SIGTERM', function ifAlone() {
+      if (process.listenerCount('SIGTERM') > 1) return;
+      say('hook');
+      process.off('SIGTERM', ifAlone).kill(process.pid, 'SIGTERM');
+    }),
+  // Another copy of the module, with an elector that closes long before the leader does.
+  'second-copy': async () => {
+    const url = new URL('../close-on-signal.js?copy', import.meta.url).href;
+    const copy = (await import(url)) as typeof CloseOnSignal;
+    const release = copy.closeOnSignal({
+      stop: () => Promise.resolve().then(release),
+      hurry: () => undefined,
+    });
+  },
+  closes: () =>
+    process.on('SIGTERM', () => {
+      say('handler');
+      void elector?.close();
+    }),
+  exits: () =>
+    process.once('SIGTERM', () => {
+      say('handler');
+      void elector?.close().then(() => setTimeout(() => process.exit(7), 100));
+    }),
+  'sends-again': () =>
+    process.once('SIGTERM', () => {
+      say('handler');
+      process.kill(process.pid, 'SIGTERM');
+    }),
+};
+
+for (const name of names) await parts[name]?.();
+if (elector !== undefined) void work(elector);
