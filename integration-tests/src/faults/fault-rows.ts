@@ -1,5 +1,6 @@
 /** The rows of the fault matrix, in the order of the table. */
 import type { FaultRow } from './fault-row.ts';
+import { deploymentRow } from './rows/deployment.ts';
 import { etcdRows } from './rows/etcd.ts';
 import { leaderRows } from './rows/leader.ts';
 import { surroundingRows } from './rows/surroundings.ts';
@@ -9,5 +10,6 @@ export const faultRows: readonly FaultRow[] = [
   ...leaderRows,
   ...etcdRows,
   ...tierRows,
+  deploymentRow,
   ...surroundingRows,
 ];

@@ -62,7 +62,9 @@ export interface Recovery {
 }
 
 /** How one elector differs from the others. */
-export type ElectorTraits = Partial<Pick<ElectorPlan, 'check' | 'lastWill' | 'ttlSeconds'>>;
+export type ElectorTraits = Partial<
+  Pick<ElectorPlan, 'check' | 'lastWill' | 'pieceMs' | 'ttlSeconds'>
+>;
 
 interface NodePorts {
   readonly host: string;

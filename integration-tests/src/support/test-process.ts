@@ -6,6 +6,7 @@ import type {
   ClientPlan,
   ElectorPlan,
   NodeProcessPlan,
+  Piece,
   Report,
   SeenLeadership,
   WatchAnswer,
@@ -22,6 +23,8 @@ interface Plans {
 
 export class TestProcess extends Worker<ProcessOrders> {
   readonly awakenings: Awakening[] = [];
+  /** Of its loop, by the time at which they began. */
+  readonly pieces = new Map<number, Piece>();
   /** What its watch was told last. */
   lastAnswer: WatchAnswer | undefined;
   /** Of the last will of an elector. */
@@ -75,6 +78,7 @@ export class TestProcess extends Worker<ProcessOrders> {
   #take(report: Report): void {
     if (report.kind === 'awoke') this.awakenings.push(report.awakening);
     else if (report.kind === 'answer') this.lastAnswer = report.answer;
+    else if (report.kind === 'worked') this.pieces.set(report.piece.beganMs, report.piece);
     else if (report.kind === 'guarded') this.guardianPid = report.guardianPid;
     else if (report.kind === 'led') {
       const { election, lineage, epoch } = report.seen;

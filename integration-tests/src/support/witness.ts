@@ -110,6 +110,11 @@ export class Witness {
     return [...findBrokenLeaderships(leaderships), ...this.#judge.broken];
   }
 
+  /** Since the row began. */
+  get failures(): readonly FailedCall[] {
+    return this.#failures;
+  }
+
   /** Acknowledged since the row began. */
   get writes(): number {
     return this.#writes.length;
