@@ -68,8 +68,8 @@ export const mutations = [
       [
         'P8.2',
         'a refused upload reaches its handler',
-        'if (requestStream ? begins() : !refused()) next(metadata);',
-        'if (requestStream ? begins() || true : !refused()) next(metadata);',
+        'if (requestStream ? begins() : passes(door.check(caller))) next(metadata);',
+        'if (requestStream ? begins() || true : passes(door.check(caller))) next(metadata);',
       ],
       [
         'P8.2',
@@ -81,7 +81,68 @@ export const mutations = [
         'P8.2',
         'a stream that ran ends with NOT_LEADER',
         '{ code: status.ABORTED, details }',
-        'notLeaderStatus({ election })',
+        'notLeaderStatus({ election: door.election })',
+      ],
+    ],
+  ),
+  editsOf(
+    'guard/guarded-call.ts',
+    ['guard/hand-over'],
+    [
+      [
+        'P12.3',
+        'a hand-over does not wait for guarded calls',
+        'if (term !== undefined) this.#awaited',
+        'if (false) this.#awaited',
+      ],
+      [
+        'P12.3',
+        'a call ends before its answer has left',
+        '!this.#isClosed || this.#awaited',
+        '!(this.#isClosed || this.#isAnswered) || this.#awaited',
+      ],
+      [
+        'P12.3',
+        'a call ends when its caller is gone',
+        'else term.abandon(work);',
+        'else work.end();',
+      ],
+      ['P12.2', 'a hand-over waits for streams', 'this.#awaited?.work.end();', ''],
+    ],
+  ),
+  editsOf(
+    'guard/leader-guard.ts',
+    ['guard/hand-over'],
+    [
+      [
+        'P12.3',
+        'the signal of handlers aborts while calls are waited for',
+        '? term.held :',
+        '? term.open :',
+      ],
+    ],
+  ),
+  editsOf(
+    'linger.ts',
+    ['linger'],
+    [
+      [
+        'P12.4',
+        'a former leader exits before its successor is known',
+        '!ended.every(isSucceeded)',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/work'],
+    [
+      [
+        'P12.3',
+        'the news of a successor aborts a call that is being answered',
+        'if (idempotent) abort();',
+        'if (true) abort();',
       ],
     ],
   ),

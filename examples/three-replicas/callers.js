@@ -10,10 +10,10 @@ const herald = createClient({
 
 function pay(payment) {
   return herald.withLeader(
-    async ({ address }, { signal }) => {
+    async ({ address }, { headers, signal }) => {
       const url = `http://${address}/payments/${payment}`;
-      const response = await fetch(url, { method: 'PUT', signal });
-      if (response.status === 421) throw new NotLeaderError(); // go on to the leader
+      const response = await fetch(url, { method: 'PUT', headers, signal });
+      NotLeaderError.throwIfRefused(response); // go on to the leader
       return response.text();
     },
     { idempotent: true, timeoutMs: 8_000 }, // may be repeated; a leader whose machine is gone is replaced in 3 to 5 s

@@ -1,7 +1,7 @@
 // One of three replicas of a small service. Only the one that leads takes payments.
 //   node replica.js 1        and the same with 2 and 3
 import { createServer } from 'node:http';
-import { createElector } from 'herald';
+import { createElector, leaderGuard } from 'herald';
 
 const number = Number(process.argv[2] ?? 1);
 const id = `replica-${number}`;
@@ -16,15 +16,14 @@ const elector = await createElector({
   insecure: true, // for a trial on one machine
 });
 const payments = elector.election('payments');
+const guard = leaderGuard(elector, 'payments');
+const guarded = guard.middleware(); // refuses with 421 unless it leads, and a hand-over waits for its calls
 
 createServer((request, response) => {
-  const leadership = payments.currentLeadership();
-  if (leadership === undefined) {
-    response.writeHead(421).end('I do not lead.\n'); // nothing was done: the caller goes on to the leader
-    return;
-  }
-  // Your database goes here. Write leadership.token with the payment: see docs/FENCING.md.
-  response.end(`${request.url} taken by ${id}, epoch ${leadership.epoch}\n`);
+  guarded(request, response, () => {
+    // Your database goes here. Write the leadership's token with the payment: see docs/FENCING.md.
+    response.end(`${request.url} taken by ${id}, epoch ${guard.leadership()?.epoch}\n`);
+  });
 }).listen(port, '127.0.0.1');
 
 console.log(`${id} stands in line`);

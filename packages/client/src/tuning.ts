@@ -60,6 +60,12 @@ export const clientLimits = {
   channelsMax: 64,
 } as const;
 
+/**
+ * How long work that cannot be repeated goes on after its leader was replaced. News of a successor can overtake the former
+ * leader's last answer or its refusal, and to abort would fail a call that is about to succeed. Covers one lost packet.
+ */
+export const lastAnswerMs = 500;
+
 export const countTuning = {
   /** A node waits up to 5 s for members that do not answer. */
   attemptTimeoutMs: 6_000,

@@ -8,7 +8,7 @@ import { NotLeaderError } from './work-failure.ts';
 import type { LeaderResult } from './results.ts';
 import { claim, electorOf, failureOf, fixture, vacancy } from './test-support/fixture.ts';
 import type { Fixture } from './test-support/fixture.ts';
-import { clientLimits } from './tuning.ts';
+import { clientLimits, lastAnswerMs } from './tuning.ts';
 import type { WorkContext } from './work.ts';
 
 const seeds = ['a:1', 'b:1', 'c:1'];
@@ -300,9 +300,23 @@ async function overtake(
   call.catch(() => undefined);
   await f.clock.advance(1_000);
   hold(f, successor);
-  await f.clock.advance(100);
+  await f.clock.advance(idempotent ? 100 : 100 + lastAnswerMs);
   return call;
 }
+
+test('P12: an answer or a refusal that arrives after the news of a successor still counts', async () => {
+  for (const isRefused of [false, true]) {
+    await using f = start();
+    const work = async ({ epoch }: LeaderResult, { signal }: WorkContext): Promise<string> => {
+      if (epoch === 9n) return 'done at 9';
+      await new Promise<void>((resolve) => void f.clock.startTimer(1_300, resolve));
+      signal.throwIfAborted();
+      if (isRefused) throw new NotLeaderError();
+      return 'done at 7';
+    };
+    assert.equal(await overtake(f, work, false), isRefused ? 'done at 9' : 'done at 7');
+  }
+});
 
 test('P5: a newer epoch aborts the signal; idempotent work is repeated there, other work ends with ABORTED', async () => {
   const work = async ({ epoch }: LeaderResult, { signal }: WorkContext): Promise<string> =>

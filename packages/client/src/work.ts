@@ -18,13 +18,15 @@ import type { PendingCall } from './call.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { Followed } from './monitor.ts';
 import type { LeaderResult } from './results.ts';
+import { lastAnswerMs } from './tuning.ts';
 import type { WorkFailure } from './work-failure.ts';
 
 /** What the work is given beside the leader. */
 export interface WorkContext {
   /**
-   * Aborts when the leader is replaced or resigns, and when the call ends. Pass it on, because the work is not retried
-   * until it has ended, and its result is discarded after the deadline.
+   * Aborts when the leader is replaced or resigns, and when the call ends. Work that is not idempotent first gets
+   * 500 ms for an answer that is on its way. Pass it on, because the work is not retried until it has ended, and its
+   * result is discarded after the deadline.
    */
   readonly signal: AbortSignal;
   /**
@@ -57,7 +59,7 @@ export async function runAt<T>(
   if (!(await isListed(followed, call, leader))) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
-  using term = new Term(followed, call, known);
+  using term = new Term(followed, call, known, idempotent);
   const end = await run(call, work, leader, term);
   const durationMs = clock.nowMs() - startedAtMs;
   const log = (outcome: AttemptOutcome, detail?: string): void => {
@@ -218,12 +220,12 @@ class Term implements WorkContext, Disposable {
   isOver = false;
   readonly #followed: Followed;
   readonly #known: KnownRecord;
-  readonly #cleanups: readonly (() => void)[];
+  readonly #cleanups: (() => void)[];
   #controller: AbortController | undefined;
   #reason: unknown;
 
-  constructor(followed: Followed, call: PendingCall, known: KnownRecord) {
-    const { belief, name } = followed;
+  constructor(followed: Followed, call: PendingCall, known: KnownRecord, idempotent: boolean) {
+    const { belief, name, parts } = followed;
     const { epoch, lineage } = known.sealed.record.version;
     this.attempt = ++call.work.runs;
     this.#followed = followed;
@@ -238,7 +240,9 @@ class Term implements WorkContext, Disposable {
         this.isOver = true;
         const newer = `was overtaken by epoch ${String(newest.version.epoch)}`;
         const message = `the leader of ${name} ${isSame ? 'has resigned' : newer}`;
-        this.#abort(new HeraldClientError('ABORTED', message));
+        const abort = (): void => this.#abort(new HeraldClientError('ABORTED', message));
+        if (idempotent) abort();
+        else this.#cleanups.push(parts.clock.startTimer(lastAnswerMs, abort));
       }),
       call.onEnd(() => {
         const { callerSignal, endReason } = call;

@@ -5,9 +5,12 @@ import type { Member } from '@herald/member';
 import { planned, mannerOf } from './candidacy.ts';
 import type { Candidacy, GracefulOptions, Manner } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
+import { processClock } from './clock.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
+import { linger } from './linger.ts';
+import type { FormerLeadership } from './linger.ts';
 import type { ElectorServices } from './service.ts';
 
 export interface CloseOptions extends GracefulOptions {
@@ -22,6 +25,9 @@ export class Elector implements AsyncDisposable {
   readonly #runtime: ElectorRuntime;
   readonly #services: ElectorServices;
   readonly #onClosed: () => void;
+  readonly #hurry = new AbortController();
+  /** Leaderships that a signal ends, and that a standby will take over. */
+  #handedOver: readonly FormerLeadership[] = [];
   #closing: Promise<void> | undefined;
 
   /** Use `createElector`. */
@@ -122,11 +128,17 @@ export class Elector implements AsyncDisposable {
 
   /** @internal `close` as a planned change, for a signal. */
   stop(): Promise<void> {
+    if (this.#closing === undefined) {
+      this.#handedOver = this.elections
+        .filter(({ line, term }) => term !== undefined && line.length > 1)
+        .map(({ election, epoch }) => ({ election, epoch }));
+    }
     return this.#close(planned);
   }
 
   /** @internal Ends the waits of planned changes, for a second signal. */
   hurry(): void {
+    this.#hurry.abort();
     this.#runtime.hurry();
   }
 
@@ -144,6 +156,8 @@ export class Elector implements AsyncDisposable {
   async #shutDown(manner: Manner, timeoutMs?: number): Promise<void> {
     this.#services.stop();
     await this.#runtime.close(timeoutMs, manner);
+    const surroundings = { clock: processClock, gossip: this.member };
+    await linger(this.#handedOver, surroundings, this.#hurry.signal);
     await this.member.close();
     this.#onClosed();
   }

@@ -205,6 +205,8 @@ export class StubCall implements LowerCall {
     try {
       await election.withLeader(work, {
         allowExpired: this.#settings.allowExpired,
+        // The work fails only by refusals, and needs its signal at once.
+        idempotent: true,
         signal: searching.signal,
         timeoutMs: hasDeadline ? Math.max(1, leftMs) : defaults.timeoutMs,
       });

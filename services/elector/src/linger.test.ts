@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseElectionName, parseNodeId } from '@herald/core';
+import { Clock, processClock } from './clock.ts';
+import { linger, newsMs, successorWaitMs } from './linger.ts';
+import { MemoryGossip } from './testing/memory-gossip.ts';
+
+const election = parseElectionName('payments');
+const id = parseNodeId('b');
+
+/** Jumps to its next timer whenever nothing else is left to do. */
+class JumpingClock extends Clock {
+  #atMs = 0;
+  readonly #timers = new Set<{ readonly dueMs: number; readonly then: () => void }>();
+  nowMs = () => this.#atMs;
+  dayMs = () => this.#atMs;
+
+  after(delayMs: number, then: () => void): () => void {
+    const timer = { dueMs: this.#atMs + delayMs, then };
+    this.#timers.add(timer);
+    return () => this.#timers.delete(timer);
+  }
+
+  /** @returns when `promise` resolved */
+  async runUntil(promise: Promise<void>): Promise<number> {
+    const done = promise.then(() => true);
+    while (!(await Promise.race([done, processClock.sleep(0)]))) {
+      const [next] = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs);
+      assert.ok(next !== undefined, 'it waits for nothing');
+      this.#timers.delete(next);
+      this.#atMs = next.dueMs;
+      next.then();
+    }
+    return this.#atMs;
+  }
+}
+
+function lingerMs({ led = true, successorAtMs = Infinity, hurryAtMs = Infinity }): Promise<number> {
+  const clock = new JumpingClock();
+  const gossip = new MemoryGossip(id);
+  const hurry = new AbortController();
+  const announce = (epoch: bigint): void => {
+    const version = { lineage: 0, epoch, sequence: epoch, renewal: 0 };
+    const leader = { id, address: '10.0.0.2:80', metadata: {} };
+    gossip.publish({ kind: 'leader', election, version, issuer: id, leader, validityMs: 60_000 });
+  };
+  announce(7n);
+  clock.after(successorAtMs, () => announce(9n));
+  clock.after(hurryAtMs, () => hurry.abort());
+  const ended = led ? [{ election, epoch: 7n }] : [];
+  return clock.runUntil(linger(ended, { clock, gossip }, hurry.signal));
+}
+
+test('P12: a former leader stays until callers can have heard of its successor', async () => {
+  assert.equal(await lingerMs({ successorAtMs: 400 }), 400 + newsMs);
+});
+
+test('a successor that does not come delays the exit by a bounded time', async () => {
+  assert.equal(await lingerMs({}), successorWaitMs + newsMs);
+});
+
+test('a standby does not stay, and a second signal ends the stay', async () => {
+  assert.equal(await lingerMs({ led: false }), 0);
+  assert.equal(await lingerMs({ hurryAtMs: 35 }), 35);
+});
