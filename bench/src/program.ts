@@ -4,6 +4,7 @@ import type { ProgramDefinition } from '@herald/program';
 import { changes } from './changes.ts';
 import { client } from './client.ts';
 import { crashes } from './crashes.ts';
+import { deployment } from './deployment/deployment.ts';
 import { elections } from './elections.ts';
 import { members } from './members.ts';
 import { page } from './page.ts';
@@ -17,7 +18,18 @@ export const program: ProgramDefinition = {
   summary: 'Measures Herald on this machine, beside what one would do without it.',
   version: heraldVersion,
   commands: [
-    ...[staleness, storm, members, projection, crashes, elections, changes, client, start],
+    ...[
+      staleness,
+      storm,
+      members,
+      projection,
+      crashes,
+      deployment,
+      elections,
+      changes,
+      client,
+      start,
+    ],
     page,
   ],
 };

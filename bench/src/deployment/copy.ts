@@ -1,0 +1,112 @@
+/**
+ * One copy of the service. While it leads it works in a loop, runs a job, and takes calls. It is written as each library's
+ * manual has it, so only with etcd3 does it handle SIGTERM itself.
+ */
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import type { handleUnaryCall } from '@grpc/grpc-js';
+import { createElector, leaderGuard } from '@herald/elector';
+import { monotonicNowMs } from '@herald/program/clock';
+import { Etcd3 } from 'etcd3';
+import { election, payPath, workMs } from './service.ts';
+import type { CopyOptions, WorkEvent, WorkKind } from './service.ts';
+
+const options = JSON.parse(process.argv[2] ?? '') as CopyOptions;
+const { etcd, id } = options;
+const address = `127.0.0.1:${options.port}`;
+
+async function work(kind: WorkKind, workId: string = randomUUID()): Promise<void> {
+  const report = (is: WorkEvent['is']): void => {
+    const event: WorkEvent = { is, kind, id: workId, atMs: monotonicNowMs() };
+    console.log(JSON.stringify(event));
+  };
+  report('begin');
+  await delay(workMs[kind]);
+  report('end');
+}
+
+function pay(request: IncomingMessage, response: ServerResponse): void {
+  void work('call', request.url?.slice(1)).then(() => response.end('paid'));
+}
+
+async function serveHttp(listener: RequestListener): Promise<void> {
+  await once(createServer(listener).listen(options.port, '127.0.0.1'), 'listening');
+}
+
+async function serveGrpc(server: Server): Promise<void> {
+  const handler: handleUnaryCall<string, string> = ({ request }, answer) => {
+    void work('call', request).then(() => answer(null, 'paid'));
+  };
+  server.register(payPath, handler, (text: string) => Buffer.from(text), String, 'unary');
+  await promisify(server.bindAsync.bind(server))(address, ServerCredentials.createInsecure());
+}
+
+/** A job is due once a minute at most. So that each change meets a run, a minute of the job's clock passes in a second. */
+async function speedUpJobs(): Promise<void> {
+  const inside = (file: string): Promise<unknown> =>
+    import(new URL(file, import.meta.resolve('@herald/elector')).href);
+  const { processClock } = (await inside('clock.js')) as { processClock: { dayMs: () => number } };
+  const { pace } = (await inside('config.js')) as { pace: { dayClockStepMs: number } };
+  pace.dayClockStepMs = 50;
+  processClock.dayMs = () => Math.floor(monotonicNowMs() * 60);
+}
+
+async function withHerald(): Promise<void> {
+  await speedUpJobs();
+  const elector = await createElector({
+    id,
+    etcd,
+    elections: { [election]: address },
+    listen: `127.0.0.1:${options.electorPort}`,
+    insecure: true,
+  });
+  const payments = elector.election(election);
+  const guard = leaderGuard(elector, election);
+  if (options.protocol === 'grpc') {
+    await serveGrpc(new Server({ interceptors: [guard.interceptor()] }));
+  } else {
+    const guarded = guard.middleware({ status: 425 });
+    await serveHttp((request, response) => {
+      if (request.url !== '/leader')
+        return guarded(request, response, () => pay(request, response));
+      // As `herald elector --http-listen` answers.
+      if (payments.isLeader()) response.end();
+      else response.writeHead(503).end(JSON.stringify({ state: payments.state }));
+    });
+  }
+  payments.schedule('* * * * *', ({ due }) => work('run', due.toISOString()), { retry: true });
+  console.log('ready');
+  for await (const { isLeader } of payments.leadership()) {
+    while (isLeader()) await work('piece');
+  }
+}
+
+async function withEtcd3(): Promise<void> {
+  let isLeader = false;
+  await serveHttp((request, response) => {
+    if (isLeader) pay(request, response);
+    else response.writeHead(421).end();
+  });
+  const campaign = new Etcd3({ hosts: etcd }).election(election).campaign(address);
+  process.once('SIGTERM', () => {
+    isLeader = false;
+    void campaign.resign().then(() => process.exit());
+  });
+  const repeat = async (act: () => Promise<unknown>): Promise<void> => {
+    while (isLeader) await act();
+  };
+  campaign.on('elected', () => {
+    isLeader = true;
+    void repeat(() => work('piece'));
+    void repeat(() => Promise.all([work('run'), delay(1_000)]));
+  });
+  await campaign.getCampaignKey();
+  console.log('ready');
+}
+
+await (options.library === 'herald' ? withHerald() : withEtcd3());
