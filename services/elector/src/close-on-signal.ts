@@ -27,7 +27,7 @@ const open = new Set<Closable>();
 let shutdown: Shutdown | undefined;
 
 const sharedKey = Symbol.for('herald.closeOnSignal');
-const shared = process as { [sharedKey]?: typeof register };
+const shared = process as unknown as Record<symbol, typeof register | undefined>;
 
 /**
  * All electors of the process share one listener, even those of another copy of Herald, so that the process ends after the

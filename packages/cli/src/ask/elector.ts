@@ -207,7 +207,8 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
         const fix = `name one elector by its id, as in "herald ${name} elector-2"; "herald members" lists them`;
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
-      const { timeoutMs = silenceMs.pause } = options;
+      // Without --timeout it is undefined for a pause, which the type of the two tables hides.
+      const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
       const { contact } = await findMember(
         id,
         asking,

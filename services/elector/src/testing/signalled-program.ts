@@ -15,7 +15,7 @@ const [etcd = '', cluster = '', ...names] = process.argv.slice(2);
 const say = (msg: string): void => void writeSync(1, `${JSON.stringify({ msg })}\n`);
 // Testcontainers brings both major versions of signal-exit. Only version 3 is a function, and only 4 has `onExit`.
 const require = createRequire(import.meta.url);
-const requireOfLockfile = createRequire(require.resolve('proper-lockfile'));
+const signalExitOf = (user: string): unknown => createRequire(require.resolve(user))('signal-exit');
 
 const start = (): Promise<Elector> =>
   createElector({
@@ -34,15 +34,16 @@ async function work(leader: Elector): Promise<void> {
     const ended = once(process, 'SIGUSR2');
     say('works');
     await ended;
-    say('worked');
+    say(leader.election('payments').state === 'leading' ? 'worked' : 'worked too late');
   }
 }
 
 let elector: Elector | undefined;
 const parts: Readonly<Record<string, () => unknown>> = {
   elector: async () => (elector = await start()),
-  'signal-exit-3': () => (requireOfLockfile('signal-exit') as OnExit)(() => say('hook')),
-  'signal-exit-4': () => (require('signal-exit') as { onExit: OnExit }).onExit(() => say('hook')),
+  'signal-exit-3': () => (signalExitOf('proper-lockfile') as OnExit)(() => say('hook')),
+  'signal-exit-4': () =>
+    (signalExitOf('foreground-child') as { onExit: OnExit }).onExit(() => say('hook')),
   'last-listener': () =>
     process.on('SIGTERM', function ifAlone() {
       if (process.listenerCount('SIGTERM') > 1) return;
