@@ -72,10 +72,9 @@ async function withHerald(): Promise<void> {
   } else {
     const guarded = guard.middleware({ status: 425 });
     await serveHttp((request, response) => {
-      if (request.url !== '/leader')
-        return guarded(request, response, () => pay(request, response));
-      // As `herald elector --http-listen` answers.
-      if (payments.isLeader()) response.end();
+      // `/leader` answers as `herald elector --http-listen` does.
+      if (request.url !== '/leader') guarded(request, response, () => pay(request, response));
+      else if (payments.isLeader()) response.end();
       else response.writeHead(503).end(JSON.stringify({ state: payments.state }));
     });
   }

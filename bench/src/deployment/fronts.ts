@@ -56,7 +56,7 @@ export const grpcStub: OpenFront = (copies) => {
   return {
     pay: (id) =>
       new Promise((resolve, reject) => {
-        const deadline = Date.now() + timeoutMs;
+        const deadline = new Date().getTime() + timeoutMs;
         stub.makeUnaryRequest(payPath, serialize, String, id, { deadline }, (error, answer) => {
           if (error === null) resolve(answer);
           else reject(error);
@@ -104,7 +104,7 @@ export function haproxy(name: string): OpenFront {
     // A new connection for each call. In TCP mode one that is kept stays with its server.
     const pay = (id: string): Promise<void> =>
       new Promise((resolve, reject) => {
-        if (!program.isRunning) return reject(new Error(`haproxy has ended: ${program.stderr}`));
+        if (!program.isRunning) throw new Error(`haproxy has ended: ${program.stderr}`);
         const signal = AbortSignal.timeout(timeoutMs);
         const sent = { method: 'POST', agent: false, signal };
         request(`http://127.0.0.1:${port}/${id}`, sent, (response) => {

@@ -135,7 +135,9 @@ export async function restartInTurn(
       for (const [name, front] of fronts) {
         const call: Call = { id: String(calls.length), front: name, sentMs: monotonicNowMs() };
         calls.push(call);
-        answers.push(front.pay(call.id).catch((error) => (call.failure = messageOf(error))));
+        answers.push(
+          front.pay(call.id).catch((error: unknown) => (call.failure = messageOf(error))),
+        );
       }
     }, callEveryMs);
     while (signalsMs.length < rounds * copyCount) {

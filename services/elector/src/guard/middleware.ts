@@ -42,7 +42,10 @@ export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): Gu
   return (request, response, next) => {
     const call = new GuardedCall(door);
     const refusal = call.begin(readCaller(request.headers));
-    if (refusal !== undefined) return refuse(request, response, status, refusal);
+    if (refusal !== undefined) {
+      refuse(request, response, status, refusal);
+      return;
+    }
     onEventStream(response, () => {
       // After `end()` the handler's next write would be an uncaught error, and the caller would take the stream for complete.
       call.stream(endStreams ? () => response.destroy() : undefined);
@@ -109,7 +112,10 @@ const queuedBySocket = new WeakMap<Socket, Set<() => void>>();
 
 /** Calls `then` once, when the response has been handed to the system or its connection is gone. */
 function onClose({ socket }: IncomingMessage, response: ServerResponse, then: () => void): void {
-  if (socket.destroyed) return then();
+  if (socket.destroyed) {
+    then();
+    return;
+  }
   const queued = response.socket === null ? queuedOn(socket) : undefined;
   const closed = (): void => {
     response.off('close', closed);
