@@ -43,7 +43,7 @@ electors:
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}: without it only the port of your service is
   # checked, and one that hangs leads on.
   env: []
-  # For `herald run`, more than HERALD_STOP_TIMEOUT (8s) and 9 s.
+  # More than a planned change takes: HERALD_STOP_TIMEOUT (8s), with a job HERALD_FINISH_TIMEOUT (8s) too, and 9 s.
   terminationGracePeriodSeconds: 30
   # No limit for the CPU: an elector that has to wait for it can lose its lease.
   resources:

@@ -165,6 +165,6 @@ export const defaults = {
    */
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,
-  /** With the time for etcd, this fits into the 10 s that `docker stop` allows. */
+  /** With an etcd that answers, a hand-over fits into the 10 s that `docker stop` allows. */
   stopTimeoutMs: 8_000,
 } as const;

@@ -8,6 +8,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector } from './create-elector.ts';
 import type { ElectorOptions } from './options.ts';
 import type { Elector } from './elector.ts';
+import { newsMs } from './linger.ts';
 import { fence } from './guard/fence.ts';
 
 const leadingProgram = fileURLToPath(new URL('./testing/leading-program.js', import.meta.url));
@@ -87,6 +88,16 @@ describe('with etcd', () => {
     await using quiet = await start('b', { handleSignals: false });
     assert.ok(quiet.address.startsWith('127.0.0.1:'));
     assert.equal(process.listenerCount('SIGTERM'), listeners);
+  });
+
+  test('P12: a graceful close ends only when callers can have heard of the successor', async () => {
+    await using a = await start('a', { cluster: 'graceful', ttlSeconds: 60 });
+    await eventually('a leads', () => a.election('payments').isLeader());
+    await using b = await start('b', { cluster: 'graceful', ttlSeconds: 60 });
+    await eventually('a knows of b', () => a.election('payments').line.includes(b.id));
+    const sinceMs = monotonicNowMs();
+    await a.close({ graceful: true });
+    assert.ok(monotonicNowMs() - sinceMs >= newsMs - 5);
   });
 
   test('P1: clusters on one etcd never meet: each elects its own leader', async () => {

@@ -10,7 +10,6 @@ import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
 import { linger } from './linger.ts';
-import type { FormerLeadership } from './linger.ts';
 import type { ElectorServices } from './service.ts';
 
 export interface CloseOptions extends GracefulOptions {
@@ -26,8 +25,6 @@ export class Elector implements AsyncDisposable {
   readonly #services: ElectorServices;
   readonly #onClosed: () => void;
   readonly #hurry = new AbortController();
-  /** Leaderships that a signal ends, and that a standby will take over. */
-  #handedOver: readonly FormerLeadership[] = [];
   #closing: Promise<void> | undefined;
 
   /** Use `createElector`. */
@@ -128,11 +125,6 @@ export class Elector implements AsyncDisposable {
 
   /** @internal `close` as a planned change, for a signal. */
   stop(): Promise<void> {
-    if (this.#closing === undefined) {
-      this.#handedOver = this.elections
-        .filter(({ line, term }) => term !== undefined && line.length > 1)
-        .map(({ election, epoch }) => ({ election, epoch }));
-    }
     return this.#close(planned);
   }
 
@@ -154,10 +146,17 @@ export class Elector implements AsyncDisposable {
   }
 
   async #shutDown(manner: Manner, timeoutMs?: number): Promise<void> {
+    const handedOver = this.elections
+      .filter(({ line, term }) => {
+        return (
+          term !== undefined && line.length > 1 && (manner.patience === 'all' || term.isPlanned)
+        );
+      })
+      .map(({ election, epoch }) => ({ election, epoch }));
     this.#services.stop();
     await this.#runtime.close(timeoutMs, manner);
     const surroundings = { clock: processClock, gossip: this.member };
-    await linger(this.#handedOver, surroundings, this.#hurry.signal);
+    await linger(handedOver, surroundings, this.#hurry.signal);
     await this.member.close();
     this.#onClosed();
   }
