@@ -4,6 +4,7 @@
  */
 import { InvalidValueError, messageOf } from '@herald/core';
 import type { Attempt } from './attempts.ts';
+import { brand } from './thrown.ts';
 
 /**
  * - `NO_LEADER`: nodes answered, but no leader is known: nobody was elected, the leader resigned,
@@ -41,6 +42,10 @@ export interface FailureDetails {
 }
 
 export class HeraldClientError extends Error {
+  static {
+    brand(this, 'HeraldClientError', (error) => 'attempts' in error && 'mayHaveRun' in error);
+  }
+
   readonly code: ClientErrorCode;
   /** The newest attempts of the call, oldest first; bounded by `clientLimits.attemptsKeptMax`. */
   readonly attempts: readonly Attempt[];

@@ -3,7 +3,7 @@ import type { Random } from '@herald/core';
 import type { BeliefParts } from './belief.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import type { RetryBudget } from './retry-budget.ts';
-import type { FailureReader } from './work-failure.ts';
+import type { Reader } from './work-failure.ts';
 
 /** What all elections that one client follows have in common. */
 export interface ClientParts extends ListParts, BeliefParts {
@@ -11,7 +11,7 @@ export interface ClientParts extends ListParts, BeliefParts {
   readonly lists: MemberLists;
   readonly budget: RetryBudget;
   readonly counters: ClientCounters;
-  readonly readFailure: FailureReader;
+  readonly readFailure: Reader;
 }
 
 /** What a client has done since it was created, for all its elections. */

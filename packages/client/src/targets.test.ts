@@ -102,7 +102,8 @@ test('without a list of targets, a wrong address costs work a few tries, never t
     withLiar(f);
     const call = f.client.withLeader(async (leader) => {
       if (leader.address === 'leader-7:80') return leader.epoch;
-      throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED', syscall: 'connect' });
+      const message = `connect ECONNREFUSED ${leader.address}`;
+      throw Object.assign(new Error(message), { code: 'ECONNREFUSED', syscall: 'connect' });
     });
     await f.clock.advance(700);
     // Renewals are told by all; the liar goes on lying.

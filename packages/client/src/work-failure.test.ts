@@ -28,7 +28,8 @@ async function freePort(): Promise<number> {
 test('fetch to a port where nobody listens: nothing was sent', async () => {
   const port = await freePort();
   const error = await thrownBy(() => fetch(`http://127.0.0.1:${String(port)}/`));
-  assert.deepEqual(readSocketFailure(error, at), { kind: 'not-sent' });
+  const peers = [{ host: '127.0.0.1', port }];
+  assert.deepEqual(readSocketFailure(error, at), { kind: 'not-sent', peers });
 });
 
 test('fetch whose connection is closed in the middle: it may have run', async () => {
@@ -51,7 +52,7 @@ test('an attempt at several addresses was not sent only if none of them was reac
   const refused = Object.assign(new Error('no'), { code: 'ECONNREFUSED', syscall: 'connect' });
   const other = new Error('something else');
   const allRefused = new AggregateError([refused, refused]);
-  assert.deepEqual(readSocketFailure(allRefused, at), { kind: 'not-sent' });
+  assert.deepEqual(readSocketFailure(allRefused, at), { kind: 'not-sent', peers: [] });
   assert.equal(readSocketFailure(new AggregateError([refused, other]), at), undefined);
   assert.equal(readSocketFailure(new AggregateError([]), at), undefined);
 });

@@ -7,7 +7,11 @@ import { ifGiven, parseEpoch, takeNumber } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
 import { readNotLeaderHeaders } from '@herald/wire';
 import type { CarriedRecord, HttpHeaders } from '@herald/wire';
-import { checked } from './errors.ts';
+import { checked, HeraldClientError } from './errors.ts';
+import { peerAt, peerOf, peersIn } from './peers.ts';
+import type { Peer } from './peers.ts';
+import { brand, causesOf, fieldsOf } from './thrown.ts';
+import type { Fields } from './thrown.ts';
 
 export interface NotLeaderDetails {
   /**
@@ -31,12 +35,25 @@ export interface HttpResponseHead {
 
 const misdirectedRequest = 421;
 
+/** Where a `NotLeaderError` that was made from a response keeps its `Origin`. Shared by all copies of this package. */
+const originKey = Symbol.for('herald.NotLeaderError.origin');
+
+/** Who refused, as far as the response shows it. */
+interface Origin {
+  readonly election?: ElectionName | undefined;
+  readonly peers?: readonly Peer[] | undefined;
+}
+
 /**
  * To be thrown by the work of `withLeader` when the service it asked refused because it does not lead,
  * and did nothing else: a 421 or a 503 of an HTTP service, say. The work is done again where the leader
  * is. What gRPC services answer through Herald's guard is understood as it is.
  */
 export class NotLeaderError extends Error {
+  static {
+    brand(this, 'NotLeaderError', (error) => 'known' in error && 'retryAfterMs' in error);
+  }
+
   readonly epoch: bigint | undefined;
   readonly known: CarriedRecord | undefined;
   readonly retryAfterMs: number;
@@ -54,14 +71,47 @@ export class NotLeaderError extends Error {
    * Throws a `NotLeaderError` if `response` is a refusal: one of the guard's middleware, whatever its status, or any 421.
    * Another server's 425 or 503 is none.
    */
-  static throwIfRefused({ status, statusCode, headers }: HttpResponseHead): void {
-    const code = status ?? statusCode ?? 0;
-    if (code < 400) return;
-    const refusal = readNotLeaderHeaders({ get: (name) => headerIn(headers, name) });
-    if (refusal === undefined && code !== misdirectedRequest) return;
-    const { epoch = null, retryAfterMs = 0 } = refusal ?? {};
-    throw new NotLeaderError(`the server does not lead (HTTP ${code})`, { epoch, retryAfterMs });
+  static throwIfRefused(response: HttpResponseHead): void {
+    const refusal = refusalIn(response);
+    if (refusal !== undefined) throw refusal;
   }
+}
+
+function refusalIn(response: HttpResponseHead): NotLeaderError | undefined {
+  const { status, statusCode, headers } = response;
+  const code = status ?? statusCode ?? 0;
+  if (code < 400) return undefined;
+  const refusal = readNotLeaderHeaders({ get: (name) => headerIn(headers, name) });
+  if (refusal === undefined && code !== misdirectedRequest) return undefined;
+  const { epoch = null, retryAfterMs = 0 } = refusal ?? {};
+  const message = `the server does not lead (HTTP ${code})`;
+  // The name is only compared, so it need not be valid.
+  const [election] = headerIn(headers, 'herald-election') as ElectionName[];
+  const origin: Origin = { election, peers: sendersOf(fieldsOf(response)) };
+  const error = new NotLeaderError(message, { epoch, retryAfterMs });
+  return Object.defineProperty(error, originKey, { value: origin });
+}
+
+/** `undefined` if the response does not name its server, as those of `node:http` do not. */
+function sendersOf(response: Fields): Peer[] | undefined {
+  if (wasAnsweredBefore(response)) return [];
+  const ofAxios = fieldsOf(fieldsOf(response['request'])['res'])['responseUrl'];
+  const url = response['url'] ?? ofAxios;
+  return typeof url === 'string' && url !== '' ? peersIn(url) : undefined;
+}
+
+/**
+ * Whether a response or an error belongs to a request that the library made on its own, after a redirect or
+ * as a retry. The first request may have run. The errors of `fetch` do not show this.
+ */
+function wasAnsweredBefore({ redirected, request }: Fields): boolean {
+  const { redirectUrls, retryCount, _redirectable } = fieldsOf(request);
+  const counts = [
+    fieldsOf(redirectUrls)['length'], // got
+    retryCount, // got
+    fieldsOf(_redirectable ?? request)['_redirectCount'], // axios
+  ];
+  return redirected === true || counts.some((count) => typeof count === 'number' && count > 0);
 }
 
 function headerIn(headers: HttpResponseHead['headers'], name: string): string[] {
@@ -97,58 +147,110 @@ export type WorkFailure =
  */
 export type FailureReader = (thrown: unknown, address: string) => WorkFailure | undefined;
 
+/**
+ * A failure as Herald's own readers report it. With `peers`, a refusal proves that the work did not run only
+ * if they are the leader; an empty list proves nothing. Without, the reader vouches for it.
+ */
+export type Reading = WorkFailure & { readonly peers?: readonly Peer[] };
+
+export type Reader = (thrown: unknown, address: string) => Reading | undefined;
+
 /** System calls before a connection stands. */
 const beforeConnected: ReadonlySet<unknown> = new Set(['connect', 'getaddrinfo', 'queryA']);
 
-/** Codes of sockets, and of Node's `fetch`, that say: no connection. */
-const notConnected: ReadonlySet<unknown> = new Set(['UND_ERR_CONNECT_TIMEOUT']);
+/** Codes that occur only before a connection stands, for libraries that drop the system call. */
+const notConnected: ReadonlySet<unknown> = new Set([
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'UND_ERR_CONNECT_TIMEOUT',
+]);
 
 const connectionLost: ReadonlySet<unknown> = new Set([
   'ECONNRESET',
   'ECONNABORTED',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
   'EPIPE',
   'ETIMEDOUT',
   'UND_ERR_SOCKET',
+  'UND_ERR_RES_CONTENT_LENGTH_MISMATCH',
   'ERR_HTTP2_GOAWAY_SESSION',
   'ERR_HTTP2_SESSION_ERROR',
   'ERR_HTTP2_STREAM_CANCEL',
+  'ERR_STREAM_PREMATURE_CLOSE',
 ]);
 
-/** `fetch` wraps what the socket said in one error, some libraries in two. */
-const causesMax = 4;
-
-/** Reads `NotLeaderError`, and the errors of Node's sockets and `fetch`, as they are or as a cause. */
-export const readSocketFailure: FailureReader = (thrown) => {
-  let error: unknown = thrown;
-  for (let depth = 0; depth < causesMax && error instanceof Error; depth++) {
-    if (error instanceof NotLeaderError) {
-      const { epoch = 0n, known, retryAfterMs } = error;
-      return { kind: 'not-leader', election: undefined, known, epoch, retryAfterMs };
-    }
-    if (isNotConnected(error)) return { kind: 'not-sent' };
-    if (connectionLost.has(codeOf(error))) return { kind: 'lost', retryAfterMs: 0 };
-    if (error.name === 'AbortError') return { kind: 'cancelled' };
-    error = error.cause;
+/** Reads `NotLeaderError`, and the errors of Node's sockets and of HTTP libraries, as they are or as a cause. */
+export const readSocketFailure: Reader = (thrown) => {
+  const chain = causesOf(thrown);
+  for (const [depth, error] of chain.entries()) {
+    // Its cause is about another call, which has drawn its own conclusions.
+    if (error instanceof HeraldClientError) return undefined;
+    const refusal = error instanceof NotLeaderError ? error : refusalCarriedBy(error);
+    if (refusal !== undefined) return readRefusal(refusal);
+    // axios and got copy the code of the socket's error, which has the details.
+    if (error['code'] !== undefined && error['code'] === chain[depth + 1]?.['code']) continue;
+    const peers = peersNotReached(error);
+    if (peers !== undefined)
+      return { kind: 'not-sent', peers: chain.some(wasAnsweredBefore) ? [] : peers };
+    if (isConnectionLost(error)) return { kind: 'lost', retryAfterMs: 0 };
+    if (error['name'] === 'AbortError') return { kind: 'cancelled' };
   }
   return undefined;
 };
 
-/** An attempt at several addresses failed when the attempts at each did. */
-function isNotConnected(error: Error): boolean {
-  if (error instanceof AggregateError) {
-    const each: readonly unknown[] = error.errors;
-    return each.length > 0 && each.every((one) => one instanceof Error && isNotConnected(one));
-  }
-  if (notConnected.has(codeOf(error))) return true;
-  return 'syscall' in error && beforeConnected.has(error.syscall);
+/** axios, got and ky throw on a status of 400 or more, with the response in the error. */
+function refusalCarriedBy({ response }: Fields): NotLeaderError | undefined {
+  const { headers } = fieldsOf(response);
+  if (typeof headers !== 'object' || headers === null) return undefined;
+  return refusalIn(response as HttpResponseHead);
 }
 
-function codeOf(error: Error): unknown {
-  return 'code' in error ? error.code : undefined;
+function readRefusal(refusal: NotLeaderError): Reading {
+  const { epoch = 0n, known, retryAfterMs } = refusal;
+  const origin: Origin = fieldsOf(fieldsOf(refusal)[originKey]);
+  const { election = known?.sealed.record.election, peers } = origin;
+  return { kind: 'not-leader', election, known, epoch, retryAfterMs, ...(peers && { peers }) };
 }
 
-/** The first reader that understands `thrown`. */
-export function firstOf(...readers: readonly FailureReader[]): FailureReader {
+function isConnectionLost({ code, message }: Fields): boolean {
+  // axios has the same code for a status of 500 or more.
+  if (code === 'ERR_BAD_RESPONSE') return message === 'stream has been aborted';
+  return connectionLost.has(code);
+}
+
+/** The peers that `error` failed to connect to, empty if it does not name them; `undefined` for other errors. */
+function peersNotReached(error: Fields): Peer[] | undefined {
+  const { errors } = error;
+  if (!Array.isArray(errors)) return peersOfAttempt(error);
+  // Node tries each address of a host name, and reports them together.
+  const each = errors.map((one) => peersOfAttempt(fieldsOf(one)));
+  if (each.length === 0 || !each.every((peers) => peers !== undefined)) return undefined;
+  return each.some((peers) => peers.length === 0) ? [] : each.flat();
+}
+
+function peersOfAttempt(error: Fields): Peer[] | undefined {
+  const { code, syscall, erroredSysCall, address, port, hostname, message } = error;
+  const text = typeof message === 'string' ? message : '';
+  const [, dialled] = /\bconnect E[A-Z]+ (\S+:\d+)/.exec(text) ?? [];
+  const isBeforeConnected =
+    beforeConnected.has(syscall ?? erroredSysCall) ||
+    notConnected.has(code) ||
+    (error['name'] === 'FetchError' && dialled !== undefined);
+  if (!isBeforeConnected) return undefined;
+  if (typeof address === 'string' && typeof port === 'number') return [peerOf(address, port)];
+  if (typeof hostname === 'string') return [peerOf(hostname)];
+  // node-fetch and undici's connect timeout name the peer in the message only.
+  const [, url] = /^request to (\S+) failed/.exec(text) ?? [];
+  if (url !== undefined) return peersIn(url);
+  const [, attempted = dialled] =
+    /\(attempted address(?:es)?: (.+?)(?:, timeout|\))/.exec(text) ?? [];
+  return attempted?.split(', ').map(peerAt) ?? [];
+}
+
+/** The first of `readers` that recognises an error decides. */
+export function firstOf(...readers: readonly Reader[]): Reader {
   return (thrown, address) => {
     for (const read of readers) {
       const failure = read(thrown, address);

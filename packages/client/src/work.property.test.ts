@@ -20,7 +20,7 @@ const records: fc.Arbitrary<LeaderRecord> = fc
 
 /** What one run of the work does. */
 type Behaviour =
-  | { readonly kind: 'returns' | 'hangs' | 'not-sent' | 'lost' | 'own' }
+  | { readonly kind: 'returns' | 'hangs' | 'not-sent' | 'refused-elsewhere' | 'lost' | 'own' }
   | { readonly kind: 'until-aborted' }
   | {
       readonly kind: 'refuses';
@@ -39,6 +39,7 @@ const behaviours: fc.Arbitrary<Behaviour> = fc.oneof(
   },
   fc.record({ kind: fc.constantFrom('not-sent' as const, 'lost' as const, 'own' as const) }),
   fc.record({ kind: fc.constantFrom('hangs' as const, 'until-aborted' as const) }),
+  fc.constant({ kind: 'refused-elsewhere' as const }),
   fc.constant({ kind: 'returns' as const }),
 );
 
@@ -49,11 +50,11 @@ const changes = fc.array(
 
 const own = new Error('its own');
 
-function coded(code: string, syscall: string): Error {
-  return Object.assign(new Error(code), { code, syscall });
+function coded(code: string, syscall: string, address = ''): Error {
+  return Object.assign(new Error(`${syscall} ${code} ${address}`), { code, syscall });
 }
 
-function perform(behaviour: Behaviour, { signal }: WorkContext): Promise<string> {
+function perform(behaviour: Behaviour, address: string, { signal }: WorkContext): Promise<string> {
   switch (behaviour.kind) {
     case 'returns':
       return Promise.resolve('done');
@@ -66,7 +67,9 @@ function perform(behaviour: Behaviour, { signal }: WorkContext): Promise<string>
         });
       });
     case 'not-sent':
-      return Promise.reject(coded('ECONNREFUSED', 'connect'));
+      return Promise.reject(coded('ECONNREFUSED', 'connect', address));
+    case 'refused-elsewhere':
+      return Promise.reject(coded('ECONNREFUSED', 'connect', 'database:80'));
     case 'lost':
       return Promise.reject(coded('ECONNRESET', 'read'));
     case 'own':
@@ -107,10 +110,10 @@ test('P2, P5: work ends in time, never goes back, and what may have run is not r
         let endedAtMs: number | undefined;
         const call = f.client
           .withLeader(
-            async ({ version }, context) => {
+            async ({ version, address }, context) => {
               const behaviour = script[ran.length] ?? { kind: 'returns' };
               ran.push({ version, behaviour });
-              return perform(behaviour, context);
+              return perform(behaviour, address, context);
             },
             { idempotent, verify, timeoutMs },
           )
@@ -137,7 +140,7 @@ test('P2, P5: work ends in time, never goes back, and what may have run is not r
         assert.ok(outcome instanceof HeraldClientError, String(outcome));
         assert.ok(outcome.redirects <= clientLimits.redirectsMax);
         const last = ran.at(-1)?.behaviour.kind;
-        const isUnsure = last === 'lost' || last === 'hangs' || last === 'until-aborted';
+        const isUnsure = last !== undefined && last !== 'refuses' && last !== 'not-sent';
         assert.ok(!isUnsure || outcome.mayHaveRun, 'it says that it may have run');
       },
     ),

@@ -30,8 +30,9 @@ function refusal(record: LeaderRecord): NotLeaderError {
   return new NotLeaderError('not here', { known: { sealed, ageMs: 0, hops: 0 } });
 }
 
-function refused(port = 80): Error {
-  return Object.assign(new Error(`connect ECONNREFUSED 10.0.0.7:${String(port)}`), {
+/** Leader 7 refuses the connection. */
+function refused(): Error {
+  return Object.assign(new Error('connect ECONNREFUSED leader-7:80'), {
     code: 'ECONNREFUSED',
     syscall: 'connect',
   });

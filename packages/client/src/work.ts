@@ -4,8 +4,8 @@
  *
  *   find ──leader──► run ──returned──────────────────────────────► done
  *    ▲                ├──threw an error of its own───────────────► rethrown
- *    │                ├──lost, overtaken; and not idempotent─────► UNREACHABLE, ABORTED
- *    └───follow, or───┴──does not lead, not sent; or idempotent
+ *    │                ├──may have run, and is not idempotent─────► UNREACHABLE, ABORTED
+ *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
  */
 import { messageOf, parseEpoch } from '@herald/core';
@@ -17,9 +17,12 @@ import type { AttemptOutcome } from './attempts.ts';
 import type { PendingCall } from './call.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { Followed } from './monitor.ts';
+import { areAllAt } from './peers.ts';
 import type { LeaderResult } from './results.ts';
+import { causesOf } from './thrown.ts';
+import type { Fields } from './thrown.ts';
 import { lastAnswerMs } from './tuning.ts';
-import type { WorkFailure } from './work-failure.ts';
+import type { Reading, WorkFailure } from './work-failure.ts';
 
 /** What the work is given beside the leader. */
 export interface WorkContext {
@@ -82,19 +85,41 @@ export async function runAt<T>(
   call.work.lastFailure = error;
   const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
   counters.repeats++;
-  if (failure.kind === 'not-sent') return retry;
-  if (failure.kind === 'not-leader') {
-    const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
-    if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
-    // Nobody knows when within the run the refusal was made.
-    const { known: carried } = failure;
-    if (carried !== undefined)
-      observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
-    return { kind: 'retry', retryAfterMs, isPushback: false };
+  if (!(await provesNothingRan(call, failure, leader))) {
+    call.work.mayHaveRun = true;
+    // If the call has ended meanwhile, it reports that instead.
+    if (!idempotent && call.endReason === undefined)
+      throw notRepeated(followed, call, leader, failure, error);
   }
-  call.work.mayHaveRun = true;
-  if (!idempotent) throw notRepeated(followed, call, leader, failure, error);
-  return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
+  if (failure.kind !== 'not-leader')
+    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
+  const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
+  if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
+  // Nobody knows when within the run the refusal was made.
+  const { known: carried } = failure;
+  if (carried !== undefined)
+    observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
+  return { kind: 'retry', retryAfterMs, isPushback: false };
+}
+
+/**
+ * P5.3: only a refusal by this leader counts. The work may have met any other one after its request ran: at its
+ * database, say, or where a redirect led.
+ */
+function provesNothingRan(
+  call: PendingCall,
+  { kind, peers }: Reading,
+  { address }: LeaderResult,
+): boolean | Promise<boolean> {
+  if (kind !== 'not-sent' && kind !== 'not-leader') return false;
+  if (peers === undefined) return true;
+  return new Promise((resolve) => {
+    // A name server may take longer than the call has left.
+    const stopWaiting = call.onEnd(() => {
+      resolve(false);
+    });
+    void areAllAt(peers, address).then(resolve).finally(stopWaiting);
+  });
 }
 
 const outcomes = {
@@ -173,10 +198,15 @@ function readFailure(
   error: unknown,
   { address }: LeaderResult,
   idempotent: boolean,
-): WorkFailure | undefined {
-  if (term.isOwnAbort(error)) return { kind: 'cancelled' };
+): Reading | undefined {
+  const { abortReason } = term;
+  const causes = abortReason === undefined ? [] : causesOf(error);
+  if (causes.some((cause) => cause === abortReason)) return { kind: 'cancelled' };
   const failure = parts.readFailure(error, address);
   switch (failure?.kind) {
+    case undefined:
+      // Each library has its own error for an abort, and many drop the signal's reason.
+      return causes.some(mentionsAbort) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
       // Who leads in another election is what the work asked for on its own.
       return (failure.election ?? name) === name ? failure : undefined;
@@ -190,6 +220,12 @@ function readFailure(
   }
 }
 
+function mentionsAbort({ name, code, message }: Fields): boolean {
+  return [name, code, message].some(
+    (text) => typeof text === 'string' && /abort|cancel/i.test(text),
+  );
+}
+
 function notRepeated(
   { name }: Followed,
   call: PendingCall,
@@ -200,9 +236,15 @@ function notRepeated(
   const { attempts, redirects, retries } = call.log;
   const isOvertaken = failure.kind === 'cancelled';
   const who = `the leader of ${name} at ${address} (epoch ${String(epoch)})`;
-  const what = isOvertaken
-    ? `${who} was overtaken during the work`
-    : `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
+  const lost = `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
+  const refused = `the work met a refusal that may not come from ${who}, or came after a redirect: ${messageOf(cause)}`;
+  const what = {
+    cancelled: `${who} was overtaken during the work`,
+    lost,
+    busy: lost,
+    'not-sent': refused,
+    'not-leader': refused,
+  }[failure.kind];
   return new HeraldClientError(
     isOvertaken ? 'ABORTED' : 'UNREACHABLE',
     `${what}; the work may have run and is not declared idempotent, so that it is not repeated: find out whether it ran`,
@@ -273,11 +315,10 @@ class Term implements WorkContext, Disposable {
     };
   }
 
-  /** Whether `error` is what comes of the signal's abort. */
-  isOwnAbort(error: unknown): boolean {
-    if (this.#controller?.signal.aborted !== true || !(error instanceof Error)) return false;
-    const reason: unknown = this.#controller.signal.reason;
-    return error === reason || error.cause === reason || error.name === 'AbortError';
+  /** `undefined` unless the work has taken the signal, and the signal has aborted. */
+  get abortReason(): unknown {
+    const reason: unknown = this.#controller?.signal.reason;
+    return reason;
   }
 
   [Symbol.dispose](): void {

@@ -32,5 +32,7 @@ export function describeGiven(value: unknown): string {
 
 /** What went wrong, whatever was thrown. */
 export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+  // Not `instanceof Error`, which fails for errors of another realm, such as Node's own under Jest.
+  const hasMessage = typeof thrown === 'object' && thrown !== null && 'message' in thrown;
+  return hasMessage && typeof thrown.message === 'string' ? thrown.message : String(thrown);
 }

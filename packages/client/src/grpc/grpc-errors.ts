@@ -1,7 +1,10 @@
 /** Decides what a gRPC status means to the client: refused as it stands, or to be tried elsewhere. */
-import { Metadata, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
+import type { Metadata } from '@grpc/grpc-js';
+import { messageOf } from '@herald/core';
 import { readableReason, tlsTroubleIn } from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
+import { fieldsOf } from '../thrown.ts';
 import { endpointTuning } from '../tuning.ts';
 
 /** A server that answers with one of these understood the question, and would give the same answer again. */
@@ -20,7 +23,7 @@ export function fromServiceError(thrown: unknown): HeraldClientError {
   if (thrown instanceof HeraldClientError) return thrown;
   const code = numberOf(thrown);
   const name = code === undefined ? undefined : status[code];
-  const reason = explained(thrown instanceof Error ? detailsOf(thrown) : String(thrown));
+  const reason = explained(detailsOf(thrown));
   // That it is unavailable is what the reason says.
   const isNamed = name !== undefined && code !== status.UNAVAILABLE;
   const message = isNamed ? `${name}: ${reason}` : reason;
@@ -29,6 +32,15 @@ export function fromServiceError(thrown: unknown): HeraldClientError {
     cause: thrown,
     retryAfterMs: retryAfterMs(thrown),
   });
+}
+
+/** The trailers in an error of any copy of grpc-js; `undefined` for other errors. */
+export function metadataOf(thrown: unknown): Metadata | undefined {
+  const { metadata } = fieldsOf(thrown);
+  const { get, getMap } = fieldsOf(metadata);
+  return typeof get === 'function' && typeof getMap === 'function'
+    ? (metadata as Metadata)
+    : undefined;
 }
 
 /**
@@ -43,15 +55,15 @@ export function pushbackOf(metadata: Metadata): number | 'never' | undefined {
 
 /** Not to come back is to stay away for as long as a node is left alone at most. */
 function retryAfterMs(thrown: unknown): number {
-  if (!(thrown instanceof Error && 'metadata' in thrown)) return 0;
-  if (!(thrown.metadata instanceof Metadata)) return 0;
-  const pushback = pushbackOf(thrown.metadata) ?? 0;
+  const metadata = metadataOf(thrown);
+  if (metadata === undefined) return 0;
+  const pushback = pushbackOf(metadata) ?? 0;
   return pushback === 'never' ? endpointTuning.ejectCapMs : pushback;
 }
 
 function numberOf(thrown: unknown): number | undefined {
-  if (!(thrown instanceof Error) || !('code' in thrown)) return undefined;
-  return typeof thrown.code === 'number' ? thrown.code : undefined;
+  const { code } = fieldsOf(thrown);
+  return typeof code === 'number' ? code : undefined;
 }
 
 /** Explains trouble with TLS in plain words; the libraries' own message is in the cause. */
@@ -63,6 +75,7 @@ function explained(reason: string): string {
 }
 
 /** The message of the other end, without the code that grpc-js puts before it. */
-function detailsOf(error: Error): string {
-  return 'details' in error && typeof error.details === 'string' ? error.details : error.message;
+function detailsOf(thrown: unknown): string {
+  const { details } = fieldsOf(thrown);
+  return typeof details === 'string' ? details : messageOf(thrown);
 }

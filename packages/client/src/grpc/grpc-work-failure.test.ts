@@ -8,6 +8,7 @@ import type { ServiceError, handleUnaryCall } from '@grpc/grpc-js';
 import { patienceMs } from '@herald/testbed';
 import { encodeRecord, notLeaderStatus } from '@herald/wire';
 import { createClient } from '../create-client.ts';
+import { areAllAt } from '../peers.ts';
 import { claim, election } from '../test-support/fixture.ts';
 import { answerOf, serve, startNode } from '../test-support/test-node.ts';
 import { readGrpcFailure } from './grpc-work-failure.ts';
@@ -76,6 +77,12 @@ function failing(
   };
 }
 
+/** Whether `error` proves that nothing was sent to the leader at `address`. */
+async function provesNotSent(error: unknown, address: string): Promise<boolean> {
+  const failure = readGrpcFailure(error, address);
+  return failure?.kind === 'not-sent' && areAllAt(failure.peers ?? [], address);
+}
+
 async function listen(server: TcpServer): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return `127.0.0.1:${String((server.address() as AddressInfo).port)}`;
@@ -86,21 +93,20 @@ test('a port where nobody listens: nothing was sent, as far as the address prove
   const address = await listen(server);
   await new Promise((resolve) => server.close(resolve));
   const error = await errorOf(address);
-  assert.deepEqual(readGrpcFailure(error, address), { kind: 'not-sent' });
-  // Under a name, or passed on by a service in between, the same words prove nothing.
   const port = address.split(':')[1] ?? '';
-  for (const other of [`localhost:${port}`, '127.0.0.1:1', `1${address}`, address.slice(0, -1)]) {
-    assert.deepEqual(readGrpcFailure(error, other), { kind: 'lost', retryAfterMs: 0 }, other);
-  }
+  for (const own of [address, `localhost:${port}`])
+    assert.equal(await provesNotSent(error, own), true, own);
+  for (const other of [`127.0.0.2:${port}`, '127.0.0.1:1', address.slice(0, -1)])
+    assert.equal(await provesNotSent(error, other), false, other);
 });
 
-test('a name that cannot be resolved: nothing was sent', () => {
+test('a name that cannot be resolved: nothing was sent', async () => {
   // Made up, because to ask a name server takes as long as it pleases. The words are grpc-js's.
   const details = 'Name resolution failed for target dns:no-such-host.invalid:80';
   const facts = { code: status.UNAVAILABLE, details, metadata: new Metadata() };
   const error = Object.assign(new Error(details), facts);
-  assert.deepEqual(readGrpcFailure(error, 'no-such-host.invalid:80'), { kind: 'not-sent' });
-  assert.equal(readGrpcFailure(error, 'other-host.invalid:80')?.kind, 'lost');
+  assert.equal(await provesNotSent(error, 'no-such-host.invalid:80'), true);
+  assert.equal(await provesNotSent(error, 'other-host.invalid:80'), false);
 });
 
 test('a connection that breaks in the middle: it may have run', async () => {
@@ -120,7 +126,7 @@ test('a service that passes on the UNAVAILABLE of another one: it may have run',
   await using service = await startService(failing(status.UNAVAILABLE, details));
   const error = await errorOf(service.address);
   assert.equal(error.details, details);
-  assert.deepEqual(readGrpcFailure(error, service.address), { kind: 'lost', retryAfterMs: 0 });
+  assert.equal(await provesNotSent(error, service.address), false);
 });
 
 test('push-back: its time is honoured, and not to come back is the end of it', async () => {

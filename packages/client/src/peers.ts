@@ -1,0 +1,46 @@
+/**
+ * Decides whether the peers that an error names are the leader. Sockets report IP addresses, so a leader's
+ * host name is resolved to compare them. The port alone proves nothing: many services share 80 or 8080.
+ */
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
+
+export interface Peer {
+  /** A name in lower case, or an IP address in canonical form, without brackets. */
+  readonly host: string;
+  /** `undefined` for a name that failed to resolve, because no port was tried. */
+  readonly port: number | undefined;
+}
+
+export function peerOf(host: string, port?: number): Peer {
+  const bare = host.replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  const url = `http://[${bare}]`;
+  // One IPv6 address has many spellings.
+  const isIPv6 = bare.includes(':') && URL.canParse(url);
+  return { host: isIPv6 ? new URL(url).hostname.slice(1, -1) : bare, port };
+}
+
+/** Reads `host:port`. Node writes IPv6 addresses without brackets, so the last colon separates. */
+export function peerAt(address: string): Peer {
+  const colon = address.lastIndexOf(':');
+  return peerOf(address.slice(0, colon), Number(address.slice(colon + 1)));
+}
+
+/** The server of `url`; none if it is not an absolute URL. */
+export function peersIn(url: string): Peer[] {
+  if (!URL.canParse(url)) return [];
+  const { hostname, port, protocol } = new URL(url);
+  const defaultPort = protocol === 'https:' ? 443 : 80;
+  return [peerOf(hostname, port === '' ? defaultPort : Number(port))];
+}
+
+/** Whether there are peers, and each is the server at `address`. False when in doubt; never rejects. */
+export async function areAllAt(peers: readonly Peer[], address: string): Promise<boolean> {
+  const { host, port } = peerAt(address);
+  if (peers.length === 0 || peers.some((peer) => (peer.port ?? port) !== port)) return false;
+  const others = peers.map((peer) => peer.host).filter((other) => other !== host);
+  if (others.length === 0) return true;
+  if (isIP(host) !== 0 || others.some((other) => isIP(other) === 0)) return false;
+  const resolved = await lookup(host, { all: true }).catch(() => []);
+  return others.every((other) => resolved.some((one) => peerOf(one.address).host === other));
+}
