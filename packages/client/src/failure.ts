@@ -4,6 +4,7 @@
  */
 import { ageMs } from '@herald/core';
 import type { ElectionName } from '@herald/core';
+import { namesLocalFailure } from '@herald/wire';
 import { shortfall } from './belief.ts';
 import type { KnownRecord } from './belief.ts';
 import type { Attempt } from './attempts.ts';
@@ -151,7 +152,12 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
   const unreachable = lastThatWas('unreachable');
   if (unreachable !== undefined) {
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
-    return ['UNREACHABLE', `${message}${detailOf(unreachable)}; check the seeds`];
+    // No seed can be reached then, whatever the other attempts report.
+    const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
+    if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
+    const isOfTls = unreachable.detail?.includes('certificate') === true;
+    const advice = isOfTls ? 'check the keys of this client and of the nodes' : 'check the seeds';
+    return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
   }
   const rejected = lastThatWas('rejected');
   if (rejected !== undefined) {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { Server } from 'node:net';
 import { hostToListenOn, joinAddress } from '@herald/core';
+import { localFailures } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { MemberSettings } from './options.ts';
 
@@ -17,9 +18,10 @@ export async function listenOn({ host, port }: MemberSettings['listen']): Promis
   } catch (cause) {
     const target = joinAddress({ host, port });
     const { code, message } = cause as NodeJS.ErrnoException;
+    const reason = code === 'EMFILE' || code === 'ENFILE' ? localFailures[code] : (code ?? message);
     throw code === 'EADDRINUSE'
       ? new MemberError('ADDRESS_IN_USE', `${target} is in use by another process`, { cause })
-      : new MemberError('LISTEN_FAILED', `cannot listen on ${target}: ${code ?? message}`, {
+      : new MemberError('LISTEN_FAILED', `cannot listen on ${target}: ${reason}`, {
           cause,
         });
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readableReason } from './plain-reason.ts';
+import { localFailures, readableReason } from './plain-reason.ts';
 
 test('errors of grpc-js are told without codes and notes', () => {
   const failed = 'No connection established. Last error: Error: ';
@@ -13,6 +13,10 @@ test('errors of grpc-js are told without codes and notes', () => {
     ['4 DEADLINE_EXCEEDED: Deadline exceeded after 2.001s,LB pick: 0.1s', 'no answer in time'],
     ['14 UNAVAILABLE: Name resolution failed for target dns:etcd-1:2379', 'host etcd-1 is unknown'],
     ['14 UNAVAILABLE: etcdserver: no leader', 'etcdserver: no leader'],
+    [
+      `${failed}connect EADDRNOTAVAIL ::1:7400 - Local (:::0). Resolution note: `,
+      localFailures.EADDRNOTAVAIL,
+    ],
     ['bye', 'bye'],
   ] as const) {
     assert.equal(readableReason(reason), expected);

@@ -1,4 +1,39 @@
 /** Says why a call failed in words for people: grpc-js adds codes, notes of its own and names of system errors. */
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
+
+/** Failures of this machine, with their remedies. They say nothing about the peer or its address. */
+export const localFailures = {
+  EMFILE:
+    'this process has run out of file descriptors (EMFILE): raise its limit (ulimit -n), or find the leak',
+  ENFILE:
+    'this machine has run out of file descriptors (ENFILE): raise fs.file-max, or find the leak',
+  EADDRNOTAVAIL:
+    'this machine has no free port or no address to dial from (EADDRNOTAVAIL): open fewer connections, or check that it has an address of that IP version',
+  ENOBUFS: 'this machine has run out of network buffers (ENOBUFS): open fewer connections',
+  ENOMEM: 'this machine has run out of memory (ENOMEM): free some',
+  EACCES: 'this machine forbids the connection (EACCES): check its firewall and security policy',
+  EPERM: 'this machine forbids the connection (EPERM): check its firewall and security policy',
+} as const;
+
+/** Whether `text` contains what `readableReason` returns for a failure of this machine. */
+export function namesLocalFailure(text: string): boolean {
+  return Object.values(localFailures).some((words) => text.includes(words));
+}
+
+/** grpc-js drops the error of a failed lookup, so a lack of descriptors would look like an unknown host. */
+function systemErrorIn(reason: string): string | undefined {
+  if (!reason.includes('Name resolution failed'))
+    return /\b(?:connect|getaddrinfo) (E[A-Z]+)\b/.exec(reason)?.[1];
+  try {
+    closeSync(openSync(devNull, 'r'));
+    return undefined;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    return code === 'EMFILE' || code === 'ENFILE' ? code : undefined;
+  }
+}
+
 const wordsBySystemError: readonly (readonly [RegExp, string])[] = [
   [/connect ECONNREFUSED \S+/, 'connection refused'],
   [/connect E(?:HOST|NET)UNREACH \S+.*/, 'no way to that host'],
@@ -9,6 +44,8 @@ const wordsBySystemError: readonly (readonly [RegExp, string])[] = [
 
 /** @param reason Message or details of an error of grpc-js, or of what is built on it. */
 export function readableReason(reason: string): string {
+  const code = systemErrorIn(reason) ?? '';
+  if (code in localFailures) return localFailures[code as keyof typeof localFailures];
   const bare = reason
     .replace(/\b\d{1,2} [A-Z]+(?:_[A-Z]+)*: /g, '')
     .replace(/No connection established\. Last error: (?:Error: )?/, '')

@@ -12,7 +12,7 @@
  */
 import { connectivityState, experimental } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
-import { omitAddressAsName } from '@herald/wire';
+import { omitAddressAsName, withOwnedSockets } from '@herald/wire';
 import { withProbes } from './connection-probe.ts';
 
 type GrpcEndpoint = experimental.Endpoint;
@@ -57,7 +57,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
   #following: Following | undefined;
 
   constructor(helper: Helper) {
-    this.#helper = helper;
+    this.#helper = withOwnedSockets(helper);
   }
 
   updateAddressList(

@@ -27,6 +27,7 @@ import type { Work } from '../work.ts';
 import { timeLeftMs } from './deadline.ts';
 import { ReplayBuffer } from './replay-buffer.ts';
 import type { LowerCall, MessageContext } from './replay-buffer.ts';
+import { explainUnresolved, isOfAnotherCopy } from './second-copy.ts';
 import type { ElectionSource } from './sources.ts';
 
 export interface StubCallSettings {
@@ -127,6 +128,9 @@ export class StubCall implements LowerCall {
     const { source, waitForReady } = this.#settings;
     const metadata = this.#metadata.clone();
     if (waitForReady) metadata.setOptions({ ...metadata.getOptions(), waitForReady });
+    // Such a channel never becomes ready, and a missed deadline would hide why.
+    if (isOfAnotherCopy(metadata))
+      metadata.setOptions({ ...metadata.getOptions(), waitForReady: false });
     const known = source.peek()?.leader?.version;
     if (known === undefined) return metadata;
     const { epoch, lineage } = known;
@@ -247,7 +251,7 @@ export class StubCall implements LowerCall {
     this.#messages.detach();
     this.#report();
     if (this.#lacksAnswer) this.#listener.onReceiveMessage?.(null);
-    this.#listener.onReceiveStatus?.(this.#explained(ended));
+    this.#listener.onReceiveStatus?.(explainUnresolved(this.#explained(ended)));
   }
 
   /** Adds the last refusal to a missed deadline, whether the search or gRPC noticed it first. */

@@ -1,9 +1,11 @@
 /** The transport against real servers on loopback: what they answer, and how they fail. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server as NetServer, Socket } from 'node:net';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { Server, status } from '@grpc/grpc-js';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -318,4 +320,26 @@ test('a node that serves no more watches is asked all the same', async () => {
   });
   await using client = createClient({ ...patient, seeds: [node.address], election });
   assert.equal((await client.getLeader()).epoch, 7n);
+});
+
+test('a process without file descriptors is told so, and not to check the seeds', async () => {
+  const script = `
+    import { openSync } from 'node:fs';
+    import { createClient } from ${JSON.stringify(new URL('../index.js', import.meta.url))};
+    const clients = ['127.0.0.1:1', 'localhost:1'].map((seed) =>
+      createClient({ seeds: [seed], election: 'payments', insecure: true }));
+    const { stdout } = process;
+    try { for (;;) openSync('/dev/null'); } catch {}
+    for (const client of clients) {
+      let error;
+      do error = await client.getLeader({ timeoutMs: 200 }).catch((thrown) => thrown);
+      while (error.code === 'DEADLINE_EXCEEDED');
+      stdout.write(error.message + '\\n');
+      await client.close();
+    }`;
+  const command = 'ulimit -n 256 && exec "$0" --input-type=module -e "$1"';
+  const { stdout } = await promisify(execFile)('sh', ['-c', command, process.execPath, script]);
+  const messages = stdout.trim().split('\n');
+  assert.equal(messages.length, 2);
+  for (const message of messages) assert.match(message, /file descriptors.*ulimit -n[^;]*$/);
 });

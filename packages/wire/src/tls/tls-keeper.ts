@@ -6,7 +6,6 @@
 import { constants } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import { ChannelCredentials } from '@grpc/grpc-js';
-import { withConnectTimeout } from '../channel-credentials.ts';
 import { WireError } from '../errors.ts';
 import { formatPeerIdentity, readIdentity, identityRefusalOf } from './peer-identity.ts';
 import type { PeerIdentity, PeerRole } from './peer-identity.ts';
@@ -92,7 +91,7 @@ export class TlsKeeper {
   }
 
   #newChannel(purpose: ChannelPurpose, onPeer?: (peer: PeerIdentity) => void): ChannelCredentials {
-    const channel = ChannelCredentials.createFromSecureContext(this.#checked.context, {
+    return ChannelCredentials.createFromSecureContext(this.#checked.context, {
       // Called once the chain is found good; takes the place of Node's look at host names.
       checkServerIdentity: (_host, certificate: PeerCertificate) => {
         const reading = readIdentity(certificate.subjectaltname);
@@ -105,6 +104,5 @@ export class TlsKeeper {
         return undefined;
       },
     });
-    return withConnectTimeout(channel);
   }
 }

@@ -2,10 +2,10 @@
 import { get } from 'node:http';
 import { connect, isIP } from 'node:net';
 import type { LookupFunction } from 'node:net';
-import { credentials, makeClientConstructor, status } from '@grpc/grpc-js';
+import { credentials, status } from '@grpc/grpc-js';
 import type { Client, ClientUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { lookUpHost } from '@herald/gossip-node';
-import { channelOptions, dialTarget } from '@herald/wire';
+import { channelOptions, clientOf } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
 import { NoAnswer } from '../campaign/health.ts';
@@ -98,7 +98,7 @@ async function isServing(url: URL, address: string, signal: AbortSignal): Promis
     'grpc.default_authority': url.host,
   };
   const target = joinAddress({ host: address, port: Number(url.port) });
-  const client = new HealthClient(dialTarget(target), credentials.createInsecure(), options);
+  const client = new HealthClient(target, credentials.createInsecure(), options);
   try {
     return await new Promise((resolve, reject) => {
       const call = client.check({ service: url.pathname.slice(1) }, (error, answer) => {
@@ -114,14 +114,13 @@ async function isServing(url: URL, address: string, signal: AbortSignal): Promis
   }
 }
 
-const HealthClient = makeClientConstructor(healthService, 'Health') as unknown as new (
-  ...args: ConstructorParameters<typeof Client>
-) => Client & {
+interface HealthClient extends Client {
   check(
     request: { readonly service: string },
     done: (error: ServiceError | null, answer?: { readonly status: string }) => void,
   ): ClientUnaryCall;
-};
+}
+const HealthClient = clientOf<HealthClient>(healthService, 'Health');
 const silences: readonly status[] = [status.CANCELLED, status.UNAVAILABLE];
 
 /** A refused connection means that the service does not listen. Any other failure can be the network's, or this machine's. */

@@ -5,11 +5,11 @@
  */
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
-import { InterceptingCall } from '@grpc/grpc-js';
-import type { CallOptions, ChannelCredentials, Interceptor } from '@grpc/grpc-js';
+import { ChannelCredentials, connectivityState, InterceptingCall } from '@grpc/grpc-js';
+import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
-import { dialTarget, withoutAddressAsServerName } from '@herald/wire';
+import { dialTarget, openOwnedChannel, withoutAddressAsServerName } from '@herald/wire';
 import { electorLimits } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type {
@@ -63,16 +63,40 @@ function hostOf(endpoint: string): string {
 }
 
 interface EtcdHost {
-  readonly channelCredentials: ChannelCredentials;
+  readonly channelCredentials: unknown;
+  channelOptions: ClientOptions;
 }
 
-/** etcd3 makes its credentials itself. */
-class EtcdClientWithoutSni extends Etcd3 {
+/** etcd3 with Herald's channels. It makes its credentials itself. */
+class EtcdClient extends Etcd3 {
+  /** etcd3 opens one for each service, and replaces them after errors. */
+  #channels: Channel[] = [];
+
   constructor(options: IOptions) {
     super(options);
     const { hosts } = this.pool as unknown as { readonly hosts: readonly EtcdHost[] };
-    for (const { channelCredentials } of hosts) withoutAddressAsServerName(channelCredentials);
+    for (const host of hosts) {
+      // If etcd3 has another copy of grpc-js, it keeps the channels of that copy.
+      if (!(host.channelCredentials instanceof ChannelCredentials)) continue;
+      withoutAddressAsServerName(host.channelCredentials);
+      host.channelOptions = { ...host.channelOptions, channelFactoryOverride: this.#open };
+    }
   }
+
+  override close(): void {
+    // etcd3 would wait a second for each channel that is dialling.
+    for (const channel of this.#channels) channel.close();
+    super.close();
+  }
+
+  readonly #open: typeof openOwnedChannel = (...options) => {
+    const channel = openOwnedChannel(...options);
+    const open = this.#channels.filter(
+      (other) => other.getConnectivityState(false) !== connectivityState.SHUTDOWN,
+    );
+    this.#channels = [...open, channel];
+    return channel;
+  };
 }
 
 type Performers = {
@@ -145,7 +169,7 @@ class GrpcChannel implements EtcdChannel {
   #isClosed = false;
 
   constructor(endpoint: string, tls: EtcdTls | undefined, token: (() => string) | undefined) {
-    this.#etcd = new EtcdClientWithoutSni({
+    this.#etcd = new EtcdClient({
       hosts: hostOf(endpoint),
       faultHandling: { global: noPolicy, host: () => noPolicy },
       ...credentialsOf(tls),

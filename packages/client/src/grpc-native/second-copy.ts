@@ -1,0 +1,19 @@
+/** Recognises a stub that was made with another copy of grpc-js than Herald's. That copy takes `herald:` for a host name. */
+import { Metadata } from '@grpc/grpc-js';
+import type { StatusObject } from '@grpc/grpc-js';
+
+const unresolved = /^(?:Failed to parse DNS address|Name resolution failed for target) dns:herald:/;
+
+/** @param metadata Of a call. A stub accepts only that of its own copy. */
+export function isOfAnotherCopy(metadata: object): boolean {
+  return !(metadata instanceof Metadata);
+}
+
+/** The same status, with cause and remedy if the stub's grpc-js does not know the scheme. */
+export function explainUnresolved(ended: StatusObject): StatusObject {
+  if (!unresolved.test(ended.details)) return ended;
+  const details =
+    'this stub uses another copy of @grpc/grpc-js than Herald, and that copy does not know herald: targets. ' +
+    'List the copies with "npm ls @grpc/grpc-js", update yours to 1.14 or newer, and run "npm dedupe"';
+  return { ...ended, details };
+}

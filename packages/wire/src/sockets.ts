@@ -1,0 +1,240 @@
+/**
+ * Ends the sockets that grpc-js leaves open. It waits without limit for a dial and for the handshakes of TLS and HTTP/2,
+ * even after the channel was closed (grpc/grpc-node#2785), and for the peer's end of a connection that it has closed.
+ *
+ * A load-balancing policy chooses the address that grpc-js passes to `net.connect`, so the address can carry a `signal`.
+ * Nothing is patched: a version that ignores the signal keeps its sockets, and works otherwise.
+ */
+import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
+import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+
+type Helper = experimental.ChannelControlHelper;
+type Subchannel = experimental.SubchannelInterface;
+type DialAddress = experimental.SubchannelAddress & { signal?: AbortSignal };
+
+/** From the dial to the first frame of HTTP/2. gRPC has the same limit in other languages. */
+const connectTimeoutMs = 20_000;
+/** How long a connection that grpc-js has closed may take to send its last frames. */
+const lingerMs = 1_000;
+
+/** One socket, from its dial to its end. */
+class Connection {
+  readonly #ending = new AbortController();
+  readonly signal = this.#ending.signal;
+  #wasReady = false;
+  #isDraining = false;
+  #calls = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor() {
+    this.#endIn(connectTimeoutMs);
+  }
+
+  ready(): void {
+    this.#wasReady = true;
+    clearTimeout(this.#timer);
+  }
+
+  /** grpc-js starts no more calls on it. Those in progress may finish. */
+  drain(): void {
+    this.#isDraining = true;
+    if (this.#calls === 0) this.#endIn(lingerMs);
+  }
+
+  cancelDial(): void {
+    if (!this.#wasReady) this.#ending.abort();
+  }
+
+  callStarted(): void {
+    this.#calls++;
+  }
+
+  callEnded(): void {
+    this.#calls--;
+    if (this.#isDraining) this.drain();
+  }
+
+  #endIn(delayMs: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => {
+      this.#ending.abort();
+    }, delayMs).unref();
+  }
+}
+
+/** The successive connections of one subchannel, which several channels can share. */
+class Connections {
+  current: Connection | undefined;
+  #users = 0;
+
+  constructor(subchannel: Subchannel, address: DialAddress) {
+    subchannel.addConnectivityStateListener((_subchannel, _previous, state) => {
+      if (state === connectivityState.CONNECTING) {
+        this.current = new Connection();
+        address.signal = this.current.signal;
+        this.#cancelIfUnused(this.current);
+      } else if (state === connectivityState.READY) {
+        this.current?.ready();
+      } else {
+        this.current?.drain();
+      }
+    });
+  }
+
+  addUser(): void {
+    this.#users++;
+  }
+
+  removeUser(): void {
+    this.#users--;
+    this.#cancelIfUnused(this.current);
+  }
+
+  /** In the next turn, when the socket exists: Node dials in spite of a signal that was aborted before. */
+  #cancelIfUnused(connection: Connection | undefined): void {
+    if (this.#users > 0) return;
+    setImmediate(() => {
+      if (this.#users === 0) connection?.cancelDial();
+    });
+  }
+}
+
+const connectionsOf = new WeakMap<Subchannel, Connections>();
+
+class CountedSubchannel extends experimental.BaseSubchannelWrapper {
+  readonly #connections: Connections;
+
+  constructor(subchannel: Subchannel, connections: Connections) {
+    super(subchannel);
+    this.#connections = connections;
+  }
+
+  override ref(): void {
+    this.#connections.addUser();
+    super.ref();
+  }
+
+  override unref(): void {
+    this.#connections.removeUser();
+    super.unref();
+  }
+}
+
+/** The same helper, for a policy whose sockets end when it no longer needs them. */
+export function withOwnedSockets(helper: Helper): Helper {
+  return experimental.createChildChannelControlHelper(helper, {
+    createSubchannel: (address, options) => {
+      const ownAddress = { ...address };
+      const subchannel = helper.createSubchannel(ownAddress, options);
+      const shared = subchannel.getRealSubchannel();
+      const connections = connectionsOf.get(shared) ?? new Connections(shared, ownAddress);
+      connectionsOf.set(shared, connections);
+      return new CountedSubchannel(subchannel, connections);
+    },
+    updateState: (state, picker, message) => {
+      if (message !== null && abortedDial.test(message)) {
+        const details = message.replace(abortedDial, 'nobody answers there');
+        helper.updateState(state, new experimental.UnavailablePicker({ details }), details);
+      } else {
+        helper.updateState(state, countingCalls(picker), message);
+      }
+    },
+  });
+}
+
+/** Node's message for a socket that its signal ended. */
+const abortedDial = /(?:AbortError: )?The operation was aborted/;
+
+function countingCalls(picker: experimental.Picker): experimental.Picker {
+  return {
+    pick: (args) => {
+      const picked = picker.pick(args);
+      if (picked.subchannel === null) return picked;
+      const connections = connectionsOf.get(picked.subchannel.getRealSubchannel());
+      let connection: Connection | undefined;
+      return {
+        ...picked,
+        onCallStarted: () => {
+          connection = connections?.current;
+          connection?.callStarted();
+          picked.onCallStarted?.();
+        },
+        onCallEnded: (...ended) => {
+          connection?.callEnded();
+          picked.onCallEnded?.(...ended);
+        },
+      };
+    },
+  };
+}
+
+const policyName = 'herald_pick_first';
+
+class PolicyConfig implements experimental.TypedLoadBalancingConfig {
+  getLoadBalancerName(): string {
+    return policyName;
+  }
+
+  toJsonObject(): object {
+    return { [policyName]: {} };
+  }
+
+  static createFromJson(): PolicyConfig {
+    return new PolicyConfig();
+  }
+}
+
+/** gRPC's default policy, `pick_first`, with owned sockets. */
+class Policy extends experimental.ChildLoadBalancerHandler {
+  constructor(helper: Helper) {
+    super(withOwnedSockets(helper));
+  }
+
+  override updateAddressList(
+    ...[endpoints, , options, note]: Parameters<experimental.LoadBalancer['updateAddressList']>
+  ): boolean {
+    const pickFirst = experimental.parseLoadBalancingConfig({ pick_first: {} });
+    return super.updateAddressList(endpoints, pickFirst, options, note);
+  }
+
+  override getTypeName(): string {
+    return policyName;
+  }
+}
+
+/** A channel that stays closed. One of grpc-js starts to dial again if it is used after `close()`, and never stops. */
+class OwnedChannel extends Channel {
+  #isClosed = false;
+
+  override close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    super.close();
+    // grpc-js resolves an IP address in the turn after the first call, even if the channel was closed in between.
+    setImmediate(() => {
+      super.close();
+    });
+  }
+
+  /** `Client.waitForReady` expects this error of a closed channel. */
+  override getConnectivityState(tryToConnect: boolean): connectivityState {
+    if (this.#isClosed && tryToConnect) throw new Error('the channel was closed');
+    return super.getConnectivityState(tryToConnect);
+  }
+}
+
+/** Opens a channel whose sockets end with it. For a client's option `channelFactoryOverride`. */
+export function openOwnedChannel(
+  target: string,
+  credentials: ChannelCredentials,
+  options: ChannelOptions,
+): Channel {
+  if (!experimental.isLoadBalancerNameRegistered(policyName)) {
+    experimental.registerLoadBalancerType(policyName, Policy, PolicyConfig);
+  }
+  const serviceConfig = JSON.stringify({ loadBalancingConfig: [{ [policyName]: {} }] });
+  return new OwnedChannel(target, credentials, {
+    ...options,
+    'grpc.service_config': serviceConfig,
+  });
+}
