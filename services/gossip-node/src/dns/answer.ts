@@ -1,6 +1,7 @@
 /**
  * Who leads, in the terms of DNS. Decides which names exist, what is answered for each, and for how long it may be
  * cached. `payments.CLUSTER.herald` is the leader of `payments`; `0a000007.addr.CLUSTER.herald` is the host 10.0.0.7.
+ * `_payments._tcp.CLUSTER.herald` and `_http._tcp.payments.CLUSTER.herald` are the names of RFC 2782, which have only `SRV`.
  */
 import { isIP, isIPv6 } from 'node:net';
 import { parseAddress, parseElectionName, splitAddress } from '@herald/core';
@@ -87,8 +88,12 @@ async function answerOne(
     return replyWith(zone, type, [addressRecord(name, address, hostTtlSeconds)]);
   }
 
-  const election = findElection(source, zone, labels);
-  if (typeof election === 'object') return election;
+  const { electionLabels, onlyTypes } = readLabels(labels);
+  const election = findElection(source, zone, electionLabels);
+  if (typeof election === 'object') {
+    return hasNamesBelow(source, labels) ? replyWith(zone, type, []) : election;
+  }
+  if (onlyTypes?.includes(type) === false) return replyWith(zone, type, []);
   const leader = leaderOf(source, election);
   // An isolated node would not have heard of a new leader.
   if (leader === undefined) return source.isIsolated() ? serverFailure : replyWith(zone, type, []);
@@ -116,15 +121,34 @@ function replyWith(zone: string, type: string, records: readonly Answer[]): Repl
   return { rcode: rcodes.ok, authorities: [authorityRecord(zone)] };
 }
 
+/** Which election a name is about. Names of elections cannot begin with an underscore, so none is hidden. */
+function readLabels(labels: string): {
+  readonly electionLabels: string;
+  readonly onlyTypes?: readonly string[];
+} {
+  // Herald does not know which protocol the leader speaks, so any name of a service will do.
+  const service = /^_[^.]+\._tcp\.(.+)$/.exec(labels) ?? /^_(.+)\._tcp$/.exec(labels);
+  if (service?.[1] !== undefined) return { electionLabels: service[1], onlyTypes: ['SRV'] };
+  const between = /^_tcp\.(.+)$/.exec(labels)?.[1];
+  return between === undefined
+    ? { electionLabels: labels }
+    : { electionLabels: between, onlyTypes: [] };
+}
+
+/** Resolvers ask for one more label at a time (RFC 9156), and an error tells them that nothing is below (RFC 8020). */
+function hasNamesBelow(source: DnsSource, labels: string): boolean {
+  if (labels === '_tcp' || labels === 'addr') return true;
+  const elections = source.elections().map((each) => each.toLowerCase());
+  if (elections.includes(labels)) return false;
+  return elections.some((each) => [each, `${each}._tcp`].some((n) => n.endsWith(`.${labels}`)));
+}
+
 /** The election that has this name in DNS, or the reply if there is none, or more than one: DNS ignores case. */
 function findElection(source: DnsSource, zone: string, labels: string): ElectionName | Reply {
-  const elections = source.elections();
-  const [election, ...others] = elections.filter((each) => each.toLowerCase() === labels);
+  const [election, ...others] = source.elections().filter((each) => each.toLowerCase() === labels);
   if (others.length > 0) return serverFailure;
   if (election !== undefined) return election;
   const authorities = [authorityRecord(zone)];
-  const hasNamesBelow = elections.some((each) => each.toLowerCase().endsWith(`.${labels}`));
-  if (hasNamesBelow) return { rcode: rcodes.ok, authorities };
   return { rcode: isElectionName(labels) ? rcodes.serverFailure : rcodes.noSuchName, authorities };
 }
 

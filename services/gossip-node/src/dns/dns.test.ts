@@ -137,13 +137,43 @@ describe('P9: who leads, over DNS', () => {
     assert.equal(await rcodeOf('payments.prod.eu.herald'), rcodes.ok, 'there is a name below it');
     assert.equal(await rcodeOf('unheard-of.prod.eu.herald'), rcodes.serverFailure);
     assert.equal(await rcodeOf('twice.prod.eu.herald'), rcodes.serverFailure);
-    assert.equal(await rcodeOf('_tcp.prod.eu.herald'), rcodes.noSuchName);
+    assert.equal(await rcodeOf('_other.prod.eu.herald'), rcodes.noSuchName);
     assert.equal(await rcodeOf('prod.eu.herald', 'SOA'), rcodes.ok);
     assert.equal(await rcodeOf('prod.eu.herald', 'AXFR'), rcodes.refused);
     assert.equal(await rcodeOf('payments.test.herald'), rcodes.refused);
     assert.equal(await rcodeOf('example.org'), rcodes.refused);
     const counted = { NOERROR: 3, FORMERR: 0, SERVFAIL: 2, NXDOMAIN: 1, NOTIMP: 0, REFUSED: 3 };
     assert.deepEqual(node.dns.answers, counted);
+  });
+
+  test('the names of RFC 2782 have the SRV record, and the names above them exist', async () => {
+    await using node = await startNode();
+    node.publish(17n, '10.0.0.7:8080');
+    node.publish(17n, '10.0.0.7:8080', 'eu.orders');
+    node.publish(17n, undefined, 'vacant');
+    const named = ['_Payments._TCP', '_http._tcp.payments', '_eu.orders._tcp', '_x._tcp.eu.orders'];
+    for (const labels of named) {
+      assert.deepEqual(await node.resolver.resolveSrv(`${labels}.prod.herald`), [
+        { name: '0a000007.addr.prod.herald', port: 8080, priority: 0, weight: 1 },
+      ]);
+    }
+    const withoutRecords: readonly (readonly [string, RecordType, number])[] = [
+      ['_tcp', 'A', rcodes.ok],
+      ['_tcp.payments', 'SRV', rcodes.ok],
+      ['orders._tcp', 'A', rcodes.ok],
+      ['addr', 'A', rcodes.ok],
+      ['_payments._tcp', 'A', rcodes.ok],
+      ['_vacant._tcp', 'SRV', rcodes.ok],
+      ['_unheard-of._tcp', 'SRV', rcodes.serverFailure],
+      ['_tcp.unheard-of', 'A', rcodes.serverFailure],
+      ['_http._tcp.unheard-of', 'SRV', rcodes.serverFailure],
+      ['_payments._udp', 'SRV', rcodes.noSuchName],
+      ['__payments._tcp', 'SRV', rcodes.noSuchName],
+    ];
+    for (const [labels, type, expected] of withoutRecords) {
+      const { rcode, answers } = await node.ask(`${labels}.prod.herald`, type);
+      assert.deepEqual([rcode, answers], [expected, []], labels);
+    }
   });
 
   test('a question for ANY gets a type that exists', async () => {

@@ -14,7 +14,9 @@ export function addressRecord(name: string, address: string, ttl: number): Strin
 }
 
 export function serviceRecord(name: string, target: string, port: number, ttl: number): SrvAnswer {
-  return { name, type: 'SRV', ttl, data: { priority: 0, weight: 0, port, target } };
+  // HAProxy asks only for names with an underscore, and sends nothing to a server of weight 0.
+  const weight = name.startsWith('_') ? 1 : 0;
+  return { name, type: 'SRV', ttl, data: { priority: 0, weight, port, target } };
 }
 
 export function textRecord(name: string, data: string[], ttl: number): TxtAnswer {
