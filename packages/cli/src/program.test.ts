@@ -106,6 +106,7 @@ async function run(
   { network, operator }: Cluster,
   argv: readonly string[],
   onOutput: (text: string, end: () => void) => void = () => undefined,
+  onNote: typeof onOutput = () => undefined,
 ): Promise<Ran> {
   const ending = new AbortController();
   const printed = { stdout: '', stderr: '' };
@@ -122,6 +123,9 @@ async function run(
     },
     note: (text) => {
       printed.stderr += text;
+      onNote(printed.stderr, () => {
+        ending.abort();
+      });
     },
     signal: ending.signal,
   });
@@ -215,6 +219,21 @@ test('watch: a line per change, until the user ends it', async () => {
   const [first, second] = stdout.split('\n');
   assert.match(first ?? '', /^12:00:00 {2}leader {3}epoch 17 {2}elector-a at 10\.0\.0\.1:9000/);
   assert.match(second ?? '', /^12:00:00 {2}leader {3}epoch 19/);
+});
+
+test('watch: an election that nobody knows is reported on standard error', async () => {
+  const c = cluster();
+  c.network.at('a:1');
+  const { code, stderr, stdout } = await run(
+    c,
+    ['watch', ...ask, '--json'],
+    undefined,
+    (_, end) => {
+      end();
+    },
+  );
+  assert.deepEqual([code, stdout], [exitCodes.ok, '']);
+  assert.match(stderr, /^herald watch: NO_LEADER: .* check the name/);
 });
 
 test('members: a table, or JSON', async () => {

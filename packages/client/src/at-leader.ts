@@ -3,7 +3,7 @@
  * there, and go on if it does not lead. `retry-policy.ts` decides when; where is decided by the newest record, so that a
  * call goes forward only.
  */
-import { isSameChange } from '@herald/core';
+import { isSameChange, withJson } from '@herald/core';
 import { shortfall } from './belief.ts';
 import type { KnownRecord } from './belief.ts';
 import type { PendingCall } from './call.ts';
@@ -110,7 +110,12 @@ function resultOf(
   const result = leaderResult(known, nowMs, attempts.length === 0 ? fromCache : origin);
   if (confirmed === undefined || result === undefined) return result;
   if (!isSameChange(result.version, confirmed.known.sealed.record.version)) return undefined;
-  return { ...result, status: 'current', validForMs: confirmed.leadingForMs, verified: true };
+  return withJson({
+    ...result,
+    status: 'current',
+    validForMs: confirmed.leadingForMs,
+    verified: true,
+  });
 }
 
 /** Whether the newest record names another leader than `tried`, or the same one after another change. */

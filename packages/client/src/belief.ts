@@ -2,8 +2,8 @@
  * What the client believes of one election: the newest record that it ever saw, and when a node last confirmed it. P2
  * lives here: `observe` is the one function that takes a record, and it goes forward only.
  */
-import { ageMs, isNewer, isSameChange } from '@herald/core';
-import type { ElectionName, HeldRecord, NodeId, SealedRecord } from '@herald/core';
+import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
+import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
 import type { Targets } from './targets.ts';
 
@@ -55,6 +55,8 @@ export class Belief {
   readonly #listeners = new Set<() => void>();
   #known: KnownRecord | undefined;
   #confirmedAtMs = -Infinity;
+  /** The last version that was known before the lineage was raised. */
+  #beforeRaise: Version | undefined;
 
   constructor(election: ElectionName, parts: BeliefParts) {
     this.#election = election;
@@ -80,6 +82,18 @@ export class Belief {
     return () => {
       this.#listeners.delete(listener);
     };
+  }
+
+  /**
+   * The lineage of an epoch that came without one; `undefined` while nothing is known. It is the current lineage, unless
+   * the epoch is far ahead in it and names the last leader before a raise, or its successor: epochs can begin anew.
+   */
+  lineageOf(epoch: bigint): number | undefined {
+    const current = this.#known?.sealed.record.version;
+    const former = this.#beforeRaise;
+    if (current === undefined || former === undefined) return current?.lineage;
+    const namesFormer = epoch === former.epoch || epoch === former.epoch + 1n;
+    return namesFormer && epoch > current.epoch + 1n ? former.lineage : current.lineage;
   }
 
   /** @returns `undefined` if the record is acceptable. */
@@ -117,6 +131,8 @@ export class Belief {
       this.#confirmedAtMs = receivedAtMs;
       return 'same';
     }
+    const version = withJson(sealed.record.version);
+    if (known !== undefined && known.lineage !== version.lineage) this.#beforeRaise = known;
     const ageAtApplyMs = carried.ageMs + transitMs;
     this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source };
     this.#confirmedAtMs = receivedAtMs;
@@ -144,6 +160,8 @@ export class Belief {
 export interface Requirement {
   /** The lowest epoch that it accepts. */
   readonly minEpoch: bigint;
+  /** The lineage of `minEpoch`; every leader of a later one is accepted. Default: that of the record. */
+  readonly lineage?: number | undefined;
   /** The oldest record that it accepts. */
   readonly maxAgeMs: number;
   /** Whether it takes a leader whose record has expired. */
@@ -164,7 +182,9 @@ export function shortfall(
   if (known === undefined) return 'nothing-known';
   const { record } = known.sealed;
   if (record.kind === 'vacancy') return 'vacant';
-  if (record.version.epoch < requirement.minEpoch) return 'epoch-too-low';
+  const { epoch, lineage } = record.version;
+  const wanted = requirement.lineage ?? lineage;
+  if (lineage === wanted ? epoch < requirement.minEpoch : lineage < wanted) return 'epoch-too-low';
   const age = ageMs(known, nowMs);
   if (age >= record.validityMs && !requirement.allowExpired) return 'expired';
   return age > requirement.maxAgeMs ? 'too-old' : undefined;

@@ -3,6 +3,7 @@ import {
   ifAny,
   parseElectionName,
   parseEpoch,
+  parseToken,
   takeAddress,
   takeList,
   takeName,
@@ -10,10 +11,11 @@ import {
   takeObject,
   takeYesNo,
 } from '@herald/core';
-import type { Address, ElectionName, Random, WholeNumber } from '@herald/core';
+import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
 import type { Requirement } from './belief.ts';
 import type { Clock } from './clock.ts';
 import { checked, invalid } from './errors.ts';
+import type { HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
 import type { ClientHooks } from './hooks.ts';
 import type { AllowTargets } from './targets.ts';
@@ -79,8 +81,11 @@ export interface ConvergenceOptions extends CallOptions {
 }
 
 export interface GetLeaderOptions extends CallOptions {
-  /** Waits for a leader of this epoch or a later one. */
-  readonly minEpoch?: WholeNumber;
+  /**
+   * Waits for a leader of this epoch or a later one. Epochs can begin anew when the lineage is raised, so prefer a token
+   * or a `version`, which name their lineage.
+   */
+  readonly minEpoch?: WholeNumber | TokenLike;
   /**
    * Maximum age of the record, in milliseconds. Records are renewed every third of the lease time, so a lower value may
    * wait for the next renewal.
@@ -107,6 +112,12 @@ export interface WatchLeaderOptions {
   readonly signal?: AbortSignal;
   /** Also gives each renewal of the same leader. Default: false. */
   readonly includeRenewals?: boolean;
+  /**
+   * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw: once for
+   * each `code`, until there is a leader again. The watch goes on. Default: a process warning, if the watch knows
+   * nothing 2 s after its start.
+   */
+  readonly onTrouble?: (error: HeraldClientError) => void;
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
@@ -164,10 +175,17 @@ function takeSignal(signal: AbortSignal, field: string): AbortSignal {
 export function parseRequirement(options: GetLeaderOptions): Requirement {
   const { allowExpired, maxAgeMs, minEpoch } = options;
   return checked(() => ({
-    minEpoch: parseEpoch(minEpoch ?? 0n, 'minEpoch'),
     maxAgeMs: takeNumber(maxAgeMs ?? Infinity, 'maxAgeMs'),
     allowExpired: takeYesNo(allowExpired, 'allowExpired'),
+    ...parseMinEpoch(minEpoch ?? 0n),
   }));
+}
+
+function parseMinEpoch(given: WholeNumber | TokenLike): Pick<Requirement, 'minEpoch' | 'lineage'> {
+  const isToken = typeof given === 'object' || (typeof given === 'string' && given.includes(':'));
+  if (!isToken) return { minEpoch: parseEpoch(given, 'minEpoch') };
+  const { epoch, lineage } = parseToken(given, 'minEpoch');
+  return { minEpoch: epoch, lineage };
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */

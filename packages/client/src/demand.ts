@@ -2,10 +2,10 @@
  * The calls and followers that want to know the leader of one election, and when the last call was made. Decides for
  * how long a node is watched for them, and what the next search has to find.
  */
-import { compareVersions } from '@herald/core';
+import { isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
 import { shortfall } from './belief.ts';
-import type { KnownRecord } from './belief.ts';
+import type { Belief, KnownRecord } from './belief.ts';
 import type { PendingCall } from './call.ts';
 import { clientLimits, monitorTuning as tuning } from './tuning.ts';
 
@@ -78,14 +78,16 @@ export class Demand {
   }
 
   /** The newest known version, or a newer epoch that a call requires or got a hint of. */
-  minVersion(known: Version | undefined): Version | undefined {
+  minVersion(belief: Belief): Version | undefined {
+    const known = belief.known?.sealed.record.version;
     let version = known && { ...known, renewal: 0 };
+    const raiseTo = (epoch: bigint, lineage = belief.lineageOf(epoch) ?? 0): void => {
+      const wanted = { lineage, epoch, sequence: 0n, renewal: 0 };
+      if (epoch > 0n && isNewer(wanted, version)) version = wanted;
+    };
     for (const { requirement, work } of this.#waiting.keys()) {
-      const { minEpoch } = requirement;
-      const epoch = minEpoch > work.hintedEpoch ? minEpoch : work.hintedEpoch;
-      if (epoch === 0n) continue;
-      const wanted = { lineage: known?.lineage ?? 0, epoch, sequence: 0n, renewal: 0 };
-      if (version === undefined || compareVersions(wanted, version) > 0) version = wanted;
+      raiseTo(requirement.minEpoch, requirement.lineage);
+      raiseTo(work.hintedEpoch);
     }
     return version;
   }

@@ -46,7 +46,7 @@ export interface Election {
   /**
    * Yields the known state, if any, and then each change: a new leader, a vacancy, or a record that expired or is
    * current again. A slow reader gets only the latest. The watch fails over between nodes, and lasts until the reader
-   * stops, its signal aborts, or the client is closed.
+   * stops, its signal aborts, or the client is closed. While it finds no leader, `onTrouble` is told why.
    */
   watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**

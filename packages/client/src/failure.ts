@@ -69,11 +69,13 @@ function judgeAnswers(context: FailureContext): Judgement {
           ? `a candidate that is not Herald's holds ${election} since epoch ${epoch}, and the electors do not name it: end it, or start them with --allow-foreign`
           : `nobody leads ${election} since epoch ${epoch} ended, and nobody was elected ${within}: check that electors run and reach etcd, and that the node you ask is linked to them (herald members)`,
       ];
-    case 'epoch-too-low':
+    case 'epoch-too-low': {
+      const { lineage = record?.version.lineage, minEpoch } = call.requirement;
       return [
         'NO_LEADER',
-        `no leader of ${election} with epoch ${String(call.requirement.minEpoch)} or newer became known ${within}; the newest is epoch ${epoch}`,
+        `no leader of ${election} with epoch ${String(minEpoch)}${ofLineage(lineage)} or newer became known ${within}; the newest is epoch ${epoch}${ofLineage(record?.version.lineage)}`,
       ];
+    }
     case 'expired':
       return [
         'EXPIRED',
@@ -170,6 +172,10 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
   }
   const why = attempts.length === 0 ? 'nobody was asked' : `no answer came from ${asked}`;
   return ['DEADLINE_EXCEEDED', `${question} was not found ${within}: ${why}`];
+}
+
+function ofLineage(lineage = 0): string {
+  return lineage === 0 ? '' : ` of lineage ${String(lineage)}`;
 }
 
 function withinOf({ timeoutMs }: PendingCall): string {

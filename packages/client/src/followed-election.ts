@@ -1,5 +1,5 @@
 /** The calls of one election: decides whether one is answered from what is known, or has to wait. */
-import { isSameChange, takeFunction, validForMs } from '@herald/core';
+import { ifAny, isSameChange, takeFunction, validForMs, withJson } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { atLeader, failedCall } from './at-leader.ts';
@@ -29,6 +29,7 @@ import { fromCache, leaderResult, leaderUpdate } from './results.ts';
 import type { LeaderResult, LeaderUpdate } from './results.ts';
 import type { TransportCall } from './transport.ts';
 import { clientLimits, countTuning, defaults } from './tuning.ts';
+import { reportTrouble, warnOfSilence } from './watch-trouble.ts';
 import { observeRefusal, runAt } from './work.ts';
 import type { HeardRecord, Work } from './work.ts';
 
@@ -82,7 +83,7 @@ export class FollowedElection implements Election {
     const { clock, counters } = this.#parts;
     counters.calls++;
     try {
-      const requirement = options === noOptions ? anyLeader : checkOptions(options);
+      const requirement = options === noOptions ? anyLeader : this.#requirementOf(options);
       if (!parseYesNo(options.verify, 'verify') && options.signal?.aborted !== true) {
         const nowMs = clock.nowMs();
         const known = this.#fresh(requirement, nowMs);
@@ -134,6 +135,7 @@ export class FollowedElection implements Election {
   watchLeader(options: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
     const includeRenewals = parseYesNo(options.includeRenewals, 'includeRenewals');
     const { signal } = parseCall(options, defaults.timeoutMs);
+    const onTrouble = checked(() => ifAny(options.onTrouble, 'onTrouble', takeFunction));
     const { watchesMax } = clientLimits;
     if (this.#watches >= watchesMax) {
       throw new HeraldClientError('REJECTED', `more than ${String(watchesMax)} watches are open`);
@@ -148,6 +150,7 @@ export class FollowedElection implements Election {
         if (this.#isClosed) watch.end();
         else watch.offer();
       }),
+      onTrouble ? reportTrouble(this.#followed, onTrouble) : warnOfSilence(this.#followed),
     ];
     watch.onEnd = () => {
       this.#watches--;
@@ -189,7 +192,7 @@ export class FollowedElection implements Election {
     using call = this.#begin(what === 'members' ? 'listMembers' : what, options, anyLeader);
     return await call.observe(async () => {
       const answer = await askInTurn(this.#parts, call, what, attemptTimeoutMs, send);
-      if (answer !== undefined) return answer;
+      if (answer !== undefined) return withJson(answer);
       throw failedCall(this.#followed, call, about);
     });
   }
@@ -205,7 +208,7 @@ export class FollowedElection implements Election {
     ) => TryEnd<T> | Promise<TryEnd<T>>,
   ): Promise<T> {
     try {
-      const asked = checkOptions(options);
+      const asked = this.#requirementOf(options);
       const verify = parseYesNo(options.verify, 'verify');
       // Whether a record has expired is a guess about its elector, who is going to be asked.
       using call = this.#begin(what, options, verify ? { ...asked, allowExpired: true } : asked);
@@ -235,18 +238,21 @@ export class FollowedElection implements Election {
     });
   }
 
+  /** Refuses bad options whatever is known. A bare epoch gets its lineage now, so that a later raise ends the wait. */
+  #requirementOf(options: GetLeaderOptions): Requirement {
+    parseCall(options, defaults.timeoutMs);
+    const requirement = parseRequirement(options);
+    const { allowExpired, lineage, maxAgeMs, minEpoch } = requirement;
+    if (minEpoch === 0n || lineage !== undefined) return requirement;
+    return { allowExpired, maxAgeMs, minEpoch, lineage: this.#followed.belief.lineageOf(minEpoch) };
+  }
+
   /** What is known, if it meets the requirement and a node has confirmed it lately. */
   #fresh(requirement: Requirement, nowMs: number): KnownRecord | undefined {
     const { confirmedAtMs, known } = this.#followed.belief;
     if (nowMs - confirmedAtMs >= this.#parts.delays.cacheMs || this.#isClosed) return undefined;
     return shortfall(known, requirement, nowMs) === undefined ? known : undefined;
   }
-}
-
-/** Refuses bad options whatever is known. */
-function checkOptions(options: GetLeaderOptions): Requirement {
-  parseCall(options, defaults.timeoutMs);
-  return parseRequirement(options);
 }
 
 /** Counts what the belief learns, and tells the user's hook of changes. */

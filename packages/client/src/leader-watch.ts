@@ -3,7 +3,7 @@
  * the moment of the question, so that the latest wins. An update is due when the change or its status differs from what
  * was given last.
  */
-import { isNewer, isSameChange } from '@herald/core';
+import { isNewer, isSameChange, withJson } from '@herald/core';
 import { HeraldClientError } from './errors.ts';
 import type { LeaderUpdate } from './results.ts';
 
@@ -75,7 +75,15 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
       if (given === undefined || given.status === 'vacant') return undefined;
       // Its key is trusted no longer: whom it named is not to be followed.
       const { ageMs, epoch, hops, source, version } = given;
-      return { status: 'vacant', unknownHolder: false, epoch, version, ageMs, hops, source };
+      return withJson({
+        status: 'vacant',
+        unknownHolder: false,
+        epoch,
+        version,
+        ageMs,
+        hops,
+        source,
+      });
     }
     const isDue =
       given?.status !== leader.status ||

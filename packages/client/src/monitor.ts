@@ -61,9 +61,11 @@ export class Monitor {
     return this.#demand.waiting;
   }
 
-  /** Why the last node was left, for people. */
+  /** Why nothing is known, or why the last node was left; for people. */
   get trouble(): string | undefined {
-    return this.#trouble;
+    const last = this.#lastLog?.attempts.findLast(({ outcome }) => outcome === 'unknown');
+    if (last === undefined || this.#belief.known !== undefined) return this.#trouble;
+    return `${last.endpoint}: has not heard of election ${this.#election}`;
   }
 
   /** Keeps the belief up to date for a while, because a call was made. */
@@ -112,6 +114,11 @@ export class Monitor {
     return found;
   }
 
+  /** Adds to `log` what the last search did, and what the one under way has done so far. */
+  copySearchesTo(log: AttemptLog): void {
+    for (const each of [this.#lastLog, this.#search?.log]) if (each !== undefined) log.append(each);
+  }
+
   /** The answer of `endpoint` was of no use: the next search prefers others. */
   avoidNext(endpoint: string): void {
     this.#avoid = new Set([endpoint]);
@@ -158,7 +165,7 @@ export class Monitor {
     const search = new Search(this.#parts, this.#belief, {
       election: this.#election,
       how,
-      minVersion: this.#demand.minVersion(this.#belief.known?.sealed.record.version),
+      minVersion: this.#demand.minVersion(this.#belief),
       redirectsMax: this.#demand.redirectsLeft(),
       // A healthy node may well be asked: its connection stands.
       avoid:

@@ -10,6 +10,7 @@ import {
   takeName,
   takeObject,
   takeText,
+  withJson,
 } from '@herald/core';
 import type { Address, WholeNumber } from '@herald/core';
 import type {
@@ -162,7 +163,7 @@ async function askOnce<Answer>(
   const log = new AttemptLog();
   const { signal = new AbortController().signal, timeoutMs } = parseCall(call, defaults.timeoutMs);
   const end = await ask({ clock, endpoint: elector, what, timeoutMs, signal, log, ask: send });
-  if (end.kind === 'answered') return end.answer;
+  if (end.kind === 'answered') return withJson(end.answer);
   const { attempts } = log;
   const { error, outcome } = end;
   const who = `the elector at ${elector}`;

@@ -2,8 +2,8 @@
  * What users get to see of a record. Everything that changes with time is reckoned at the moment
  * the result is made, by the client's own clock.
  */
-import { ageMs } from '@herald/core';
-import type { Address, NodeId, Version } from '@herald/core';
+import { ageMs, fieldsToJson, withJson } from '@herald/core';
+import type { Address, LeaderClaim, NodeId, Version } from '@herald/core';
 import type { KnownRecord, Source } from './belief.ts';
 import type { Attempt } from './attempts.ts';
 
@@ -73,37 +73,62 @@ export const fromCache: ResultOrigin = {
 };
 
 /**
- * The leader, if the record names one. Written out field by field: this is the hot path of a cached call, and to spread
- * objects takes a hundred times as long.
+ * A class only for the speed of a cached call: to hide `toJSON` on each object, as `withJson` does, takes three times
+ * as long, and to spread objects a hundred times.
  */
+class Leader implements LeaderResult {
+  readonly status: LeaderResult['status'];
+  readonly leaderId: NodeId;
+  readonly address: string;
+  readonly electorAddress: Address | undefined;
+  readonly metadata: LeaderResult['metadata'];
+  readonly epoch: bigint;
+  readonly version: Version;
+  readonly ageMs: number;
+  readonly validForMs: number;
+  readonly hops: number;
+  readonly source: Source;
+  readonly verified: boolean;
+  readonly cached: boolean;
+  readonly attempts: readonly Attempt[];
+  readonly redirects: number;
+  readonly retries: number;
+
+  constructor(record: LeaderClaim, known: KnownRecord, nowMs: number, origin: ResultOrigin) {
+    const { leader, version } = record;
+    this.ageMs = ageMs(known, nowMs);
+    this.validForMs = Math.max(0, record.validityMs - this.ageMs);
+    this.status = this.validForMs > 0 ? 'current' : 'expired';
+    this.leaderId = leader.id;
+    this.address = leader.address;
+    this.electorAddress = leader.electorAddress;
+    this.metadata = leader.metadata;
+    this.epoch = version.epoch;
+    this.version = version;
+    this.hops = known.hops;
+    this.source = known.source;
+    this.verified = origin.verified;
+    this.cached = origin.cached;
+    this.attempts = origin.attempts;
+    this.redirects = origin.redirects;
+    this.retries = origin.retries;
+  }
+
+  toJSON(): Record<string, unknown> {
+    return fieldsToJson.call(this);
+  }
+}
+// Consoles and test frameworks go by the constructor, and shall see a plain object.
+Reflect.deleteProperty(Leader.prototype, 'constructor');
+
+/** The leader, if the record names one. */
 export function leaderResult(
   known: KnownRecord,
   nowMs: number,
   origin: ResultOrigin,
 ): LeaderResult | undefined {
   const { record } = known.sealed;
-  if (record.kind !== 'leader') return undefined;
-  const age = ageMs(known, nowMs);
-  const validForMs = Math.max(0, record.validityMs - age);
-  const { leader, version } = record;
-  return {
-    status: validForMs > 0 ? 'current' : 'expired',
-    leaderId: leader.id,
-    address: leader.address,
-    electorAddress: leader.electorAddress,
-    metadata: leader.metadata,
-    epoch: version.epoch,
-    version,
-    ageMs: age,
-    validForMs,
-    hops: known.hops,
-    source: known.source,
-    verified: origin.verified,
-    cached: origin.cached,
-    attempts: origin.attempts,
-    redirects: origin.redirects,
-    retries: origin.retries,
-  };
+  return record.kind === 'leader' ? new Leader(record, known, nowMs, origin) : undefined;
 }
 
 /** What is known, whatever it is. */
@@ -111,14 +136,14 @@ export function leaderUpdate(known: KnownRecord, nowMs: number): LeaderUpdate {
   const leader = leaderResult(known, nowMs, fromCache);
   if (leader !== undefined) {
     const { verified, cached, attempts, redirects, retries, ...facts } = leader;
-    return facts;
+    return withJson(facts);
   }
   const { record } = known.sealed;
   const { hops, source } = known;
   const { version } = record;
   const unknownHolder = record.kind === 'vacancy' && record.unknownHolder === true;
   const age = ageMs(known, nowMs);
-  return {
+  return withJson({
     status: 'vacant',
     unknownHolder,
     epoch: version.epoch,
@@ -126,5 +151,5 @@ export function leaderUpdate(known: KnownRecord, nowMs: number): LeaderUpdate {
     ageMs: age,
     hops,
     source,
-  };
+  });
 }

@@ -3,7 +3,7 @@
  * whether the trouble is one of leadership or of the way there. All else is the work's own business.
  * Only what proves that nothing was sent counts as proof: when in doubt, it may have run.
  */
-import { ifGiven, parseEpoch, takeNumber } from '@herald/core';
+import { ifGiven, parseEpoch, takeNumber, withJson } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
 import { readNotLeaderHeaders } from '@herald/wire';
 import type { CarriedRecord, HttpHeaders } from '@herald/wire';
@@ -65,6 +65,7 @@ export class NotLeaderError extends Error {
     this.epoch = checked(() => ifGiven(details.epoch, 'epoch', parseEpoch));
     this.known = details.known;
     this.retryAfterMs = checked(() => takeNumber(details.retryAfterMs ?? 0, 'retryAfterMs'));
+    withJson(this);
   }
 
   /**

@@ -51,7 +51,8 @@ export {
   isSameChange,
 } from './version.ts';
 export type { Version } from './version.ts';
-export { parseEpoch, parseLineage, parseToken } from './token.ts';
+export { fieldsToJson, withJson } from './json.ts';
+export { parseEpoch, parseLineage, parseToken, printableToken } from './token.ts';
 export type { FencingToken, TokenLike, WholeNumber } from './token.ts';
 export { ageMs, recordStatus, validForMs } from './leader/record.ts';
 export type {

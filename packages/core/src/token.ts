@@ -3,6 +3,7 @@
  * texts, and JavaScript compares texts letter by letter: "9" would be later than "10".
  */
 import { refuse } from './input/index.ts';
+import { withJson } from './json.ts';
 
 /** Names one leadership. Every later one has a higher token: compared by lineage, then by epoch. */
 export interface FencingToken {
@@ -25,9 +26,32 @@ export interface TokenLike {
 const lineageMax = { value: 2n ** 32n - 1n, name: '2^32 - 1' };
 const epochMax = { value: 2n ** 63n - 1n, name: '2^63 - 1' };
 
+/**
+ * A token for programs: `${token}` is `0:17`, and its JSON is `{"lineage":0,"epoch":"17"}`. The text has no dot, because
+ * it would pass for a number, and 0.9 is more than 0.10.
+ */
+export function printableToken({ lineage, epoch }: FencingToken): FencingToken {
+  const toString = { value: () => `${lineage}:${epoch}`, writable: true, configurable: true };
+  return Object.defineProperty(withJson({ lineage, epoch }), 'toString', toString);
+}
+
 /** @throws InvalidValueError that names the field, its value and what is wanted */
-export function parseToken(token: TokenLike | null | undefined): FencingToken {
-  return { lineage: parseLineage(token?.lineage), epoch: parseEpoch(token?.epoch) };
+export function parseToken(
+  token: TokenLike | string | null | undefined,
+  field?: string,
+): FencingToken {
+  const parts = typeof token === 'string' ? splitToken(token, field ?? 'token') : token;
+  const prefix = field === undefined ? '' : `${field}.`;
+  return {
+    lineage: parseLineage(parts?.lineage, `${prefix}lineage`),
+    epoch: parseEpoch(parts?.epoch, `${prefix}epoch`),
+  };
+}
+
+function splitToken(text: string, field: string): Record<keyof TokenLike, string | undefined> {
+  const [, lineage, epoch] =
+    /^([0-9]+):([0-9]+)$/.exec(text) ?? refuse(field, 'must be lineage:epoch, such as 0:17', text);
+  return { lineage, epoch };
 }
 
 /** @throws InvalidValueError */

@@ -3,7 +3,7 @@
  * knows of, in request metadata, so that a server whose time is over finds out from those it serves.
  */
 import { Metadata } from '@grpc/grpc-js';
-import { InvalidValueError, parseElectionName } from '@herald/core';
+import { InvalidValueError, parseElectionName, withJson } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
@@ -54,7 +54,7 @@ export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
     const lineage = decimalIn(metadata, keys.lineage, BigInt(wireBounds.uint32Max));
     const epoch = decimalIn(metadata, keys.epoch, wireBounds.revisionMax);
     if (election === undefined || lineage === undefined || epoch === undefined) return undefined;
-    return { election: parseElectionName(election), lineage: Number(lineage), epoch };
+    return withJson({ election: parseElectionName(election), lineage: Number(lineage), epoch });
   } catch (thrown) {
     if (thrown instanceof WireError || thrown instanceof InvalidValueError) return undefined;
     throw thrown;

@@ -8,7 +8,7 @@
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import type { StatusObject } from '@grpc/grpc-js';
-import { InvalidValueError, limits, parseElectionName } from '@herald/core';
+import { InvalidValueError, limits, parseElectionName, withJson } from '@herald/core';
 import type { ElectionName, LeaderClaim } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import { WireError } from './errors.ts';
@@ -124,7 +124,7 @@ export function readNotLeader(error: {
 function fromPlainMetadata(metadata: Metadata): NotLeader | undefined {
   const election = parseElectionName(textIn(metadata, keys.election) ?? '');
   const bytes = bytesIn(metadata, keys.leader);
-  const known = bytes && carriedCodec.decode(bytes);
+  const known = bytes && withJson(carriedCodec.decode(bytes));
   if (known !== undefined && known.sealed.record.election !== election) return undefined;
   const retryAfterMs = decimalIn(metadata, keys.retryAfterMs, BigInt(limits.validityMsMax));
   return { election, known, retryAfterMs: inWhole(retryAfterMs) };

@@ -1,5 +1,5 @@
 /** One election, as a program holds it: whether this elector leads, since when and for how long. */
-import { hostOf, takeTexts, takeYesNo } from '@herald/core';
+import { hostOf, takeTexts, takeYesNo, withJson } from '@herald/core';
 import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
@@ -140,7 +140,7 @@ export class Candidacy {
 
   /** Version of the record that names it as the leader, without renewals; undefined while it does not lead. */
   get version(): Version | undefined {
-    return this.#openTerm?.ticket.version;
+    return withJson(this.#openTerm?.ticket.version);
   }
 
   /** The address and metadata that clients see while it leads. */
@@ -275,8 +275,9 @@ export class Candidacy {
         : () => moveToFront(this.#options, this.#campaign.candidates, own, to);
     await term.handOver({ ...manner, ending: 'stepped-down', reason, prepare });
     await this.#campaign.untilLeft(term.ticket);
-    if (to === undefined) return { epoch };
-    return { epoch, successor: await successorOf(this.#options, this.election, epoch) };
+    if (to === undefined) return withJson({ epoch });
+    const successor = await successorOf(this.#options, this.election, term.held.token);
+    return withJson({ epoch, successor });
   }
 
   /**
@@ -322,7 +323,7 @@ export class Candidacy {
     this.#campaign.reconsider();
     while (pauseKey.isSet && this.state === 'joining') await this.#campaign.changed();
     if (term?.held.isLeader() === false && this.line.length > 0) {
-      await successorOf(this.#options, this.election, term.ticket.epoch);
+      await successorOf(this.#options, this.election, term.held.token);
     }
   }
 

@@ -146,13 +146,11 @@ export class Elector implements AsyncDisposable {
   }
 
   async #shutDown(manner: Manner, timeoutMs?: number): Promise<void> {
-    const handedOver = this.elections
-      .filter(({ line, term }) => {
-        return (
-          term !== undefined && line.length > 1 && (manner.patience === 'all' || term.isPlanned)
-        );
-      })
-      .map(({ election, epoch }) => ({ election, epoch }));
+    const handedOver = this.elections.flatMap(({ election, line, term }) =>
+      term !== undefined && line.length > 1 && (manner.patience === 'all' || term.isPlanned)
+        ? [{ election, token: term.held.token }]
+        : [],
+    );
     this.#services.stop();
     await this.#runtime.close(timeoutMs, manner);
     const surroundings = { clock: processClock, gossip: this.member };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
+import type { FencingToken } from '@herald/core';
 import { Clock, processClock } from './clock.ts';
 import { linger, newsMs, successorWaitMs } from './linger.ts';
 import { MemoryGossip } from './testing/memory-gossip.ts';
@@ -35,24 +36,35 @@ class JumpingClock extends Clock {
   }
 }
 
-function lingerMs({ led = true, successorAtMs = Infinity, hurryAtMs = Infinity }): Promise<number> {
+function lingerMs({
+  led = true,
+  successorAtMs = Infinity,
+  hurryAtMs = Infinity,
+  successor = { lineage: 0, epoch: 9n },
+}): Promise<number> {
   const clock = new JumpingClock();
   const gossip = new MemoryGossip(id);
   const hurry = new AbortController();
-  const announce = (epoch: bigint): void => {
-    const version = { lineage: 0, epoch, sequence: epoch, renewal: 0 };
+  const announce = ({ lineage, epoch }: FencingToken): void => {
+    const version = { lineage, epoch, sequence: epoch, renewal: 0 };
     const leader = { id, address: '10.0.0.2:80', metadata: {} };
     gossip.publish({ kind: 'leader', election, version, issuer: id, leader, validityMs: 60_000 });
   };
-  announce(7n);
-  clock.after(successorAtMs, () => announce(9n));
+  const token = { lineage: 0, epoch: 7n };
+  announce(token);
+  clock.after(successorAtMs, () => announce(successor));
   clock.after(hurryAtMs, () => hurry.abort());
-  const ended = led ? [{ election, epoch: 7n }] : [];
+  const ended = led ? [{ election, token }] : [];
   return clock.runUntil(linger(ended, { clock, gossip }, hurry.signal));
 }
 
 test('P12: a former leader stays until callers can have heard of its successor', async () => {
   assert.equal(await lingerMs({ successorAtMs: 400 }), 400 + newsMs);
+});
+
+test('a leader of a later lineage is a successor, whatever its epoch', async () => {
+  const successor = { lineage: 1, epoch: 2n };
+  assert.equal(await lingerMs({ successorAtMs: 400, successor }), 400 + newsMs);
 });
 
 test('a successor that does not come delays the exit by a bounded time', async () => {

@@ -3,7 +3,8 @@
  * perhaps from this very member. While it lives they get a refusal, and repeat the call. A connection that breaks as it exits
  * leaves them in doubt whether the call ran.
  */
-import type { ElectionName } from '@herald/core';
+import type { ElectionName, FencingToken } from '@herald/core';
+import { hasSuccessor } from './campaign/decide.ts';
 import type { Clock } from './clock.ts';
 import { pace } from './config.ts';
 import type { Gossip } from './gossip.ts';
@@ -15,7 +16,7 @@ export const newsMs = 250;
 
 export interface FormerLeadership {
   readonly election: ElectionName;
-  readonly epoch: bigint;
+  readonly token: FencingToken;
 }
 
 /** @param ended Leaderships that had a standby. */
@@ -25,8 +26,10 @@ export async function linger(
   hurry: AbortSignal,
 ): Promise<void> {
   if (ended.length === 0) return;
-  const isSucceeded = ({ election, epoch }: FormerLeadership): boolean =>
-    (gossip.leader(election)?.sealed.record.version.epoch ?? 0n) > epoch;
+  const isSucceeded = ({ election, token }: FormerLeadership): boolean => {
+    const version = gossip.leader(election)?.sealed.record.version;
+    return version !== undefined && hasSuccessor(token, version);
+  };
   using late = clock.timeout(successorWaitMs, hurry);
   while (!late.signal.aborted && !ended.every(isSucceeded)) {
     await clock.sleep(pace.successorPollMs, late.signal);

@@ -1,9 +1,18 @@
 /** `herald leader` and `herald watch`: who leads, now and from now on. */
 import type { LeaderResult, LeaderUpdate } from '@herald/client';
-import { assertNever, formatVersion, parseEpoch } from '@herald/core';
+import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
 import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/program';
 import { formatFacts, formatSpan, toLine } from '../output.ts';
-import { askCommand, election, join, json, openClient, security, timeout } from './asking.ts';
+import {
+  askCommand,
+  describeClientError,
+  election,
+  join,
+  json,
+  openClient,
+  security,
+  timeout,
+} from './asking.ts';
 import type { Asking } from './asking.ts';
 
 /** How often trouble with the nodes is looked for, to be told on standard error. */
@@ -28,9 +37,10 @@ export const leaderCommand = (asking: Asking) =>
       },
       minEpoch: {
         flag: '--min-epoch <epoch>',
-        schema: parsedBy((text) => parseEpoch(text)),
+        schema: parsedBy((text) => (text.includes(':') ? parseToken(text) : parseEpoch(text))),
         optional: true,
-        description: 'Wait for a leader of this or a later epoch',
+        description:
+          'Wait for a leader of this or a later epoch, such as 17, or 1:17 with its lineage',
       },
       maxAgeMs: {
         flag: '--max-age <duration>',
@@ -84,10 +94,16 @@ export const watchCommand = (asking: Asking) =>
         const { watchTrouble } = client.stats();
         if (watchTrouble === undefined || watchTrouble === lastTrouble) return;
         lastTrouble = watchTrouble;
+        // No node was lost yet: `onTrouble` tells why none is of use.
+        if (client.leader === undefined) return;
         note(`herald watch: lost a node: ${visibleText(watchTrouble)}; trying others\n`);
       }, troubleEveryMs);
       try {
-        const watch = client.watchLeader({ signal, includeRenewals: options.renewals });
+        const watch = client.watchLeader({
+          signal,
+          includeRenewals: options.renewals,
+          onTrouble: (error) => note(`herald watch: ${describeClientError(error)}; still trying\n`),
+        });
         for await (const update of watch) {
           print(
             options.json

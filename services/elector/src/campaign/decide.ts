@@ -203,7 +203,10 @@ export function isUrgent(
 }
 
 /** Whether another leadership has begun after the one with that key. */
-export function hasSuccessor({ epoch, lineage }: OwnKey, version: Version): boolean {
+export function hasSuccessor(
+  { epoch, lineage }: Pick<OwnKey, 'epoch' | 'lineage'>,
+  version: Version,
+): boolean {
   if (version.lineage !== lineage) return version.lineage > lineage;
   return version.epoch > epoch;
 }

@@ -3,12 +3,13 @@
  * give up their keys and create new ones. The leader deletes those keys while its own still exists, so none of these
  * candidates can lead. They notice it as they notice every loss of their key. Then the leader steps down.
  */
-import type { ElectionName, NodeId } from '@herald/core';
+import type { ElectionName, FencingToken, NodeId } from '@herald/core';
 import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
+import { hasSuccessor } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
@@ -50,16 +51,16 @@ export function candidatesBefore(
   throw refused(`${foreign.proposal.leader.id} stands before ${to}, and is not Herald's`);
 }
 
-/** Who leads after that epoch, as soon as the tier knows; undefined: nobody within 4 s. */
+/** Who leads after that leadership, as soon as the tier knows; undefined: nobody within 4 s. */
 export async function successorOf(
   { clock, gossip }: { readonly clock: Clock; readonly gossip: Gossip },
   election: ElectionName,
-  epoch: bigint,
+  ended: FencingToken,
 ): Promise<NodeId | undefined> {
   using late = clock.timeout(pace.successorMs);
   while (!late.signal.aborted) {
     const record = gossip.leader(election)?.sealed.record;
-    if (record?.kind === 'leader' && record.version.epoch > epoch) return record.leader.id;
+    if (record?.kind === 'leader' && hasSuccessor(ended, record.version)) return record.leader.id;
     await clock.sleep(pace.successorPollMs, late.signal);
   }
   return undefined;

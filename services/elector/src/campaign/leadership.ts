@@ -1,10 +1,11 @@
 /** One leadership, as a program holds it. */
+import { fieldsToJson, printableToken } from '@herald/core';
 import type { FencingToken } from '@herald/core';
 import type { Ticket } from './lease.ts';
 
 /** One leadership, from its start to its end. */
 export interface Leadership {
-  /** Grows with every leadership. Write it with all that the leader writes, behind a `fence`. */
+  /** Grows with every leadership. Write it with all that the leader writes, behind a `fence`. As text it is `0:17`. */
   readonly token: FencingToken;
   /** The token's epoch, for display. */
   readonly epoch: bigint;
@@ -24,11 +25,14 @@ export interface Leadership {
 export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
   const { epoch, lease, lineage } = ticket;
   const isLeader = (): boolean => ticket.isLeading() && !signal.aborted;
-  return {
-    token: { lineage, epoch },
+  const leadership = {
+    token: printableToken({ lineage, epoch }),
     epoch,
     signal,
     isLeader,
     leadingForMs: () => (isLeader() ? lease.remainingMs() : 0),
+    // Enumerable, so that copies such as a job's run have it too.
+    toJSON: fieldsToJson,
   };
+  return leadership;
 }

@@ -6,18 +6,19 @@
  * that was paused in between writes nothing. `docs/FENCING.md` explains why both are needed, and how to do
  * the same in SQL.
  */
-import { parseToken } from '@herald/core';
+import { parseToken, printableToken } from '@herald/core';
 import type { FencingToken, TokenLike } from '@herald/core';
 import { checked, ElectorError } from '../errors.ts';
 
 export type { FencingToken } from '@herald/core';
 
 /**
- * A token as a store, a header or the environment gives it: whole numbers as numbers, bigints or decimal texts.
+ * A token as a store, a header or the environment gives it: whole numbers as numbers, bigints or decimal texts, or
+ * the text of a token, such as `0:17`.
  *
  * @throws ElectorError `INVALID_ARGUMENT` for all else, and for numbers that are too large to be exact
  */
-export function readToken(token: TokenLike): FencingToken {
+export function readToken(token: TokenLike | string): FencingToken {
   return checked(() => parseToken(token));
 }
 
@@ -26,7 +27,7 @@ export function readToken(token: TokenLike): FencingToken {
  *
  * @throws ElectorError `INVALID_ARGUMENT` when one of them is no token
  */
-export function compareTokens(a: TokenLike, b: TokenLike): number {
+export function compareTokens(a: TokenLike | string, b: TokenLike | string): number {
   const [first, second] = [readToken(a), readToken(b)];
   if (first.lineage !== second.lineage) return first.lineage < second.lineage ? -1 : 1;
   if (first.epoch !== second.epoch) return first.epoch < second.epoch ? -1 : 1;
@@ -37,13 +38,13 @@ export class Fence {
   #highest: FencingToken | undefined;
 
   /** Use `fence`. */
-  constructor(highest?: TokenLike) {
+  constructor(highest?: TokenLike | string) {
     this.#highest = highest === undefined ? undefined : readToken(highest);
   }
 
   /** The latest leadership that was admitted. */
   get highest(): FencingToken | undefined {
-    return this.#highest;
+    return this.#highest && printableToken(this.#highest);
   }
 
   /**
@@ -52,7 +53,7 @@ export class Fence {
    * @throws ElectorError `STALE_EPOCH` when a later leadership has written before, `INVALID_ARGUMENT` when this is no
    * token: then do not write
    */
-  admit(given: TokenLike): void {
+  admit(given: TokenLike | string): void {
     const token = readToken(given);
     const highest = this.#highest;
     if (highest !== undefined && compareTokens(token, highest) < 0) {
@@ -70,6 +71,6 @@ export class Fence {
  * @param highest What the store was written with last, if it outlives the process. Default: nothing yet.
  * @throws ElectorError `INVALID_ARGUMENT` when that is no token
  */
-export function fence(highest?: TokenLike): Fence {
+export function fence(highest?: TokenLike | string): Fence {
   return new Fence(highest);
 }

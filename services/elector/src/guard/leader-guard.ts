@@ -6,7 +6,7 @@
  * leadership's signal and, where it matters, a fence (`fence.ts`).
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
-import { parseElectionName, takeObject } from '@herald/core';
+import { parseElectionName, takeObject, withJson } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
 import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
@@ -69,11 +69,12 @@ export class LeaderGuard {
    * in the server's own protocol. Does not block. A planned change waits only for calls that pass `interceptor` or
    * `middleware`, because only these report their end.
    *
-   * @param caller What the caller knows. Default: nothing; then only this elector's own standing counts.
+   * @param given What the caller knows; a token alone is one of this election. Default: nothing; then only this elector's own standing counts.
    * @throws InvalidValueError when the caller's election is no name; ElectorError `INVALID_ARGUMENT` when its lineage and
    * epoch are no token
    */
-  check(caller?: CallerLike): NotLeader | undefined {
+  check(given?: CallerLike | TokenLike | string): NotLeader | undefined {
+    const caller = this.#callerOf(given);
     const isMeant = caller === undefined || caller.election === this.election;
     const own = this.#candidacy.version;
     const isCallerAhead =
@@ -86,13 +87,18 @@ export class LeaderGuard {
    * The refusal for a call that did not run, for example because a fence rejected its write. It names the newest known
    * leader, or when to retry.
    */
-  refusal(caller?: CallerLike): NotLeader {
+  refusal(given?: CallerLike | TokenLike | string): NotLeader {
+    const caller = this.#callerOf(given);
     // A caller that means another election gets the leader of that one, as far as the tier knows.
     const election = caller === undefined ? this.election : parseElectionName(caller.election);
     const best = this.#elector.member.answer(election, caller && startOf(caller));
     const ttlMs = this.#candidacy.profile.ttlSeconds * 1_000;
     const waitMs = retryAfterMs(best, { id: this.#elector.id, ttlMs });
-    return { election, known: best.carried, retryAfterMs: waitMs === 0 ? undefined : waitMs };
+    return {
+      election,
+      known: withJson(best.carried),
+      retryAfterMs: waitMs === 0 ? undefined : waitMs,
+    };
   }
 
   /**
@@ -120,6 +126,15 @@ export class LeaderGuard {
   middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
     return guardMiddleware(this.#door, options);
   }
+
+  #callerOf(given: CallerLike | TokenLike | string | undefined): CallerLike | undefined {
+    if (given === undefined || isCaller(given)) return given;
+    return { election: this.election, ...readToken(given) };
+  }
+}
+
+function isCaller(given: CallerLike | TokenLike | string | null): given is CallerLike {
+  return typeof given === 'object' && given !== null && 'election' in given;
 }
 
 /**

@@ -1,0 +1,24 @@
+/**
+ * Lets `JSON.stringify` write what Herald hands to programs. It throws on a bigint, so epochs become decimal texts. The
+ * objects stay plain, and the method is not enumerable, so that `deepStrictEqual` and `structuredClone` do not see it.
+ */
+
+/** A `toJSON` method: the object's own fields, with each bigint as a decimal text. */
+export function fieldsToJson(this: object): Record<string, unknown> {
+  const fields = Object.entries(this).filter(([, value]) => typeof value !== 'function');
+  return Object.fromEntries(
+    fields.map(([key, value]) => [key, typeof value === 'bigint' ? String(value) : value]),
+  );
+}
+
+const hiddenToJson = { value: fieldsToJson, writable: true, configurable: true };
+
+/** Gives `toJSON` to each object in `value` that holds a bigint. `value` must have no cycles. */
+export function withJson<Value>(value: Value): Value {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+  for (const part of Object.values(value)) {
+    if (typeof part !== 'bigint') withJson(part);
+    else if (!('toJSON' in value)) Reflect.defineProperty(value, 'toJSON', hiddenToJson);
+  }
+  return value;
+}
