@@ -118,6 +118,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     const { exit, stderr } = await cluster.heraldWith(files, ...asking);
     assert.equal(exit, 3);
     assert.match(stderr, /not signed by an authority that we trust \(tls\.ca, --tls-ca\)/);
+    assert.match(stderr, /; check the keys of this client and of the nodes/);
   });
 
   for (const [reason, forged] of [
