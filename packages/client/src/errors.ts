@@ -2,9 +2,8 @@
  * The one error of the client. Its `code` is what a program switches on; its message says what was
  * known, what was tried, and what to do, for the person who reads the log.
  */
-import { InvalidValueError, messageOf } from '@herald/core';
+import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import type { Attempt } from './attempts.ts';
-import { brand } from './thrown.ts';
 
 /**
  * - `NO_LEADER`: nodes answered, but no leader is known: nobody was elected, the leader resigned,
@@ -43,7 +42,7 @@ export interface FailureDetails {
 
 export class HeraldClientError extends Error {
   static {
-    brand(this, 'HeraldClientError', (error) => 'attempts' in error && 'mayHaveRun' in error);
+    brandErrors(this, 'HeraldClientError', ['attempts', 'mayHaveRun']);
   }
 
   readonly code: ClientErrorCode;

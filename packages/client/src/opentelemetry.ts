@@ -12,6 +12,7 @@ import { messageOf } from '@herald/core';
 import type { Attempt } from './attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
+import { fieldsOf } from './thrown.ts';
 
 export interface OpenTelemetryOptions {
   /** Default: that of the global provider. */
@@ -96,5 +97,6 @@ function attributesOf({ detail, durationMs, endpoint, outcome }: Attempt): Attri
 function codeOf(error: unknown): string {
   if (error === undefined) return 'ok';
   if (error instanceof HeraldClientError) return error.code;
-  return error instanceof Error ? error.name : 'error';
+  const { name } = fieldsOf(error);
+  return typeof name === 'string' ? name : 'error';
 }

@@ -23,24 +23,3 @@ export function causesOf(thrown: unknown): Fields[] {
   }
   return chain;
 }
-
-/**
- * Makes `instanceof kind` true for the instances of every copy of this package. Subclasses keep the usual test.
- *
- * @param isUnbranded Recognises the instances of releases that had no brand.
- */
-export function brand(
-  kind: { readonly prototype: object },
-  name: string,
-  isUnbranded: (value: Fields) => boolean,
-): void {
-  const mark = Symbol.for(`herald.${name}`);
-  Object.defineProperty(kind.prototype, mark, { value: true });
-  Object.defineProperty(kind, Symbol.hasInstance, {
-    value(this: unknown, value: unknown): boolean {
-      if (this !== kind) return Function.prototype[Symbol.hasInstance].call(this, value);
-      const fields = fieldsOf(value);
-      return mark in fields || (fields['name'] === name && isUnbranded(fields));
-    },
-  });
-}

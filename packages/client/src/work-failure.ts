@@ -3,14 +3,14 @@
  * whether the trouble is one of leadership or of the way there. All else is the work's own business.
  * Only what proves that nothing was sent counts as proof: when in doubt, it may have run.
  */
-import { ifGiven, parseEpoch, takeNumber, withJson } from '@herald/core';
+import { brandErrors, ifGiven, parseEpoch, takeNumber, withJson } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
 import { readNotLeaderHeaders } from '@herald/wire';
 import type { CarriedRecord, HttpHeaders } from '@herald/wire';
 import { checked, HeraldClientError } from './errors.ts';
 import { peerAt, peerOf, peersIn } from './peers.ts';
 import type { Peer } from './peers.ts';
-import { brand, causesOf, fieldsOf } from './thrown.ts';
+import { causesOf, fieldsOf } from './thrown.ts';
 import type { Fields } from './thrown.ts';
 
 export interface NotLeaderDetails {
@@ -51,7 +51,7 @@ interface Origin {
  */
 export class NotLeaderError extends Error {
   static {
-    brand(this, 'NotLeaderError', (error) => 'known' in error && 'retryAfterMs' in error);
+    brandErrors(this, 'NotLeaderError', ['known', 'retryAfterMs']);
   }
 
   readonly epoch: bigint | undefined;
@@ -70,7 +70,8 @@ export class NotLeaderError extends Error {
 
   /**
    * Throws a `NotLeaderError` if `response` is a refusal: one of the guard's middleware, whatever its status, or any 421.
-   * Another server's 425 or 503 is none.
+   * Another server's 425 or 503 is none. If the response came after a redirect or from another address than the
+   * leader's, the work may have run.
    */
   static throwIfRefused(response: HttpResponseHead): void {
     const refusal = refusalIn(response);
@@ -132,7 +133,7 @@ export type WorkFailure =
       readonly epoch?: WholeNumber | undefined;
       readonly retryAfterMs: number;
     }
-  /** No connection came about, so that nothing was sent. */
+  /** The leader accepted no connection, so nothing was sent. */
   | { readonly kind: 'not-sent' }
   /** It was sent, or may have been, and no answer came: it may have run. */
   | { readonly kind: 'lost'; readonly retryAfterMs: number }

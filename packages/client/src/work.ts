@@ -29,7 +29,8 @@ export interface WorkContext {
   /**
    * Aborts when the leader is replaced or resigns, and when the call ends. Work that is not idempotent first gets
    * 500 ms for an answer that is on its way. Pass it on, because the work is not retried until it has ended, and its
-   * result is discarded after the deadline.
+   * result is discarded after the deadline. Once the work has returned, the signal never aborts, so read a stream
+   * that should follow the leader inside the work.
    */
   readonly signal: AbortSignal;
   /**
@@ -81,7 +82,11 @@ export async function runAt<T>(
   const { error } = end;
   const failure = readFailure(followed, term, error, leader, idempotent);
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
-  if (failure === undefined) throw error;
+  if (failure === undefined) {
+    // The caller reads the error of a nested call as this call's, and this work has run up to that call.
+    if (error instanceof HeraldClientError) Reflect.set(error, 'mayHaveRun', true);
+    throw error;
+  }
   call.work.lastFailure = error;
   const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
   counters.repeats++;

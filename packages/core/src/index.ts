@@ -1,7 +1,7 @@
 /** The pure core. The engine is `@herald/core/engine`, so that a client does not load the gossip protocol. */
 export { counted } from './counted.ts';
 export { assert, assertNever } from './assert.ts';
-export { describeGiven, InvalidValueError, messageOf } from './errors.ts';
+export { brandErrors, describeGiven, InvalidValueError, messageOf } from './errors.ts';
 export { linkId, parseAddress, parseClusterName, parseElectionName, parseNodeId } from './ids.ts';
 export type { Address, ClusterName, ElectionName, LinkId, NodeId } from './ids.ts';
 export {

@@ -2,7 +2,7 @@
  * The one error of this package: bytes or values that break a rule of the wire, with the field that
  * broke it. Also decides how such an error looks to the other end of a gRPC call.
  */
-import { InvalidValueError, messageOf } from '@herald/core';
+import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import { Metadata, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 
@@ -15,6 +15,10 @@ export type WireErrorCode = 'MALFORMED' | 'LIMIT_EXCEEDED' | 'INVALID_VALUE';
 
 /** What arrived, or was to be sent, breaks a rule of the wire. */
 export class WireError extends Error {
+  static {
+    brandErrors(this, 'WireError', ['code', 'rule']);
+  }
+
   readonly code: WireErrorCode;
   /** Path of the field in the proto's names, e.g. `push.record.version.epoch`; absent: the whole. */
   readonly field?: string;

@@ -1,5 +1,5 @@
 /** The one error class of this package. */
-import { InvalidValueError, messageOf } from '@herald/core';
+import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import { WireError } from '@herald/wire';
 
 /**
@@ -44,6 +44,10 @@ export type ElectorErrorCode =
   | 'LISTEN_FAILED';
 
 export class ElectorError extends Error {
+  static {
+    brandErrors(this, 'ElectorError', ['code']);
+  }
+
   readonly code: ElectorErrorCode;
 
   constructor(code: ElectorErrorCode, message: string, options?: { readonly cause?: unknown }) {

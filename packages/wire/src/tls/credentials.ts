@@ -2,6 +2,7 @@
  * Makes the credentials of a program from its options: a folder of keys, single keys, or none. Plain text has to be asked
  * for by name.
  */
+import { isUint8Array } from 'node:util/types';
 import { ifGiven, takeObject, takeText, takeYesNo } from '@herald/core';
 import { WireError, within } from '../errors.ts';
 import { textIn } from '../pem.ts';
@@ -91,7 +92,7 @@ function takeKey<Made>(
   methods: readonly string[],
 ): string | NonNullable<Made> {
   if (typeof given === 'string') return given;
-  if (given instanceof Uint8Array) return textIn(given);
+  if (isUint8Array(given)) return textIn(given);
   return takeObject(given, field, `PEM text, or ${made}`, methods);
 }
 

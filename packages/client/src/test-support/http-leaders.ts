@@ -1,0 +1,70 @@
+/** HTTP servers on loopback that a tier in memory elects, for tests of how `withLeader` judges real errors. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { patienceMs, takeFreePorts } from '@herald/testbed';
+import { createTestTier } from '../memory/index.ts';
+import type { Work } from '../work.ts';
+
+export interface CountingServer extends Disposable {
+  readonly address: string;
+  readonly port: number;
+  readonly requests: number;
+}
+
+export async function startServer(answer: RequestListener): Promise<CountingServer> {
+  let requests = 0;
+  const server = createServer((request, response) => {
+    requests++;
+    answer(request, response);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  return {
+    address: `127.0.0.1:${String(port)}`,
+    port,
+    get requests() {
+      return requests;
+    },
+    [Symbol.dispose]() {
+      server.close().closeAllConnections();
+    },
+  };
+}
+
+/** A port at which nobody listens while this process runs. */
+export async function closedPort(): Promise<number> {
+  const [port = 0] = await takeFreePorts(1);
+  return port;
+}
+
+export const atSuccessor = 'done at the successor';
+
+/**
+ * Runs `work` at a leader at `address`, which is replaced once that run has ended, or when it calls `replace`.
+ *
+ * @returns `atSuccessor` if the work was repeated, else its result or the call's error.
+ */
+export async function failOver(
+  address: string,
+  work: (...given: [...Parameters<Work<unknown>>, replace: () => void]) => unknown,
+  idempotent = false,
+): Promise<unknown> {
+  const tier = createTestTier({ election: 'payments' });
+  const replace = (): void => void tier.elect({ address: 'successor.test:80' });
+  tier.elect({ address });
+  await using client = tier.createClient({
+    hooks: {
+      onAttempt: ({ what, endpoint }) =>
+        void (what === 'work' && endpoint === address && replace()),
+    },
+  });
+  return await client
+    .withLeader(
+      (leader, context) =>
+        leader.address === address ? work(leader, context, replace) : atSuccessor,
+      { idempotent, timeoutMs: patienceMs },
+    )
+    .catch((error: unknown) => error);
+}

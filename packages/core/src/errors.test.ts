@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { InvalidValueError, messageOf } from './errors.ts';
+
+test('instanceof accepts the errors of another copy and of an earlier release, and no others', async () => {
+  const url = new URL('./errors.js?copy', import.meta.url).href;
+  const copy = (await import(url)) as { InvalidValueError: typeof InvalidValueError };
+  const renamed = Object.assign(new copy.InvalidValueError('a', 'b'), { name: 'Renamed' });
+  const namesake = Object.assign(new Error(), { name: 'InvalidValueError' });
+  const unbranded = Object.assign(new Error(), namesake, { field: 'a', rule: 'b' });
+  const values: unknown[] = [renamed, unbranded, namesake, null, 'text'];
+  assert.deepEqual(
+    values.map((value) => value instanceof InvalidValueError),
+    [true, true, false, false, false],
+  );
+  class Special extends InvalidValueError {}
+  assert.ok(new Special('a', 'b') instanceof Special);
+  assert.ok(!(renamed instanceof Special));
+});
+
+test('the message of an error of another realm is read as any other', () => {
+  assert.equal(messageOf(runInNewContext('new Error("foreign")')), 'foreign');
+});
