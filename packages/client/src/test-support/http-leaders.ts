@@ -56,8 +56,9 @@ export async function failOver(
   tier.elect({ address });
   await using client = tier.createClient({
     hooks: {
-      onAttempt: ({ what, endpoint }) =>
-        void (what === 'work' && endpoint === address && replace()),
+      onAttempt: ({ what, endpoint }) => {
+        if (what === 'work' && endpoint === address) replace();
+      },
     },
   });
   return await client
