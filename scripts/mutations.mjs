@@ -522,6 +522,7 @@ export const mutations = [
       'if (false) {',
     ],
     ['P11.1', 'a claim that only a read has shown is begun', 'held === found &&', 'false &&'],
+    ['P11.1', 'a record that went back is believed', 'if (!isOld || ', 'if (true || '],
     [
       'P11.2',
       'neither check of the deadline follows the claim',

@@ -32,7 +32,7 @@ export interface ScheduleOptions {
 
 export class ElectionJob {
   readonly #context: JobContext;
-  readonly #state: JobState = { begun: undefined, end: undefined };
+  readonly #state: JobState = { begun: undefined, end: undefined, written: undefined };
   /** A schedule waits for the last run of the one before it. */
   readonly #schedules = new Turns();
   #ended: AbortSignal | undefined;

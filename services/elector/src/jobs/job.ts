@@ -38,6 +38,8 @@ export interface JobState {
   /** See `JobLeader`. A schedule that forgot them would take the last run for one that is claimed and not begun. */
   begun: Run | undefined;
   end: JobLeader['end'];
+  /** The last write that etcd has confirmed. */
+  written: { readonly by: Leadership; readonly revision: bigint } | undefined;
 }
 
 export interface JobParts {
@@ -195,9 +197,9 @@ export class Job {
    * @throws ElectorError when etcd does not answer; `JOB_REFUSED` when its record cannot be continued
    */
   async catchUp(term: Term, signal?: AbortSignal): Promise<number | undefined> {
-    const { clock, election, logger, store } = this.#options;
+    const { clock, election, logger } = this.#options;
     const leadership = term.held;
-    const found = await store.read();
+    const found = await this.#read(leadership);
     let held = found;
     while (leadership.isLeader()) {
       this.#update(held.record);
@@ -205,7 +207,7 @@ export class Job {
       const step = decideRun(held.record, this.#self(leadership), nowMs);
       switch (step.do) {
         case 'begin':
-          // A stale read can show the claim of a run that is long over. To write that claim again fails.
+          // A stale read can show a claim that a successor has closed. To write that claim again fails.
           if (held === found && found.record !== undefined)
             held = await this.#write(found.record, found, leadership);
           // This process may have been paused for any time since the run was claimed.
@@ -263,8 +265,22 @@ export class Job {
     return this.#record ?? { schedule, timezone, lineage: 0, sinceMs: this.#sinceMs, runs: [] };
   }
 
-  async #write(record: JobRecord, held: HeldJob, { token }: Leadership): Promise<HeldJob> {
-    return { record, revision: await this.#options.store.write(record, held.revision, token) };
+  /** A record that is older than this leadership's last write would let it begin a run again. */
+  async #read(leadership: Leadership): Promise<HeldJob> {
+    const { election, state, store } = this.#options;
+    const held = await store.read();
+    const { written } = state;
+    const isOld = written?.by === leadership && held.revision < written.revision;
+    if (!isOld || held.record === undefined) return held;
+    const message = `etcd shows an earlier record of ${election}'s runs: the read is stale, or etcd was restored`;
+    throw new ElectorError('FENCED', message);
+  }
+
+  async #write(record: JobRecord, held: HeldJob, by: Leadership): Promise<HeldJob> {
+    const { state, store } = this.#options;
+    const revision = await store.write(record, held.revision, by.token);
+    state.written = { by, revision };
+    return { record, revision };
   }
 
   async #begin(run: Run, term: Term): Promise<void> {

@@ -6,7 +6,7 @@ import { Application } from './application.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
-import type { Fate } from './network.ts';
+import type { Call, Fate } from './network.ts';
 import { candidacyOf, election, join, reads, threeInLine, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
@@ -17,6 +17,11 @@ function disturbNextWrite({ network }: Machine, fate: Fate): void {
     end();
     return fate;
   });
+}
+
+function readsJob(call: Call): boolean {
+  const key = (call.request as ITxnRequest).success?.[0]?.request_range?.key;
+  return reads(call) && String(key).includes('.jobs');
 }
 
 describe('proclaim', () => {
@@ -132,16 +137,36 @@ describe('a schedule', () => {
     await world.run(200);
     let staleReads = 0;
     a.network.disturb((call) => {
-      const isOfJob =
-        reads(call) &&
-        String((call.request as ITxnRequest).success?.[0]?.request_range?.key).includes('.jobs');
-      if (isOfJob && application.runs.length === 2 && staleReads++ === 0) {
+      if (readsJob(call) && application.runs.length === 2 && staleReads++ === 0) {
         world.etcd.staleRevisions = Number(world.etcd.model.revision - claimedAt);
       }
       return undefined;
     });
     await world.until('a third run begins', () => application.runs.length === 3);
     assert.deepEqual([staleReads, application.runs[2]!.due > application.runs[1]!.due], [2, true]);
+  });
+
+  test('P11.1: a leader that has not noticed a restore yet does not begin an earlier claim again', async () => {
+    const world = new World({ ttlSeconds: 60 });
+    const a = world.add('a');
+    const { runs } = new Application(world, a, { election, retry: false, runMs: () => 100 });
+    await world.until('a run begins', () => runs.length === 1);
+    const { model } = world.etcd;
+    const backup = model.snapshot();
+    await world.until('the next run begins', () => runs.length === 2);
+    await world.run(200);
+    let isRestored = false;
+    const end = a.network.disturb((call) => {
+      if (!readsJob(call)) return undefined;
+      end();
+      isRestored = true;
+      world.lines.endHistory(() => model.restore(backup, {}));
+      return undefined;
+    });
+    await world.until('it reads the record for a third run', () => isRestored);
+    await world.run(20);
+    assert.equal(runs.length, 2);
+    assert.match(candidacyOf(a).trouble, /etcd shows an earlier record/);
   });
 
   test('P11.1: a claim whose answer is lost is begun all the same', async () => {
