@@ -9,6 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { runInNewContext } from 'node:vm';
 import { CertificateAuthority } from '@herald/certs';
 import { openKeyFiles } from '@herald/program';
 import {
@@ -17,6 +18,7 @@ import {
   keyFileNames,
   KeyFiles,
   keyPathsIn,
+  openCredentials,
   partyPathsIn,
   TlsKeeper,
 } from '@herald/wire';
@@ -85,6 +87,14 @@ describe('P10: a file of keys', () => {
       }
     });
   }
+
+  it('is read from bytes of another realm, as Jest has them', () => {
+    const bytes = [...Buffer.from(good.trustedKeys)];
+    const trustedKeys = runInNewContext('Uint8Array.from(bytes)', { bytes }) as string;
+    const { ca, cert, key } = good;
+    const options = { tls: { ca, cert, key }, trustedKeys };
+    assert.ok(openCredentials(options, { keys: ['tls', 'trustedKeys'] }).trust);
+  });
 
   it('is read in DER', () => {
     const { ca, cert, key, signingKey } = good;
