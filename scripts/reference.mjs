@@ -135,6 +135,7 @@ const limitRows = {
   'metadata of a node, in all': bytes(limits.memberMetadataBytesMax),
   'metadata of an election, in all, with id and addresses': `${bytes(electorLimits.candidateValueBytesMax)} of JSON`,
   'elections of a cluster, and of one elector': `${count(limits.electionsMax)}, and ${count(electorLimits.electionsPerElectorMax)}`,
+  'bytes of a stream that `client.fetch` can send again': count(clientLimits.fetchBodyBytesMax),
   'elections that one client follows': count(clientLimits.electionsMax),
   'keys in `trusted-keys.pem`, and so electors with a key of their own': count(trustedKeysMax),
   'certificates in one file': count(certificatesMax),

@@ -7,6 +7,7 @@ import type { Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { defineBenchmark } from './benchmark.ts';
 import type { BenchContext } from './benchmark.ts';
+import { measureFetch } from './fetch-cost.ts';
 import { grouped, timeAt } from './figures.ts';
 
 const warmUpMs = 500;
@@ -36,6 +37,11 @@ export const client = defineBenchmark({
         '`getLeader()` while a node is watched, a second': (side) => grouped(side.cachedPerSecond),
         'what `withLeader` adds to the work': (side) =>
           `${(1e6 / side.workPerSecond).toFixed(1)} µs`,
+        'a POST with a bare `fetch`': ({ post }) => `${post.bareMs.toFixed(2)} ms`,
+        '`client.fetch`, times a bare `fetch`': ({ post }) =>
+          (post.leaderMs / post.bareMs).toFixed(2),
+        '`client.fetch`, times a `fetch` with headers and signal': ({ post }) =>
+          (post.leaderMs / post.byHandMs).toFixed(2),
         'questions (`cacheMs: 0`) that one node answers, a second': (side) =>
           grouped(side.answersPerSecond),
         '`getLeader({ … })` with `cacheMs: 0`, p99 at 1,000 a second': (side) =>
@@ -52,6 +58,7 @@ async function measure(bench: BenchContext, insecure: boolean) {
     workPerSecond: await countCalls(() => one.withLeader(() => undefined), {
       perLook: callsPerLook,
     }),
+    post: await measureFetch(bench.signal),
     answersPerSecond: await saturateNode(lab),
     uncachedMs: await measureUncached(lab, bench.signal),
   };

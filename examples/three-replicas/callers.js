@@ -1,6 +1,6 @@
 // Twenty callers, each with one payment a second. They follow the leader, whoever that is.
 import { setTimeout as pause } from 'node:timers/promises';
-import { createClient, NotLeaderError } from '@herald/client';
+import { createClient } from '@herald/client';
 
 const herald = createClient({
   seeds: ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'], // one that lives is enough
@@ -8,16 +8,10 @@ const herald = createClient({
   insecure: true,
 });
 
-function pay(payment) {
-  return herald.withLeader(
-    async ({ address }, { headers, signal }) => {
-      const url = `http://${address}/payments/${payment}`;
-      const response = await fetch(url, { method: 'PUT', headers, signal });
-      NotLeaderError.throwIfRefused(response); // go on to the leader
-      return response.text();
-    },
-    { idempotent: true, timeoutMs: 8_000 }, // may be repeated; a leader whose machine is gone is replaced in 3 to 5 s
-  );
+async function pay(payment) {
+  // A PUT may be repeated. A leader whose machine is gone is replaced in 3 to 5 s.
+  const response = await herald.fetch(`/payments/${payment}`, { method: 'PUT', timeoutMs: 8_000 });
+  return response.text();
 }
 
 console.log('Twenty callers look for the leader of payments.');

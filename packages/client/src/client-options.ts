@@ -18,6 +18,7 @@ import { checked, invalid } from './errors.ts';
 import type { HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
 import type { ClientHooks } from './hooks.ts';
+import type { HttpOptions } from './http/request.ts';
 import type { AllowTargets } from './targets.ts';
 import type { Transport } from './transport.ts';
 import { clientLimits, defaults } from './tuning.ts';
@@ -50,6 +51,8 @@ export interface ClientOptions extends SecurityOptions {
    * the elector beside the leader is a member.
    */
   readonly allowTargets?: AllowTargets;
+  /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
+  readonly http?: HttpOptions;
   /** Called as things happen, for metrics and traces. */
   readonly hooks?: ClientHooks;
   /**

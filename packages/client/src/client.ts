@@ -12,6 +12,8 @@ import type { EndpointInfo } from './endpoints.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
 import { harmlessHooks } from './hooks.ts';
+import { readRequestFailure } from './http/fetch.ts';
+import { parseHttpOptions } from './http/request.ts';
 import { MemberLists } from './member-lists.ts';
 import { abort } from './on-abort.ts';
 import { ClientCounters } from './parts.ts';
@@ -158,7 +160,12 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     budget: new RetryBudget(clock.nowMs()),
     counters: new ClientCounters(),
     hooks: harmlessHooks(options.hooks),
-    readFailure: firstOf(...(readFailure === undefined ? [] : [readFailure]), readSocketFailure),
+    http: parseHttpOptions(options.http),
+    readFailure: firstOf(
+      readRequestFailure,
+      ...(readFailure === undefined ? [] : [readFailure]),
+      readSocketFailure,
+    ),
   };
   return { ...parts, lists: new MemberLists(parts) };
 }

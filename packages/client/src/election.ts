@@ -7,6 +7,7 @@ import type {
   WatchLeaderOptions,
   WithLeaderOptions,
 } from './client-options.ts';
+import type { LeaderFetch } from './http/fetch.ts';
 import type { LeaderResult, LeaderUpdate } from './results.ts';
 import type { HeardRecord, Work } from './work.ts';
 
@@ -38,6 +39,14 @@ export interface Election {
    * have run.
    */
   withLeader<T>(work: Work<T>, options?: WithLeaderOptions): Promise<T>;
+  /**
+   * The standard `fetch`, sent to the leader: takes a path, or replaces the host of a URL, and adds Herald's headers.
+   * Continues at the next leader if the request was refused or never sent, and after a lost connection only if it is
+   * `idempotent`. Needs no `this`, so you can pass it to a library.
+   *
+   * @throws HeraldClientError (as a rejection) as `withLeader` does. If `signal` aborts, its reason.
+   */
+  readonly fetch: LeaderFetch;
   /**
    * Calls `listener` synchronously whenever `leader` or its status changes, and when the client is closed. Call the
    * returned function to stop watching.

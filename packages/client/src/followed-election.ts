@@ -20,6 +20,8 @@ import type {
 import type { CancelTimer } from './clock.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { CallStart } from './hooks.ts';
+import { createFetch } from './http/fetch.ts';
+import type { LeaderFetch } from './http/fetch.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { Monitor } from './monitor.ts';
 import type { Followed } from './monitor.ts';
@@ -36,6 +38,7 @@ import type { HeardRecord, Work } from './work.ts';
 const noOptions: GetLeaderOptions = {};
 
 export class FollowedElection implements Election {
+  readonly fetch: LeaderFetch;
   readonly #followed: Followed;
   readonly #parts: ClientParts;
   #watches = 0;
@@ -45,6 +48,7 @@ export class FollowedElection implements Election {
   constructor(name: ElectionName, parts: ClientParts) {
     const belief = new Belief(name, parts);
     this.#parts = parts;
+    this.fetch = createFetch(this, parts);
     this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief) };
     belief.onChange(changeReporter(belief, parts));
     onAbort(parts.closing, () => {

@@ -20,6 +20,9 @@ export type {
   NotLeaderDetails,
   WorkFailure,
 } from './work-failure.ts';
+export type { FetchDispatcher } from './http/dispatch-watch.ts';
+export type { LeaderFetch } from './http/fetch.ts';
+export type { HttpOptions, LeaderRequestInit } from './http/request.ts';
 export type { AllowTargets } from './targets.ts';
 export type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './results.ts';

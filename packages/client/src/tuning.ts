@@ -56,6 +56,8 @@ export const clientLimits = {
   durationMsMax: 86_400_000,
   /** Back-off never waits less: a generator that draws zeros must not make a busy loop. */
   backoffMinMs: 2,
+  /** Bytes that `fetch` keeps of a stream or of a `Request`'s body, to send them to the next leader. */
+  fetchBodyBytesMax: 1_048_576,
   /** Connections kept open to nodes and electors. */
   channelsMax: 64,
 } as const;

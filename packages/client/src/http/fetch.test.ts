@@ -1,0 +1,284 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import type { ClientOverOptions } from '../client.ts';
+import { createTestTier } from '../memory/test-tier.ts';
+import { refuse, serve } from '../test-support/http-service.ts';
+import type { Handler } from '../test-support/http-service.ts';
+import { clientLimits } from '../tuning.ts';
+import type { FetchDispatcher } from './dispatch-watch.ts';
+import type { LeaderFetch } from './fetch.ts';
+
+const post = { method: 'POST', body: 'order' };
+
+/** A leader that answers with `handle`, and a successor that echoes the body. */
+async function setUp(t: TestContext, handle: Handler, options: Partial<ClientOverOptions> = {}) {
+  const seen: string[] = [];
+  const requests: IncomingMessage[] = [];
+  const start = async (name: string, answer: Handler) => {
+    const service = await serve((request, response, body) => {
+      seen.push(`${name} ${request.method} ${request.url}`);
+      requests.push(request);
+      answer(request, response, body);
+    });
+    t.after(service.kill);
+    return service;
+  };
+  const first = await start('first', handle);
+  const second = await start('second', (_request, response, body) => response.end(body));
+  const tier = createTestTier({ election: 'payments' });
+  const client = tier.createClient({ timeoutMs: 60_000, ...options });
+  t.after(() => client.close());
+  tier.elect(first);
+  const failOver = (): void => {
+    tier.elect(second);
+  };
+  return { client, fetch: client.fetch, tier, first, second, seen, requests, failOver };
+}
+
+function streamOf(...chunks: (string | Buffer)[]): ReadableStream {
+  return Readable.toWeb(Readable.from(chunks.map((chunk) => Buffer.from(chunk))));
+}
+
+test('a path, a URL and a Request go to the leader with the headers of Herald', async (t) => {
+  const { client, requests, seen } = await setUp(t, (_request, response) => response.end());
+  const detached: typeof fetch = client.fetch;
+  const headers = { 'x-own': 'kept', 'herald-epoch': '99' };
+  await detached('/a?b=1', { headers });
+  await detached('http://payments:1/a?b=1#c', { headers });
+  await detached(new URL('http://payments/a?b=1'), { headers });
+  await detached(new Request('http://payments/a?b=1', { headers }));
+  assert.deepEqual(seen, Array(4).fill('first GET /a?b=1'));
+  for (const { headers: got } of requests)
+    assert.deepEqual([got['x-own'], got['herald-epoch']], ['kept', '1']);
+  await assert.rejects(client.election('invoices').fetch('/', { timeoutMs: 20 }), /invoices/);
+});
+
+const bodies: Record<string, (fetch: LeaderFetch) => Promise<Response>> = {
+  text: (fetch) => fetch('/', post),
+  'bytes that change after the call': (fetch) => {
+    const body = Buffer.from('order');
+    const response = fetch('/', { ...post, body });
+    body.fill(0);
+    return response;
+  },
+  FormData: (fetch) => {
+    const body = new FormData();
+    body.append('file', new Blob(['order']), 'a.txt');
+    return fetch('/', { ...post, body });
+  },
+  'a Request': (fetch) => fetch(new Request('http://payments/', post)),
+  'a web stream': (fetch) => fetch('/', { ...post, body: streamOf('or', 'der') }),
+  'a stream of Node': (fetch) => fetch('/', { ...post, body: Readable.from(['or', 'der']) }),
+};
+for (const [name, send] of Object.entries(bodies)) {
+  test(`P5.5: after a refusal the successor gets the whole body: ${name}`, async (t) => {
+    for (const status of [421, 425]) {
+      const { failOver, fetch, seen } = await setUp(t, (_request, response) => {
+        failOver();
+        refuse(response, status);
+      });
+      assert.match(await (await send(fetch)).text(), /^order$/m);
+      assert.equal(seen.filter((line) => line.startsWith('second')).length, 1);
+    }
+  });
+}
+
+test('a 425 or 503 that is not the guard’s is returned', async (t) => {
+  const { fetch } = await setUp(t, ({ url }, response) =>
+    response.writeHead(Number(url?.slice(1))).end(),
+  );
+  for (const status of [425, 503]) assert.equal((await fetch(`/${status}`, post)).status, status);
+});
+
+test('the connection of a refusal that never ends is closed', async (t) => {
+  let closed: Promise<unknown> | undefined;
+  const { failOver, fetch } = await setUp(t, (_request, response) => {
+    closed = once(response, 'close');
+    failOver();
+    response.writeHead(425, { 'herald-reason': 'NOT_LEADER' }).write('no');
+  });
+  await fetch('/', post);
+  await closed;
+});
+
+test('P5.5: a body above the limit is sent once in full, and never again', async (t) => {
+  const body = Buffer.alloc(clientLimits.fetchBodyBytesMax + 1, 'x');
+  const { failOver, fetch, seen } = await setUp(t, (_request, response) => {
+    failOver();
+    refuse(response);
+  });
+  const send = () => fetch(new Request('http://payments/', { ...post, body }));
+  await assert.rejects(send(), { code: 'NOT_LEADER', mayHaveRun: false, message: /pass a Blob/ });
+  assert.deepEqual(seen, ['first POST /']);
+  assert.equal(await (await send()).text(), body.toString());
+});
+
+test('P5.5: a stream that was read before, or that fails, is not sent as complete', async (t) => {
+  const { fetch, seen } = await setUp(t, (_request, response) => response.end());
+  const used = new Request('http://payments/', post);
+  await used.text();
+  await assert.rejects(fetch(used), TypeError);
+  const read = Readable.from(['order']);
+  await read.toArray();
+  await assert.rejects(fetch('/', { ...post, body: read }), TypeError);
+  const failing = new ReadableStream({
+    start: (stream) => stream.enqueue(Buffer.from('or')),
+    pull: (stream) => stream.error(new Error('disk failed')),
+  });
+  await assert.rejects(fetch('/', { method: 'PUT', body: failing }), /disk failed/);
+  assert.deepEqual(seen, []);
+});
+
+test('P5.5: a POST continues if the leader exits between its 421 and Node’s own resend', async (t) => {
+  const { failOver, fetch, first } = await setUp(t, (_request, response) => {
+    response.on('finish', first.kill);
+    failOver();
+    refuse(response);
+  });
+  assert.equal(await (await fetch('/', post)).text(), 'order');
+});
+
+test('P5.5: a POST whose connection is still being made continues, and is not sent late', async (t) => {
+  const shared = globalThis as Partial<Record<symbol, FetchDispatcher>>;
+  const dispatch = (options: never, handler: never): boolean =>
+    shared[Symbol.for('undici.globalDispatcher.1')]?.dispatch(options, handler) ?? false;
+  let connect: (() => void) | undefined;
+  const { failOver, fetch, first, seen, tier } = await setUp(t, (_request, response) =>
+    response.end(),
+  );
+  const dispatcher: FetchDispatcher = {
+    dispatch: (options, handler) => {
+      if (connect !== undefined) return dispatch(options, handler);
+      connect = () => dispatch(options, handler);
+      failOver();
+      return true;
+    },
+  };
+  assert.equal(await (await fetch('/', { ...post, dispatcher })).text(), 'order');
+  connect?.();
+  tier.elect(first);
+  while (!seen.includes('first GET /later')) await fetch('/later');
+  assert.ok(!seen.includes('first POST /'));
+});
+
+test('P5.5: after a lost connection only an idempotent request is repeated', async (t) => {
+  for (const [init, isRepeated] of [
+    [post, false],
+    [{ method: 'PATCH' }, false],
+    [{ method: 'PUT', idempotent: false }, false],
+    [{ method: 'put' }, true],
+    [{ ...post, idempotent: true }, true],
+  ] as const) {
+    const { failOver, fetch, seen } = await setUp(t, ({ socket }) => {
+      socket.resetAndDestroy();
+      failOver();
+    });
+    if (isRepeated) await fetch('/', init);
+    else await assert.rejects(fetch('/', init), { code: 'UNREACHABLE', mayHaveRun: true });
+    assert.equal(seen.length, isRepeated ? 2 : 1);
+  }
+});
+
+test('P5.5: a redirect of a POST is followed by a GET, which alone goes to the successor', async (t) => {
+  const { failOver, fetch, requests, seen } = await setUp(t, ({ method }, response) => {
+    if (method === 'POST') return void response.writeHead(303, { location: '/receipt' }).end();
+    failOver();
+    refuse(response, 425);
+  });
+  assert.equal((await fetch('/', { ...post, headers: { cookie: 'a' } })).redirected, true);
+  assert.deepEqual(seen, ['first POST /', 'first GET /receipt', 'second GET /receipt']);
+  assert.equal(requests[2]?.headers.cookie, 'a');
+});
+
+test('P5.5: a redirect to a server that is down does not repeat the POST', async (t) => {
+  const { fetch, second, seen } = await setUp(t, (_request, response) =>
+    response.writeHead(302, { location: `http://${second.address}/` }).end(),
+  );
+  second.kill();
+  await assert.rejects(fetch('/', post), { code: 'UNREACHABLE', mayHaveRun: true });
+  assert.deepEqual(seen, ['first POST /']);
+});
+
+test('P5.5: a 307 is followed only if the request is idempotent, and without credentials', async (t) => {
+  const { fetch, requests, second, seen } = await setUp(t, (_request, response) =>
+    response.writeHead(307, { location: `http://${second.address}/` }).end(),
+  );
+  assert.equal((await fetch('/', post)).status, 307);
+  const put = { method: 'PUT', body: 'order', headers: { authorization: 'secret' } };
+  assert.equal(await (await fetch('/', put)).text(), 'order');
+  assert.deepEqual(seen, ['first POST /', 'first PUT /', 'second PUT /']);
+  const { authorization, 'herald-epoch': epoch } = requests[2]?.headers ?? {};
+  assert.deepEqual([authorization, epoch], [undefined, undefined]);
+});
+
+test('`redirect` and the limit of redirects are those of the standard', async (t) => {
+  const { fetch, seen } = await setUp(t, (_request, response) =>
+    response.writeHead(302, { location: '/' }).end(),
+  );
+  assert.equal((await fetch('/', { redirect: 'manual' })).status, 302);
+  await assert.rejects(fetch('/', { redirect: 'error' }), { name: 'TypeError', mayHaveRun: true });
+  await assert.rejects(fetch('/'), /too many redirects/);
+  assert.equal(seen.length, 2 + 21);
+});
+
+test('a body stays readable after a change of leader, until the caller’s signal aborts', async (t) => {
+  const open: ServerResponse[] = [];
+  const { client, failOver, fetch } = await setUp(t, (_request, response) => {
+    open.push(response);
+    response.write('a');
+  });
+  const caller = new AbortController();
+  const kept = await fetch('/');
+  const aborted = await fetch('/', { signal: caller.signal });
+  failOver();
+  await client.getLeader({ minEpoch: 2 });
+  open[0]?.end('b');
+  assert.equal(await kept.text(), 'ab');
+  caller.abort();
+  await assert.rejects(aborted.text(), { name: 'AbortError' });
+});
+
+test('an abort rejects with the reason of the signal', async (t) => {
+  const caller = new AbortController();
+  const reason = new Error('no longer wanted');
+  const { fetch } = await setUp(t, () => caller.abort(reason));
+  const request = new Request('http://payments/', { signal: caller.signal });
+  await assert.rejects(fetch(request), (error) => error === reason);
+});
+
+test('a request for TLS is never sent in plain text', async (t) => {
+  for (const [scheme, url] of [
+    ['https', '/'],
+    ['https', 'http://payments/'],
+    ['http', 'https://payments/'],
+  ] as const) {
+    const caller = new AbortController();
+    const outcomes: string[] = [];
+    const { fetch, seen } = await setUp(t, (_request, response) => response.end(), {
+      http: { scheme },
+      hooks: {
+        onAttempt: ({ outcome, what }) => {
+          if (what === 'work' && outcomes.push(outcome) === 1) caller.abort();
+        },
+      },
+    });
+    await assert.rejects(fetch(url, { ...post, signal: caller.signal }));
+    assert.deepEqual([outcomes, seen], [['unreachable'], []]);
+  }
+});
+
+test('bad input is rejected with its field', async (t) => {
+  const { client, fetch, tier } = await setUp(t, (_request, response) => response.end());
+  await assert.rejects(fetch('file:///a'), { code: 'INVALID_ARGUMENT', message: /^input:/ });
+  await assert.rejects(fetch('/', { timeoutMs: 0 }), { message: /^timeoutMs:/ });
+  await assert.rejects(fetch('/', { dispatcher: {} as never }), { message: /^dispatcher:/ });
+  await assert.rejects(fetch('/', { body: 'a GET has none' }), TypeError);
+  await assert.rejects(fetch('/', { headers: { expect: '100-continue' } }), TypeError);
+  assert.throws(() => tier.createClient({ http: { scheme: 'ftp' as never } }), /http\.scheme/);
+  await client.getLeader({ minEpoch: tier.elect({ address: '127.0.0.1:1/path' }) });
+  await assert.rejects(fetch('/'), { code: 'REJECTED', mayHaveRun: false });
+});

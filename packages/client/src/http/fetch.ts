@@ -1,0 +1,253 @@
+/**
+ * `client.fetch`. Each request to the leader is one call of `withLeader`, and a redirect leads to a new call. So a failure
+ * behind a redirect can never repeat the request that was answered with it.
+ */
+import { messageOf } from '@herald/core';
+import type { Election } from '../election.ts';
+import { HeraldClientError } from '../errors.ts';
+import { onAbort } from '../on-abort.ts';
+import type { ClientParts } from '../parts.ts';
+import { NotLeaderError } from '../work-failure.ts';
+import type { FailureReader, WorkFailure } from '../work-failure.ts';
+import type { Work, WorkContext } from '../work.ts';
+import { DispatchWatch } from './dispatch-watch.ts';
+import { ReplayBody } from './replay-body.ts';
+import { parseRequest, redirected, urlAt } from './request.ts';
+import type { LeaderRequest, LeaderRequestInit } from './request.ts';
+
+/** The standard `fetch`, with a few more options. */
+export type LeaderFetch = (
+  input: string | URL | Request,
+  init?: LeaderRequestInit,
+) => Promise<Response>;
+
+const redirectStatuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
+/** As in the standard. */
+const redirectsMax = 20;
+
+/** Codes of Node's `fetch` for a request or a dispatcher that no leader would make valid. */
+const mistakes: ReadonlySet<unknown> = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_NOT_SUPPORTED']);
+
+export function createFetch(election: Election, parts: ClientParts): LeaderFetch {
+  return async (input, init) => {
+    const first = parseRequest(input, init ?? {}, parts);
+    const deadlineMs = parts.clock.nowMs() + first.timeoutMs;
+    let response: Response | undefined;
+    try {
+      let request = first;
+      response = await sendToLeader(election, request, first.timeoutMs);
+      for (let count = 1; redirectStatuses.has(response.status); count++) {
+        if (request.redirect === 'manual') break;
+        if (request.redirect === 'error') throw badRedirect(response, "redirect is 'error'");
+        if (count > redirectsMax) throw badRedirect(response, 'too many redirects');
+        const location = locationOf(response);
+        const next = location && redirected(request, response, location);
+        if (next === undefined) break;
+        discard(response);
+        request = next;
+        const leftMs = Math.max(1, deadlineMs - parts.clock.nowMs());
+        response = await (request.isForLeader
+          ? sendToLeader(election, request, leftMs)
+          : sendElsewhere(parts, request, leftMs));
+        Object.defineProperty(response, 'redirected', { value: true });
+      }
+      return response;
+    } catch (error) {
+      if (first.body instanceof ReplayBody) first.body.cancel(error);
+      // Libraries recognise their own aborts by the reason, which the standard `fetch` rejects with.
+      first.signal?.throwIfAborted();
+      throw response !== undefined && error instanceof HeraldClientError ? afterRun(error) : error;
+    }
+  };
+}
+
+/** A request whose fate is known, so that `withLeader` need not infer it from the error. */
+class RequestFailure extends Error {
+  readonly failure: WorkFailure;
+
+  constructor(kind: 'not-sent' | 'lost', thrown: unknown) {
+    super(messageOf(causeOf(thrown)), { cause: thrown });
+    this.name = 'RequestFailure';
+    this.failure = kind === 'lost' ? { kind, retryAfterMs: 0 } : { kind };
+  }
+}
+
+export const readRequestFailure: FailureReader = (thrown) =>
+  thrown instanceof RequestFailure ? thrown.failure : undefined;
+
+async function sendToLeader(
+  election: Election,
+  request: LeaderRequest,
+  timeoutMs: number,
+): Promise<Response> {
+  const { body, idempotent, signal } = request;
+  let mayHaveRun = false;
+  let thrown: unknown;
+
+  const tryAt = async (address: string, context: WorkContext): Promise<Response> => {
+    const url = urlAt(address, request);
+    const watch = new DispatchWatch(request.dispatcher);
+    let response: Response;
+    try {
+      response = await send(request, url, context, watch.dispatcher);
+    } catch (error) {
+      mayHaveRun ||= watch.progress !== 'connecting';
+      if (watch.progress === 'unknown' || isMistake(error)) throw error;
+      if (watch.progress === 'sent') throw new RequestFailure('lost', error);
+      // Without the signal's reason, which `withLeader` takes for work that was cut off.
+      const reason = context.signal.aborted ? 'no connection was made in time' : error;
+      throw new RequestFailure('not-sent', reason);
+    }
+    try {
+      NotLeaderError.throwIfRefused(response);
+    } catch (refusal) {
+      discard(response);
+      throw refusal;
+    }
+    return response;
+  };
+
+  const work: Work<Response> = async ({ address }, context) => {
+    try {
+      return await tryAt(address, context);
+    } catch (error) {
+      thrown = body instanceof ReplayBody ? afterTry(body, address, error) : error;
+      throw thrown;
+    }
+  };
+
+  try {
+    return await election.withLeader(work, { idempotent, timeoutMs, ...(signal && { signal }) });
+  } catch (error) {
+    // `withLeader` has to assume that work which throws such an error has run. Here that is known.
+    if (error === thrown && error instanceof HeraldClientError)
+      Reflect.set(error, 'mayHaveRun', mayHaveRun);
+    throw error;
+  }
+}
+
+/** Ends a failed try of `body`. Returns `error`, or a final one if no other try is possible. */
+function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
+  body.detach();
+  if (body.obstacle === undefined) return error;
+  const code = error instanceof NotLeaderError ? 'NOT_LEADER' : 'UNREACHABLE';
+  const message = `the request to ${address} failed (${messageOf(error)}) and is not repeated, because ${body.obstacle}`;
+  return new HeraldClientError(code, message, { cause: error });
+}
+
+/** Follows a redirect that leads away from the leader, once and within the call's deadline. */
+async function sendElsewhere(
+  { clock, closing }: ClientParts,
+  request: LeaderRequest,
+  timeoutMs: number,
+): Promise<Response> {
+  const { href, origin } = request.url;
+  const ending = new AbortController();
+  const end = (code: 'CLOSED' | 'DEADLINE_EXCEEDED', what: string) => (): void => {
+    ending.abort(new HeraldClientError(code, `${what} during the redirect to ${origin}`));
+  };
+  const cleanups = [
+    clock.startTimer(timeoutMs, end('DEADLINE_EXCEEDED', 'the deadline passed')),
+    onAbort(closing, end('CLOSED', 'the client was closed')),
+  ];
+  try {
+    return await send(request, href, { signal: ending.signal, headers: {} }, request.dispatcher);
+  } catch (error) {
+    if (error === ending.signal.reason) throw error;
+    const message = `the leader redirected to ${origin}, which failed: ${messageOf(causeOf(error))}`;
+    throw new HeraldClientError('UNREACHABLE', message, { cause: error });
+  } finally {
+    for (const cleanUp of cleanups) cleanUp();
+  }
+}
+
+/** The caller's signal aborts the reading of a body for as long as anybody holds that body. */
+const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
+  stopListening();
+});
+
+async function send(
+  request: LeaderRequest,
+  url: string,
+  context: Pick<WorkContext, 'headers' | 'signal'>,
+  dispatcher: LeaderRequest['dispatcher'],
+): Promise<Response> {
+  const { body, method } = request;
+  const init = {
+    ...request.rest,
+    method,
+    body: body instanceof ReplayBody ? await body.open() : body,
+    duplex: 'half',
+    headers: withHeaders(request.headers, context.headers),
+    redirect: 'manual',
+    signal: context.signal,
+    dispatcher,
+  } as RequestInit;
+  if (request.signal === undefined) return fetch(url, init);
+
+  // Not `AbortSignal.any`: on Node 20 each use leaves an entry in a signal that outlives the call.
+  const either = new AbortController();
+  onAbort(context.signal, () => either.abort(context.signal.reason));
+  const stopListening = onAbort(request.signal, abortWith(request, either));
+  try {
+    const response = await fetch(url, { ...init, signal: either.signal });
+    if (response.body === null) stopListening();
+    else heldBodies.register(response.body, stopListening);
+    return response;
+  } catch (error) {
+    stopListening();
+    throw error;
+  }
+}
+
+/** A function of its own, so that the listener holds the request and not the response. */
+function abortWith(request: LeaderRequest, controller: AbortController): () => void {
+  return () => controller.abort(request.signal?.reason);
+}
+
+function withHeaders(
+  own: Headers | undefined,
+  added: WorkContext['headers'],
+): Headers | WorkContext['headers'] {
+  if (own === undefined) return added;
+  const headers = new Headers(own);
+  for (const [name, value] of Object.entries(added)) headers.set(name, value);
+  return headers;
+}
+
+/** Frees the connection of a response that nobody reads. */
+function discard(response: Response): void {
+  // It rejects if the connection has failed meanwhile, which frees it as well.
+  response.body?.cancel().catch(() => undefined);
+}
+
+function locationOf(response: Response): URL | undefined {
+  const location = response.headers.get('location');
+  if (location === null) return undefined;
+  const url = URL.canParse(location, response.url) ? new URL(location, response.url) : undefined;
+  if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;
+  throw badRedirect(response, 'its location is no HTTP URL');
+}
+
+/** A `TypeError`, as in the standard. */
+function badRedirect(response: Response, reason: string): TypeError {
+  discard(response);
+  const message = `the redirect of ${response.url} (HTTP ${response.status}) is not followed: ${reason}`;
+  return Object.assign(new TypeError(message), { mayHaveRun: true });
+}
+
+/** The leader has answered the first request, whatever became of a later one. */
+function afterRun(error: HeraldClientError): HeraldClientError {
+  const { attempts, cause, code, message, redirects, retries } = error;
+  const details = { attempts, cause, redirects, retries, mayHaveRun: true };
+  return new HeraldClientError(code, `${message}; the request before the redirect ran`, details);
+}
+
+/** Node's `fetch` reports only "fetch failed", and has the reason as the cause. */
+function causeOf(thrown: unknown): unknown {
+  return (thrown as { cause?: unknown } | undefined)?.cause ?? thrown;
+}
+
+function isMistake(thrown: unknown): boolean {
+  return mistakes.has((causeOf(thrown) as { code?: unknown } | undefined)?.code);
+}

@@ -1,0 +1,86 @@
+/**
+ * A body that can be read only once, kept up to a limit so that it can be sent to the next leader. Each try gets all of
+ * it or an error, never a part that looks complete.
+ */
+import { messageOf } from '@herald/core';
+import { clientLimits } from '../tuning.ts';
+
+type Chunk = Uint8Array | undefined;
+
+export class ReplayBody {
+  /** Why the body cannot be sent again; `undefined` while it can. */
+  obstacle: string | undefined;
+  readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
+  readonly #isReadAhead: boolean;
+  /** Promises, because a read that one try began may end during the next. `undefined` marks the end. */
+  #kept: Promise<Chunk>[] = [];
+  #keptBytes = 0;
+  /** Only the newest try may read. */
+  #tries = 0;
+
+  /** @param isReadAhead Reads up to the limit before sending, so that a short body has a `content-length`. */
+  constructor(source: ReadableStream<Uint8Array>, isReadAhead: boolean) {
+    this.#isReadAhead = isReadAhead;
+    this.#reader = source.getReader();
+  }
+
+  /** The body for one more try, from its first byte. */
+  async open(): Promise<Uint8Array | ReadableStream<Uint8Array>> {
+    if (this.obstacle !== undefined) throw new TypeError(this.obstacle);
+    const own = ++this.#tries;
+    const chunkAt = async (index: number): Promise<Chunk> => {
+      const chunk = own === this.#tries ? await this.#chunkAt(index) : undefined;
+      if (own !== this.#tries) throw new Error('this try has ended');
+      return chunk;
+    };
+    const chunks: Uint8Array[] = [];
+    while (this.#isReadAhead && this.#keptBytes <= clientLimits.fetchBodyBytesMax) {
+      const chunk = await chunkAt(chunks.length);
+      if (chunk === undefined) return Buffer.concat(chunks);
+      chunks.push(chunk);
+    }
+    let index = 0;
+    const pull = async (stream: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+      const chunk = await chunkAt(index++);
+      if (chunk === undefined) stream.close();
+      else stream.enqueue(chunk);
+    };
+    return new ReadableStream({ pull }, { highWaterMark: 0 });
+  }
+
+  /** Ends the present try, which otherwise might go on reading beyond the limit. */
+  detach(): void {
+    this.#tries++;
+  }
+
+  /** Frees the source. */
+  cancel(reason: unknown): void {
+    this.detach();
+    // The call has failed already, and reports its own error.
+    this.#reader.cancel(reason).catch(() => undefined);
+  }
+
+  #chunkAt(index: number): Promise<Chunk> {
+    const kept = this.#kept[index];
+    if (kept !== undefined) return kept;
+    const { fetchBodyBytesMax } = clientLimits;
+    if (this.#keptBytes <= fetchBodyBytesMax) return (this.#kept[index] = this.#next());
+    this.#kept = [];
+    this.obstacle ??= `its body is a stream or a Request's, and longer than the ${fetchBodyBytesMax} bytes that are kept: pass a Blob, bytes or text as \`body\``;
+    return this.#next();
+  }
+
+  async #next(): Promise<Chunk> {
+    try {
+      const { done, value } = await this.#reader.read();
+      if (done) return undefined;
+      // A copy, because a source may fill the same buffer again.
+      const chunk = Buffer.from(value);
+      this.#keptBytes += chunk.byteLength;
+      return chunk;
+    } catch (error) {
+      this.obstacle = `its body could not be read: ${messageOf(error)}`;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/** An HTTP server on loopback for tests of `client.fetch`. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+
+export type Handler = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;
+
+export interface HttpService {
+  readonly address: string;
+  /** Resets its connections and refuses new ones. */
+  readonly kill: () => void;
+}
+
+/** Calls `handle` for each request that has arrived in full. */
+export async function serve(handle: Handler): Promise<HttpService> {
+  const server = createServer((request, response) => {
+    const chunks: Buffer[] = [];
+    request.on('data', (chunk: Buffer) => chunks.push(chunk));
+    request.on('end', () => handle(request, response, Buffer.concat(chunks)));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    kill: () => {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
+
+/** Answers as the guard's middleware does. */
+export function refuse(response: ServerResponse, status = 421): void {
+  response.writeHead(status, { 'herald-reason': 'NOT_LEADER', connection: 'close' });
+  response.end('this server does not lead\n');
+}
