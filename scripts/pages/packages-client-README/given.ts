@@ -15,8 +15,10 @@ const serve = async (answer: Parameters<typeof createServer>[1]) => {
 const next = await serve((request, response) => {
   response.end(`receipt of epoch ${request.headers['herald-epoch']}`);
 });
+let epoch: bigint | undefined;
 const former = await serve((_request, response) => {
-  tier.elect({ address: next, id: 'next' });
+  // Only once, because `fetch` sends a request again after a 421.
+  epoch ??= tier.elect({ address: next, id: 'next' });
   response.writeHead(421).end();
 });
 tier.elect({ address: former, id: 'former' });
