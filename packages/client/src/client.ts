@@ -23,6 +23,7 @@ import { parseAllowTargets, Targets } from './targets.ts';
 import type { Transport } from './transport.ts';
 import { clientLimits } from './tuning.ts';
 import { firstOf, readSocketFailure } from './work-failure.ts';
+import { checkNames } from './option-names.ts';
 
 /** Counters since the client was created, and what it holds now. */
 export interface ClientStats extends Readonly<ClientCounters> {
@@ -69,6 +70,8 @@ export function createClientOver(
   options: ClientOverOptions,
   onClosed: () => Promise<void> = () => Promise.resolve(),
 ): Client {
+  checkNames.client(options);
+  checkNames.http(options.http);
   return new HeraldClient(options, onClosed);
 }
 
@@ -102,6 +105,7 @@ class HeraldClient extends FollowedElection implements Client {
   }
 
   listMembers(options: CallOptions = {}): Promise<MemberList> {
+    checkNames.listMembers(options);
     const asked = { what: 'members', about: 'the list of members' } as const;
     return this.askAnyNode(asked, options, (endpoint, sent) =>
       this.#parts.transport.members(endpoint, sent),

@@ -1,5 +1,5 @@
 /** Puts the platform under the client and the operator: gRPC, unless another transport is given. */
-import { ifAny, takeFunction, takeObject } from '@herald/core';
+import { ifAny, optionCheck, takeFunction, takeObject } from '@herald/core';
 import type { Credentials } from '@herald/wire';
 import { createClientOver } from './client.ts';
 import type { Client } from './client.ts';
@@ -13,6 +13,7 @@ import { createOperatorOver } from './operator.ts';
 import type { Operator, OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
 import { firstOf } from './work-failure.ts';
+import { securityNames } from './option-names.ts';
 
 /**
  * A client of one election. Nothing is asked before the first call.
@@ -48,6 +49,13 @@ export function createClient(options: ClientOptions): Client {
 export type CreateOperatorOptions =
   OperatorOptions | (Omit<OperatorOptions, 'transport' | 'trustedKeys'> & SecurityOptions);
 
+const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('createOperator', {
+  ...securityNames,
+  elector: true,
+  transport: true,
+  clock: true,
+});
+
 /**
  * Asks one elector, steps it down, and pauses it: what `herald` does for operators.
  *
@@ -56,6 +64,7 @@ export type CreateOperatorOptions =
  */
 export function createOperator(options: CreateOperatorOptions): Operator {
   checked(() => takeObject(options, 'options'));
+  checkOperatorNames(options);
   if ('transport' in options) return createOperatorOver(options);
   const security = openSecurity(options, false);
   return withTransport(security, (transport) =>

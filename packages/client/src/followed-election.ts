@@ -34,6 +34,7 @@ import { clientLimits, countTuning, defaults } from './tuning.ts';
 import { reportTrouble, warnOfSilence } from './watch-trouble.ts';
 import { observeRefusal, runAt } from './work.ts';
 import type { HeardRecord, Work } from './work.ts';
+import { checkNames } from './option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
 
@@ -86,6 +87,7 @@ export class FollowedElection implements Election {
   getLeader(options: GetLeaderOptions = noOptions): Promise<LeaderResult> {
     const { clock, counters } = this.#parts;
     counters.calls++;
+    if (options !== noOptions) checkNames.getLeader(options);
     try {
       const requirement = options === noOptions ? anyLeader : this.#requirementOf(options);
       if (!parseYesNo(options.verify, 'verify') && options.signal?.aborted !== true) {
@@ -107,6 +109,7 @@ export class FollowedElection implements Election {
 
   async withLeader<T>(work: Work<T>, options: WithLeaderOptions = {}): Promise<T> {
     checked(() => takeFunction(work, 'work'));
+    checkNames.withLeader(options);
     const idempotent = parseYesNo(options.idempotent, 'idempotent');
     return this.#lead('withLeader', options, (call, leader, known) =>
       runAt(this.#followed, call, work, idempotent, leader, known),
@@ -137,6 +140,7 @@ export class FollowedElection implements Election {
   }
 
   watchLeader(options: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
+    checkNames.watchLeader(options);
     const includeRenewals = parseYesNo(options.includeRenewals, 'includeRenewals');
     const { signal } = parseCall(options, defaults.timeoutMs);
     const onTrouble = checked(() => ifAny(options.onTrouble, 'onTrouble', takeFunction));
@@ -170,6 +174,7 @@ export class FollowedElection implements Election {
   }
 
   convergence(options: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
+    checkNames.convergence(options);
     const { timeoutMs = countTuning.timeoutMs } = options;
     const details = parseYesNo(options.details, 'details');
     const request = { election: this.electionName, details };

@@ -8,7 +8,7 @@
  */
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
-import { messageOf } from '@herald/core';
+import { messageOf, optionCheck } from '@herald/core';
 import type { Attempt } from './attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
@@ -21,10 +21,16 @@ export interface OpenTelemetryOptions {
   readonly meter?: Meter;
 }
 
+const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
+  tracer: true,
+  meter: true,
+});
+
 const scope = '@herald/client';
 
 /** For `createClient({ hooks })`. */
 export function openTelemetryHooks(options: OpenTelemetryOptions = {}): Required<ClientHooks> {
+  checkNames(options);
   const tracer = options.tracer ?? trace.getTracer(scope);
   const meter = options.meter ?? metrics.getMeter(scope);
   const attempts = meter.createHistogram('herald.client.attempt.duration', {

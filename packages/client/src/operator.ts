@@ -4,6 +4,7 @@
  */
 import {
   ifGiven,
+  optionCheck,
   parseLineage,
   parseNodeId,
   takeAddress,
@@ -12,7 +13,7 @@ import {
   takeText,
   withJson,
 } from '@herald/core';
-import type { Address, WholeNumber } from '@herald/core';
+import type { Address, WholeNumber, OptionCheck } from '@herald/core';
 import type {
   JobInfo,
   RaiseLineageResponse,
@@ -31,6 +32,7 @@ import { checkTrusted } from './confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';
 import { defaults } from './tuning.ts';
+import { callNames } from './option-names.ts';
 
 export interface OperatorOptions {
   /** `host:port` of the elector. */
@@ -94,6 +96,26 @@ export interface Operator extends AsyncDisposable {
   /** Forgets the runs of a job: from now on its due times count. */
   forgetRuns(options: JobOptions): Promise<JobInfo>;
 }
+
+const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
+  status: optionCheck<StatusOptions>('status', { ...callNames, election: true }),
+  'step-down': optionCheck<StepDownOptions>('stepDown', {
+    ...callNames,
+    election: true,
+    reason: true,
+    to: true,
+  }),
+  pause: optionCheck<CallOptions>('pause', callNames),
+  resume: optionCheck<CallOptions>('resume', callNames),
+  'raise-lineage': optionCheck<RaiseLineageOptions>('raiseLineage', {
+    ...callNames,
+    dryRun: true,
+    knownLineage: true,
+    atLeast: true,
+  }),
+  job: optionCheck<JobOptions>('job', { ...callNames, election: true }),
+  'forget-runs': optionCheck<JobOptions>('forgetRuns', { ...callNames, election: true }),
+};
 
 /** `createOperator` without a default transport. */
 export function createOperatorOver(options: OperatorOptions): Operator {
@@ -160,6 +182,7 @@ async function askOnce<Answer>(
   call: CallOptions,
   send: (call: TransportCall) => Promise<Answer>,
 ): Promise<Answer> {
+  checkNames[what]?.(call);
   const log = new AttemptLog();
   const { signal = new AbortController().signal, timeoutMs } = parseCall(call, defaults.timeoutMs);
   const end = await ask({ clock, endpoint: elector, what, timeoutMs, signal, log, ask: send });

@@ -31,11 +31,14 @@ export {
   takeTexts,
   takeWholeNumber,
   takeYesNo,
+  nearestName,
+  optionCheck,
 } from './input/index.ts';
 export type {
   HostAndPort,
   HostKind,
   NumberRange,
+  OptionCheck,
   CallerLocation,
   Take,
   Warn,

@@ -2,7 +2,7 @@
  * Reads a command line. Flags override environment variables, and variables override defaults. Every value is checked,
  * and all problems are reported together, under the names that the user wrote.
  */
-import { assert, describeGiven, splitAtCommas } from '@herald/core';
+import { assert, describeGiven, nearestName, splitAtCommas } from '@herald/core';
 import type { z } from 'zod';
 import { flagName, valueName } from './command.ts';
 import type {
@@ -13,7 +13,6 @@ import type {
   OptionTable,
   ParsedOptions,
 } from './command.ts';
-import { nearestName } from './nearest-name.ts';
 
 export type CommandLine<Table extends OptionTable> =
   | {

@@ -7,6 +7,7 @@
  */
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
+import { nearestName } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
 import type { Command, Environment, OptionProblem } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
@@ -16,7 +17,6 @@ import { openLogDestination } from './log/log-sink.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
 import { monotonicNowMs } from './clock.ts';
-import { nearestName } from './nearest-name.ts';
 import { describeError, exitCodeOf, exitCodes, ProcessError } from './process-error.ts';
 import type { ExitCode } from './process-error.ts';
 import { ProcessScope } from './process-scope.ts';

@@ -1,5 +1,5 @@
 /** One election, as a program holds it: whether this elector leads, since when and for how long. */
-import { hostOf, takeTexts, takeYesNo, withJson } from '@herald/core';
+import { hostOf, optionCheck, takeTexts, takeYesNo, withJson } from '@herald/core';
 import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
@@ -63,6 +63,19 @@ export interface CandidacyOptions extends CampaignOptions {
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
 }
+
+const checkNames = {
+  leadership: optionCheck<{ signal: AbortSignal }>('leadership', { signal: true }),
+  schedule: optionCheck<ScheduleOptions>('schedule', {
+    timezone: true,
+    retry: true,
+    finishTimeoutMs: true,
+    since: true,
+    signal: true,
+  }),
+  stepDown: optionCheck<StepDownOptions>('stepDown', { to: true, graceful: true }),
+  proclaim: optionCheck<ProfileChange>('proclaim', { address: true, metadata: true }),
+} as const;
 
 /** One election of an elector: `elector.election('payments')`. */
 export class Candidacy {
@@ -173,12 +186,11 @@ export class Candidacy {
    * the leadership's signal aborts: a planned change waits for the body. The loop ends when the elector closes, or
    * `signal` aborts. A leadership that began and ended while the loop was busy is left out.
    */
-  leadership({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<
-    Leadership,
-    void,
-    undefined
-  > {
-    return this.#loops.over(this.terms(signal));
+  leadership(
+    options: { readonly signal?: AbortSignal } = {},
+  ): AsyncGenerator<Leadership, void, undefined> {
+    checkNames.leadership(options);
+    return this.#loops.over(this.terms(options.signal));
   }
 
   /** @internal Each leadership, for Herald's own work, which tells the term what a hand-over has to wait for. */
@@ -207,6 +219,7 @@ export class Candidacy {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions = {}): void {
+    checkNames.schedule(options);
     this.#job.schedule(when, work, options);
   }
 
@@ -253,6 +266,7 @@ export class Candidacy {
    * @throws ElectorError `HAND_OVER_REFUSED` when `to` cannot lead next: then this one leads on
    */
   async stepDown(reason = '', options: StepDownOptions = {}): Promise<EndedLeadership | undefined> {
+    checkNames.stepDown(options);
     return this.handOver(reason, mannerOf(options), options.to);
   }
 
@@ -286,6 +300,7 @@ export class Candidacy {
    * @throws WireError when they break a limit; ElectorError when etcd does not take them now: the next renewal writes them
    */
   async proclaim(change: ProfileChange): Promise<void> {
+    checkNames.proclaim(change);
     const metadata = takeTexts(change.metadata ?? this.profile.metadata, 'metadata');
     const profile = { ...this.profile, ...change, metadata };
     checkProfile(profile);

@@ -1,5 +1,5 @@
 /** An elector: a member of the gossip tier that campaigns in elections on behalf of the service it stands beside. */
-import { takeText } from '@herald/core';
+import { optionCheck, takeText } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
 import { planned, mannerOf } from './candidacy.ts';
@@ -16,6 +16,9 @@ export interface CloseOptions extends GracefulOptions {
   /** How long to wait for etcd, in milliseconds. If it does not answer, the leases expire. Default: 2000. */
   readonly timeoutMs?: number | undefined;
 }
+
+const checkPauseNames = optionCheck<GracefulOptions>('pause', { graceful: true });
+const checkCloseNames = optionCheck<CloseOptions>('close', { graceful: true, timeoutMs: true });
 
 /** A running elector, made by `createElector`. */
 export class Elector implements AsyncDisposable {
@@ -94,6 +97,7 @@ export class Elector implements AsyncDisposable {
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
    */
   async pause(options: GracefulOptions = {}): Promise<void> {
+    checkPauseNames(options);
     return this.#runtime.pause(undefined, mannerOf(options));
   }
 
@@ -113,6 +117,7 @@ export class Elector implements AsyncDisposable {
    * @param options A number is `timeoutMs`.
    */
   close(options?: number | CloseOptions): Promise<void> {
+    checkCloseNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
     return this.#close({ patience: graceful === true ? 'all' : 'none', isOwn: true }, timeoutMs);

@@ -47,6 +47,7 @@ import type { EtcdAccess } from './etcd/connection.ts';
 import type { StateDisk } from './history/index.ts';
 import type { Meter } from './meter.ts';
 import { isPlainObject } from './stored-json.ts';
+import { checkOptionNames } from './option-names.ts';
 
 /** As programs hand it in: each field may be undefined. */
 export type GivenOptions = {
@@ -156,6 +157,7 @@ export function takeSettings(
     observer: ifAny(observer, 'observer', takeObject),
   };
   checkSizes(settings);
+  checkOptionNames(options, warn);
   return settings;
 }
 

@@ -4,6 +4,7 @@
  */
 import { experimental, InterceptingCall } from '@grpc/grpc-js';
 import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
+import { optionCheck } from '@herald/core';
 import { parseDelays, parseSeeds, parseYesNo } from '../client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';
@@ -20,6 +21,7 @@ import type { ElectionSource, SharedClientOptions } from './sources.ts';
 import { StubCall } from './stub-call.ts';
 import type { StubCallSettings } from './stub-call.ts';
 import { heraldScheme, heraldTarget, parseTarget } from './target.ts';
+import { checkNames } from '../option-names.ts';
 
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */
@@ -56,6 +58,16 @@ export interface LeaderChannel {
   readonly options: LeaderStubOptions;
 }
 
+const checkResolverNames = optionCheck<HeraldResolverOptions>('registerHeraldResolver', {
+  nodes: true,
+  client: true,
+});
+const checkChannelNames = optionCheck<LeaderChannelOptions>('leaderChannel', {
+  allowExpired: true,
+  waitForReady: true,
+  serviceConfig: true,
+});
+
 /**
  * How soon a channel dials a leader again that did not accept. grpc-js would wait 1 s, then up to 120 s; a server that
  * restarts as leader must not be waited for longer than its election took. A newer epoch at the same address ends the
@@ -76,6 +88,8 @@ let registration: Registration = { nodes: [], clientOptions: {} };
 export function registerHeraldResolver(options: HeraldResolverOptions = {}): void {
   const { client = {}, nodes = [] } = options;
   // Errors belong here: the clients themselves are made later, in the middle of a call.
+  checkResolverNames(options);
+  checkNames.client(client);
   parseDelays(client);
   const isAsked = nodes.length > 0 || client.keys !== undefined;
   registration = {
@@ -111,6 +125,7 @@ export function leaderChannelOptions(
   options: LeaderChannelOptions = {},
 ): LeaderStubOptions {
   register();
+  checkChannelNames(options);
   const { serviceConfig } = options;
   const allowExpired = parseYesNo(options.allowExpired, 'allowExpired');
   const waitForReady = parseYesNo(options.waitForReady, 'waitForReady');

@@ -17,6 +17,7 @@ import { ChannelPool } from './channel-pool.ts';
 import { fromServiceError } from './grpc-errors.ts';
 import { openSecurity } from './grpc-security.ts';
 import type { SecurityOptions } from './grpc-security.ts';
+import { checkNames } from '../option-names.ts';
 
 /**
  * A transport that several clients can share. Its creator disposes of it. A folder `keys` is followed until then.
@@ -24,6 +25,7 @@ import type { SecurityOptions } from './grpc-security.ts';
  * @throws HeraldClientError `INVALID_ARGUMENT` unless `keys` or `tls` is given, or `insecure` is true.
  */
 export function createGrpcTransport(options: SecurityOptions): Transport & OperatorTransport {
+  checkNames.transport(options);
   return createGrpcTransportOver(openSecurity(options, false));
 }
 

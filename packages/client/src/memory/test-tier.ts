@@ -4,6 +4,7 @@
  * at once, the elector beside a leader is a member that confirms it.
  */
 import {
+  optionCheck,
   parseAddress,
   parseElectionName,
   parseNodeId,
@@ -37,6 +38,18 @@ export interface TestLeader {
   /** For how long it is valid without a renewal, in milliseconds; an hour unless given. */
   readonly validityMs?: number;
 }
+
+const checkTierNames = optionCheck<TestTierOptions>('createTestTier', {
+  election: true,
+  nodes: true,
+  clock: true,
+});
+const checkLeaderNames = optionCheck<TestLeader>('elect', {
+  address: true,
+  id: true,
+  metadata: true,
+  validityMs: true,
+});
 
 const hourMs = 3_600_000;
 const nodesMax = 64;
@@ -80,6 +93,7 @@ export class TestTier {
    * @returns The epoch, one higher than that of the leader before.
    */
   elect(given: TestLeader): bigint {
+    checkLeaderNames(given);
     const epoch = this.#version.epoch + 1n;
     const address = takeText(given.address, 'address');
     const metadata = takeTexts(given.metadata ?? {}, 'metadata');
@@ -123,5 +137,6 @@ export class TestTier {
  * @throws InvalidValueError when the election's name, or later an address, breaks its rule.
  */
 export function createTestTier(options: TestTierOptions): TestTier {
+  checkTierNames(options);
   return new TestTier(options);
 }

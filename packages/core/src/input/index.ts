@@ -13,6 +13,9 @@ export {
   splitAddress,
 } from './hosts.ts';
 export type { HostAndPort, HostKind } from './hosts.ts';
+export { nearestName } from './nearest-name.ts';
+export { optionCheck } from './option-names.ts';
+export type { OptionCheck } from './option-names.ts';
 export {
   ifAny,
   ifGiven,

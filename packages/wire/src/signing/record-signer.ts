@@ -1,6 +1,6 @@
 /** Signs the records that an elector issues. Decides nothing but with which key: the last one given. */
 import { sign } from 'node:crypto';
-import { parseClusterName, takeName } from '@herald/core';
+import { optionCheck, parseClusterName, takeName } from '@herald/core';
 import type { ClusterName } from '@herald/core';
 import { parseSigningKey } from './keys.ts';
 import type { SigningKey } from './keys.ts';
@@ -43,11 +43,17 @@ export class RecordSigner {
   }
 }
 
+const checkNames = optionCheck<RecordSignerOptions>('createRecordSigner', {
+  cluster: true,
+  signingKey: true,
+});
+
 /**
  * The key that an elector signs its records with, for `createElector({ signingKey })`.
  *
  * @throws WireError when it is no such key, with the fix; InvalidValueError when `cluster` is no name.
  */
 export function createRecordSigner(options: RecordSignerOptions): RecordSigner {
+  checkNames(options);
   return new RecordSigner(options);
 }

@@ -8,7 +8,7 @@
  */
 import { verify } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-import { parseClusterName, takeName } from '@herald/core';
+import { optionCheck, parseClusterName, takeName } from '@herald/core';
 import type { ClusterName, SealedRecord } from '@herald/core';
 import { parseTrustedKeys } from './keys.ts';
 import { signedContent, signedPrefix } from './signed-content.ts';
@@ -101,11 +101,17 @@ function keysOf(
   );
 }
 
+const checkNames = optionCheck<TrustSetOptions>('createTrustSet', {
+  cluster: true,
+  trustedKeys: true,
+});
+
 /**
  * The keys that electors sign with, for `createClient({ trustedKeys })`.
  *
  * @throws WireError with what is wrong with the keys; InvalidValueError when `cluster` is no name.
  */
 export function createTrustSet(options: TrustSetOptions): TrustSet {
+  checkNames(options);
   return new TrustSet(options);
 }

@@ -6,7 +6,7 @@
  * leadership's signal and, where it matters, a fence (`fence.ts`).
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
-import { parseElectionName, takeObject, withJson } from '@herald/core';
+import { optionCheck, parseElectionName, takeObject, withJson } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
 import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
@@ -41,6 +41,15 @@ export interface CallerKnowledge extends FencingToken {
 
 /** The same, with a token as HTTP headers and the like give it. */
 export type CallerLike = TokenLike & Pick<CallerKnowledge, 'election'>;
+
+const checkInterceptorNames = optionCheck<GuardInterceptorOptions>('interceptor', {
+  guards: true,
+  endStreams: true,
+});
+const checkMiddlewareNames = optionCheck<GuardMiddlewareOptions>('middleware', {
+  status: true,
+  endStreams: true,
+});
 
 export class LeaderGuard {
   readonly #elector: GuardedElector;
@@ -115,6 +124,7 @@ export class LeaderGuard {
    * The guard in front of the methods of a grpc-js server: `new Server({ interceptors: [guard.interceptor()] })`.
    */
   interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
+    checkInterceptorNames(options);
     return guardInterceptor(this.#door, options);
   }
 
@@ -124,6 +134,7 @@ export class LeaderGuard {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
+    checkMiddlewareNames(options);
     return guardMiddleware(this.#door, options);
   }
 

@@ -1,0 +1,54 @@
+/** The options of each public function of the client, so that it can warn of others. */
+import { optionCheck } from '@herald/core';
+import type {
+  CallOptions,
+  ClientOptions,
+  ConvergenceOptions,
+  GetLeaderOptions,
+  WatchLeaderOptions,
+  WithLeaderOptions,
+} from './client-options.ts';
+import type { SecurityOptions } from './grpc/grpc-security.ts';
+import type { HttpOptions } from './http/request.ts';
+
+export const securityNames = { keys: true, tls: true, trustedKeys: true, insecure: true } as const;
+export const callNames = { signal: true, timeoutMs: true } as const;
+const leaderNames = {
+  ...callNames,
+  minEpoch: true,
+  maxAgeMs: true,
+  verify: true,
+  allowExpired: true,
+} as const;
+
+export const checkNames = {
+  client: optionCheck<ClientOptions>('createClient', {
+    ...securityNames,
+    seeds: true,
+    election: true,
+    timeoutMs: true,
+    cacheMs: true,
+    attemptTimeoutMs: true,
+    hedgeDelayMs: true,
+    backoffBaseMs: true,
+    backoffCapMs: true,
+    allowTargets: true,
+    http: true,
+    hooks: true,
+    readFailure: true,
+    transport: true,
+    clock: true,
+    random: true,
+  }),
+  http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
+  transport: optionCheck<SecurityOptions>('createGrpcTransport', securityNames),
+  getLeader: optionCheck<GetLeaderOptions>('getLeader', leaderNames),
+  withLeader: optionCheck<WithLeaderOptions>('withLeader', { ...leaderNames, idempotent: true }),
+  watchLeader: optionCheck<WatchLeaderOptions>('watchLeader', {
+    signal: true,
+    includeRenewals: true,
+    onTrouble: true,
+  }),
+  convergence: optionCheck<ConvergenceOptions>('convergence', { ...callNames, details: true }),
+  listMembers: optionCheck<CallOptions>('listMembers', callNames),
+} as const;

@@ -1,0 +1,54 @@
+/** Warns of options that a function does not have. It never throws, because programs that give them work today. */
+import type { Warn } from './destinations.ts';
+import { nearestName } from './nearest-name.ts';
+
+/** An object, so that the compiler reports an option that is left out. */
+export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
+
+/** @param warn Default: a process warning, once for each name. */
+export type OptionCheck = (given: unknown, warn?: Warn) => void;
+
+/** For each function. Names can come from data, and then there is no end to them. */
+const warningsMax = 32;
+
+/** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
+export function optionCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
+  const warned = new Set<string>();
+  return (given, warn) => {
+    if (typeof given !== 'object' || given === null || Array.isArray(given)) return;
+    for (const name of Object.keys(given)) {
+      if (Object.hasOwn(known, name) || Reflect.get(given, name) === undefined) continue;
+      if (warn !== undefined) warn(owner, describe(name, Object.keys(known)));
+      else if (!warned.has(name) && warned.size < warningsMax) {
+        warned.add(name);
+        host.process?.emitWarning?.(
+          `${owner}: ${describe(name, Object.keys(known))}`,
+          'HeraldWarning',
+        );
+      }
+    }
+  };
+}
+
+const host = globalThis as { process?: { emitWarning?: (text: string, type: string) => void } };
+
+function describe(name: string, known: readonly string[]): string {
+  const nearest = nearestOption(name, known);
+  const hint =
+    nearest === undefined ? `The options are ${known.join(', ')}` : `Did you mean ${nearest}?`;
+  return `the option ${JSON.stringify(name.slice(0, 64))} is unknown, and is ignored. ${hint}`;
+}
+
+/** Beside slips of the keyboard, people get the case wrong, and leave out the unit or give another one. */
+function nearestOption(name: string, known: readonly string[]): string | undefined {
+  const stemOf = (each: string): string =>
+    each
+      .toLowerCase()
+      .replace(/[-_]/g, '')
+      .replace(/(?<=.)(ms|millis|seconds|secs?)$/, '');
+  const byStem = new Map(known.map((each) => [stemOf(each), each]));
+  const stem = stemOf(name.slice(0, 64));
+  const stems = [...byStem.keys()];
+  const containing = stem.length < 3 ? undefined : stems.find((each) => each.includes(stem));
+  return byStem.get(nearestName(stem, stems) ?? containing ?? '');
+}
