@@ -1,6 +1,7 @@
-/** The links in the documents. Their code is compiled and run by `published.slow.test.mjs`. */
+/** The links and imports in the documents. Their code is compiled and run by `published.slow.test.mjs`. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { slugOf } from '../site/pages.mjs';
@@ -32,5 +33,34 @@ describe('links in the documents', () => {
       broken.map(({ link, page }) => `${page}: ${link}`),
       [],
     );
+  });
+});
+
+describe('samples in the documents and the example', () => {
+  const example = 'examples/three-replicas';
+  const programs = readdirSync(example)
+    .filter((name) => name.endsWith('.js'))
+    .map((name) => join(example, name));
+  const importsOf = (path) => {
+    const imports = readFileSync(path, 'utf8').matchAll(/(?:from |require\()'(@?herald[^']*)'/g);
+    return Array.from(imports, ([, name]) => name);
+  };
+
+  it('import only entries of the package `herald`, which an install from git brings too', () => {
+    const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+    const entries = Object.keys(exports).map((entry) => join('herald', entry));
+    const imported = new Set([...pages, ...programs].flatMap(importsOf));
+    assert.ok(imported.has('herald/client'));
+    assert.deepEqual(
+      [...imported].filter((name) => !entries.includes(name)),
+      [],
+    );
+  });
+
+  it('find the imports of the example in a clone', () => {
+    const resolves = programs.flatMap(importsOf).map((name) => `require.resolve('${name}');`);
+    execFileSync(process.execPath, ['--input-type=commonjs', '-e', resolves.join('')], {
+      cwd: example,
+    });
   });
 });

@@ -92,7 +92,9 @@ function assemble({ name: packageName }, folder) {
 
 /** A package's page as a registry shows it: samples import the published name, and links lead to the site. */
 function publishedReadme(source, name) {
-  const imports = new RegExp(`(?<=(?:from|import) ')${readManifest(source).name}(?=['/])`, 'g');
+  // In the repository, samples import the client from `herald/client`.
+  const inSamples = readManifest(source).name.replace('@', '');
+  const imports = new RegExp(`(?<=(?:from|import) ')${inSamples}(?=['/])`, 'g');
   return readFileSync(join(source, 'README.md'), 'utf8')
     .replaceAll(imports, name)
     .replaceAll(/(?<=\]\()\.\.\/[^)]+/g, (link) => {

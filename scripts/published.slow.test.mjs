@@ -46,6 +46,9 @@ describe('a tarball that is installed alone', () => {
       const { stderr } = await execute(process.execPath, code, { cwd });
       assert.equal(stderr, '');
     }
+    const page = readFileSync(join(cwd, 'node_modules/@herald/client/README.md'), 'utf8');
+    assert.ok(page.includes(`import { createClient } from '@herald/client';`));
+    assert.doesNotMatch(page, /from 'herald/);
   });
 
   it('has all that the program loads', async () => {
@@ -151,22 +154,19 @@ it('is a program of the system when its tarball is installed globally', async ()
   await runsJob(join(prefix, 'bin/herald'));
 });
 
-describe('what the documents show, with the packages installed', () => {
+describe('what the documents show, with only the package `herald` installed', () => {
   let home;
 
   before(async () => {
     const { devDependencies } = readJson('package.json');
     const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`);
     const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8'];
-    home = await project('documents', ...Object.values(tarballs), ...others, ...tools);
+    home = await project('documents', tarballs.program, ...others, ...tools);
     // Every entry, from CommonJS: with this the compiler reads all declarations.
-    const entries = ['packages/client', 'packages/cli']
-      .map((published) => readJson(join(published, 'package.json')))
-      .flatMap(({ name, exports }) =>
-        Object.keys(exports)
-          .filter((entry) => exports[entry].types)
-          .map((entry) => join(name, entry)),
-      );
+    const { exports } = readJson(join(home, 'node_modules/herald/package.json'));
+    const entries = Object.keys(exports)
+      .filter((entry) => JSON.stringify(exports[entry]).includes('"types"'))
+      .map((entry) => join('herald', entry));
     const lines = entries.map((entry, index) => `import e${index} = require('${entry}');`);
     writeFileSync(join(home, 'entries.cts'), lines.join('\n'));
   });

@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { createTestTier } from '@herald/client/testing';
+import { createTestTier } from 'herald/client/testing';
 
 export const tier = createTestTier({ election: 'payments' });
 export const client = tier.createClient();
