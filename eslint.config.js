@@ -66,7 +66,7 @@ const rooms = {
   'packages/client': ['grpc-native', 'memory'],
   'packages/member': ['tls'],
   'services/gossip-node': ['dns', 'http', 'page', 'xds'],
-  'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'run'],
+  'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'memory', 'run'],
 };
 
 /** Tests may go inside. */

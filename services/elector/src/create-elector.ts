@@ -87,7 +87,7 @@ function asMovable({ elections, member }: Elector): MovableMember {
   };
 }
 
-function warnerOf({ logger }: GivenOptions): Warn {
+export function warnerOf({ logger }: GivenOptions): Warn {
   return (field, text) => {
     if (logger) logger.warn(`${field}: ${text}`);
     else process.emitWarning(`${field}: ${text}`, 'HeraldWarning');

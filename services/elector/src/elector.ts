@@ -25,7 +25,7 @@ export class Elector implements AsyncDisposable {
   /** This elector as a member of the gossip tier. */
   readonly member: Member;
   readonly #runtime: ElectorRuntime;
-  readonly #services: ElectorServices;
+  readonly #services: Pick<ElectorServices, 'stop'>;
   readonly #onClosed: () => void;
   readonly #hurry = new AbortController();
   #closing: Promise<void> | undefined;
@@ -34,7 +34,7 @@ export class Elector implements AsyncDisposable {
   constructor(
     member: Member,
     runtime: ElectorRuntime,
-    services: ElectorServices,
+    services: Pick<ElectorServices, 'stop'>,
     onClosed: () => void = () => undefined,
   ) {
     this.member = member;

@@ -5,7 +5,6 @@
 import type { Address, ElectionName } from '@herald/core';
 import type { JobInfo, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
-import type { Profile } from './campaign/candidate.ts';
 import { Candidacy, planned } from './candidacy.ts';
 import type { CandidacyOptions, Manner } from './candidacy.ts';
 import { ControlLoop } from './campaign/control-loop.ts';
@@ -23,23 +22,21 @@ import type { ElectorExtras, ElectorSettings } from './settings.ts';
 import type { Gossip } from './gossip.ts';
 import { waitForEtcd } from './wait-for-etcd.ts';
 
-type RuntimeOptions = ControlLoopOptions & CandidacyOptions;
+type Loop = Pick<ControlLoop, 'close' | 'start'>;
 
 export class ElectorRuntime implements AsyncDisposable {
   readonly candidacies: ReadonlyMap<ElectionName, Candidacy>;
   readonly lastWill: LastWill | undefined;
-  readonly #loop: ControlLoop;
-  readonly #options: RuntimeOptions;
+  readonly #loop: Loop;
+  readonly #options: CandidacyOptions;
 
   constructor(
-    profiles: ReadonlyMap<ElectionName, Profile>,
-    options: RuntimeOptions,
+    loop: Loop,
+    candidacies: readonly Candidacy[],
+    options: CandidacyOptions,
     lastWill: LastWill | undefined,
   ) {
-    const loop = new ControlLoop(profiles, options);
-    this.candidacies = new Map(
-      [...loop.campaigns].map(([name, campaign]) => [name, new Candidacy(campaign, loop, options)]),
-    );
+    this.candidacies = new Map(candidacies.map((each) => [each.election, each]));
     this.lastWill = lastWill;
     this.#loop = loop;
     this.#options = options;
@@ -222,7 +219,7 @@ export async function startRuntime(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
-  const options: RuntimeOptions = {
+  const options: ControlLoopOptions & CandidacyOptions = {
     allowForeign: settings.allowForeign,
     clock,
     clusterPath,
@@ -253,7 +250,11 @@ export async function startRuntime(
       return [name, { ...profile, address, metadata }] as const;
     }),
   );
-  const runtime = new ElectorRuntime(profiles, options, lastWill);
+  const loop = new ControlLoop(profiles, options);
+  const candidacies = [...loop.campaigns.values()].map(
+    (each) => new Candidacy(each, loop, options),
+  );
+  const runtime = new ElectorRuntime(loop, candidacies, options, lastWill);
   runtime.start();
   return runtime;
 }

@@ -54,7 +54,7 @@ export interface LoopHandle {
 export class Campaign {
   readonly election: ElectionName;
   readonly publisher: Publisher;
-  readonly #cache: ElectionCache;
+  readonly #cache: Pick<ElectionCache, 'of'>;
   readonly #options: CampaignOptions;
   readonly #loop: LoopHandle;
   readonly #duplicates = new DuplicateDetector();
@@ -83,7 +83,7 @@ export class Campaign {
   constructor(
     election: ElectionName,
     profile: Profile,
-    cache: ElectionCache,
+    cache: Pick<ElectionCache, 'of'>,
     options: CampaignOptions,
     loop: LoopHandle,
   ) {
@@ -208,7 +208,7 @@ export class Campaign {
   }
 
   /** The first read that shows its key gives its ticket an epoch. Later ones show what the key holds. */
-  findOwnKey({ candidates, lineage }: ElectionView): void {
+  findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
     const { clock } = this.#options;
     this.#duplicates.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());

@@ -1,0 +1,65 @@
+/**
+ * Time that stands still, so that no lease expires and no job becomes due unless the test says so. It starts no timer that
+ * repeats, because that would keep the process alive, and `jest.runAllTimers()` would never end.
+ */
+import { MessageChannel } from 'node:worker_threads';
+import { Clock, processClock } from '../clock.ts';
+import type { Timeout } from '../clock.ts';
+
+export class StillClock extends Clock {
+  readonly #sleepers = new Set<() => void>();
+  #dayMs = 0;
+
+  constructor(dayMs: number) {
+    super();
+    this.setDay(dayMs);
+  }
+
+  nowMs(): number {
+    return 0;
+  }
+
+  dayMs(): number {
+    return this.#dayMs;
+  }
+
+  /** Sets the time of day, and ends all delays, so that jobs look at it. */
+  setDay(dayMs: number): void {
+    // Due times are whole minutes. On one of them, a new schedule would be due at once.
+    this.#dayMs = dayMs % 60_000 === 0 ? dayMs + 1 : dayMs;
+    for (const wake of [...this.#sleepers]) wake();
+  }
+
+  after(delayMs: number, then: () => void): () => void {
+    let isOver = false;
+    const cancel = (): void => {
+      isOver = true;
+      this.#sleepers.delete(wake);
+    };
+    const wake = (): void => {
+      if (isOver) return;
+      cancel();
+      then();
+    };
+    if (delayMs > 0) this.#sleepers.add(wake);
+    else void nextTurn().then(wake);
+    return cancel;
+  }
+
+  /** A hand-over waits for the program's work, so its limits follow the program's timers, whether real or fake. */
+  override timeout(delayMs: number, signal?: AbortSignal): Timeout {
+    return processClock.timeout(delayMs, signal);
+  }
+}
+
+/** Resolves in the next turn of the event loop. Fake timers replace `setImmediate`, but no message channel. */
+export function nextTurn(): Promise<void> {
+  const { port1, port2 } = new MessageChannel();
+  return new Promise((resolve) => {
+    port1.once('message', () => {
+      port1.close();
+      resolve();
+    });
+    port2.postMessage(undefined);
+  });
+}

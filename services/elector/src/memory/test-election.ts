@@ -1,0 +1,167 @@
+/**
+ * One election of an elector in memory. It takes the place of the control loop: it keeps the line of candidates, and lets
+ * the campaign lead when the test says so. Campaign, candidacy, term and job are those of a real elector.
+ */
+import type { ElectionName } from '@herald/core';
+import { Campaign } from '../campaign/campaign.ts';
+import {
+  candidateKey,
+  candidatesPrefix,
+  formatProposal,
+  readProposal,
+} from '../campaign/candidate.ts';
+import type { Profile } from '../campaign/candidate.ts';
+import { versionOf } from '../campaign/decide.ts';
+import type { CandidateKey } from '../campaign/election-cache.ts';
+import type { Leadership } from '../campaign/leadership.ts';
+import { Lease } from '../campaign/lease.ts';
+import { Candidacy, planned } from '../candidacy.ts';
+import type { CandidacyOptions } from '../candidacy.ts';
+import { invalidArgument } from '../errors.ts';
+import { jobKey, readJob, Schedule } from '../jobs/index.ts';
+import type { Run } from '../jobs/index.ts';
+import type { MemoryKeys } from './stand-ins.ts';
+import { nextTurn } from './still-clock.ts';
+import type { StillClock } from './still-clock.ts';
+
+/** How a run of a job has ended. */
+export interface TestRun {
+  /** When it was due. */
+  readonly due: Date;
+  /** `failed`: it threw. `cut-off`: the leadership ended first. */
+  readonly result: 'ok' | 'failed' | 'cut-off';
+  /** The message of what it threw, or else empty. */
+  readonly detail: string;
+}
+
+export interface TestElectionOptions extends CandidacyOptions {
+  /** Each election has its own, so that one job becomes due at a time. */
+  readonly clock: StillClock;
+  readonly keys: MemoryKeys;
+  readonly standbys: readonly Profile[];
+}
+
+const history = { lineage: 0 };
+
+export class TestElection {
+  readonly candidacy: Candidacy;
+  readonly #campaign: Campaign;
+  readonly #lease: Lease;
+  readonly #options: TestElectionOptions;
+
+  constructor(election: ElectionName, profile: Profile, options: TestElectionOptions) {
+    const { clock, ttlSeconds } = options;
+    this.#options = options;
+    this.#lease = new Lease({ leaseId: 1n, ttlMs: ttlSeconds * 1_000 }, clock.nowMs(), clock);
+    const cache = { of: () => ({ candidates: this.#line, strays: [], deletedAt: 0n }) };
+    this.#campaign = new Campaign(election, profile, cache, options, {
+      wake: () => void Promise.resolve().then(() => this.#pass()),
+      inBackground: () => undefined,
+    });
+    this.candidacy = new Candidacy(this.#campaign, { troubleIn: () => '' }, options);
+    this.#pass();
+  }
+
+  async grant(): Promise<Leadership> {
+    const { candidacy } = this;
+    this.#pass();
+    if (candidacy.state === 'waiting') {
+      // Those before it leave, and come back as standbys.
+      const before = this.#line.slice(0, candidacy.place - 1);
+      for (const { key } of before) this.#options.keys.remove(key);
+      this.#campaign.lead();
+      this.#pass();
+    }
+    const leadership = candidacy.currentLeadership();
+    if (leadership === undefined) {
+      const state = candidacy.state === 'leading' ? 'handing over' : candidacy.state;
+      throw invalidArgument(
+        'election',
+        `${candidacy.election} cannot be granted: the elector is ${state}`,
+      );
+    }
+    await nextTurn();
+    return leadership;
+  }
+
+  async revoke(): Promise<void> {
+    this.candidacy.term?.ticket.end('lease-lost');
+    await nextTurn();
+  }
+
+  async handOver(): Promise<void> {
+    await this.candidacy.handOver('the test hands over', planned);
+    await nextTurn();
+  }
+
+  async runJob(): Promise<TestRun | undefined> {
+    const { candidacy } = this;
+    const { clock, keys } = this.#options;
+    const { election, job, term } = candidacy;
+    if (job === undefined) {
+      throw invalidArgument('election', `${election} has no job: call schedule() first`);
+    }
+    const dueMs = new Schedule(job.schedule, job.timezone).next(clock.dayMs());
+    clock.setDay(dueMs);
+    for (;;) {
+      await nextTurn();
+      const run = this.#runs.find((each) => each.dueMs >= dueMs);
+      const mayRun = term?.held.isLeader() === true && candidacy.job !== undefined;
+      if (run?.result === undefined && mayRun) {
+        await keys.changes.next();
+      } else if (run === undefined) {
+        return undefined;
+      } else {
+        const { detail = '', result = 'cut-off' } = run;
+        return { due: new Date(run.dueMs), result, detail };
+      }
+    }
+  }
+
+  get #runs(): readonly Run[] {
+    const { clusterPath, keys } = this.#options;
+    const held = keys.get(jobKey(clusterPath, this.#campaign.election));
+    return readJob(held?.value ?? '')?.runs ?? [];
+  }
+
+  get #line(): readonly CandidateKey[] {
+    const { clusterPath, keys } = this.#options;
+    return keys
+      .below(candidatesPrefix(clusterPath, this.#campaign.election))
+      .map((key) => ({ ...key, proposal: readProposal(key.value, key.leaseId) }));
+  }
+
+  /** Gives back the key of a ticket that has ended, and lets all candidates without a key join the line. */
+  #pass(): void {
+    const { clusterPath, keys, pauseKey, standbys } = this.#options;
+    const campaign = this.#campaign;
+    const keyOn = (leaseId: bigint) => candidateKey(clusterPath, campaign.election, leaseId);
+    if (campaign.isLeaving) {
+      keys.remove(keyOn(this.#lease.id));
+      campaign.leave(true);
+    }
+    for (const [index, standby] of standbys.entries()) {
+      const leaseId = this.#lease.id + BigInt(index + 1);
+      const key = keyOn(leaseId);
+      if (keys.get(key) === undefined) keys.put({ key, leaseId, value: formatProposal(standby) });
+    }
+    if (campaign.state !== 'leading') this.#publishSuccessor();
+    if (pauseKey.isSet || campaign.nextTicketAtMs === Infinity) return;
+    keys.put(campaign.startTicket(this.#lease));
+    campaign.findOwnKey({ ...history, candidates: this.#line });
+  }
+
+  /** The first standby leads; if there is none, nobody does. */
+  #publishSuccessor(): void {
+    const { election, profile, publisher } = this.#campaign;
+    const { gossip, keys } = this.#options;
+    const first = this.#line.find(({ leaseId }) => leaseId !== this.#lease.id);
+    const known = gossip.leader(election)?.sealed.record;
+    if (first !== undefined) {
+      publisher.renew(versionOf(history, first), first.proposal.leader, this.#lease.ttlMs);
+    } else if (known?.kind === 'leader') {
+      const version = { ...known.version, sequence: keys.revision, renewal: 0 };
+      publisher.publish({ kind: 'vacancy', election, version, issuer: profile.id });
+    }
+  }
+}

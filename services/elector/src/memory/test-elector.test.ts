@@ -1,0 +1,179 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { describe, test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { promisify } from 'node:util';
+import { Elector } from '../elector.ts';
+import { compareTokens, leaderGuard } from '../guard/index.ts';
+import { createTestElector } from './index.ts';
+import type { TestElectorOptions } from './index.ts';
+import { nextTurn } from './still-clock.ts';
+
+const now = new Date('2030-01-01T03:00:00Z');
+
+function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
+  let open = (): void => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { opened, open };
+}
+
+for (const timers of ['real', 'fake']) {
+  describe(`with ${timers} timers`, () => {
+    function start(t: TestContext, options: Partial<TestElectorOptions> = {}) {
+      if (timers === 'fake') t.mock.timers.enable();
+      const kit = createTestElector({ elections: { payments: '10.0.0.7:8080' }, now, ...options });
+      return { kit, elector: kit.elector, payments: kit.elector.election('payments') };
+    }
+
+    test('a loop sees each leadership that the test grants, and ends with close', async (t) => {
+      const { kit, elector, payments } = start(t);
+      const seen: bigint[] = [];
+      const loop = (async () => {
+        for await (const { epoch } of payments.leadership()) seen.push(epoch);
+      })();
+      assert.ok(elector instanceof Elector);
+      assert.equal(payments.state, 'waiting');
+      const first = await kit.grant();
+      assert.deepEqual(seen, [first.epoch]);
+      await kit.revoke();
+      assert.match(String(first.signal.reason), /no longer knows the lease/);
+      assert.equal(payments.state, 'waiting');
+      const second = await kit.grant();
+      assert.ok(compareTokens(second.token, first.token) > 0);
+      await elector.close();
+      await loop;
+      assert.deepEqual(seen, [first.epoch, second.epoch]);
+      await assert.rejects(kit.grant(), /payments cannot be granted: the elector is stopped/);
+    });
+
+    test('a planned change waits for the body of a loop', async (t) => {
+      const { kit, payments } = start(t);
+      const body = gate();
+      void (async () => {
+        for await (const { isLeader } of payments.leadership()) if (isLeader()) await body.opened;
+      })();
+      const { signal } = await kit.grant();
+      const handingOver = kit.handOver();
+      await nextTurn();
+      assert.deepEqual([signal.aborted, payments.state], [true, 'leading']);
+      body.open();
+      await handingOver;
+      assert.equal(payments.state, 'waiting');
+    });
+
+    test('a planned change ends at the stop timeout', async (t) => {
+      const { kit, payments } = start(t, { stopTimeoutMs: 5 });
+      await kit.grant();
+      payments.term!.begin('call');
+      const handingOver = kit.handOver();
+      if (timers === 'fake') t.mock.timers.tick(5);
+      await handingOver;
+      assert.equal(payments.state, 'waiting');
+    });
+
+    test('a job runs once for each runJob, and only in its own election', async (t) => {
+      const { kit, elector, payments } = start(t, { elections: ['payments', 'mail'] });
+      const runs: string[] = [];
+      payments.schedule('0 3 * * *', ({ due }) => {
+        if (runs.push(due.toISOString()) === 2) throw new Error('disk full');
+      });
+      elector.election('mail').schedule('* * * * *', () => runs.push('mail'));
+      await kit.grant('mail');
+      await kit.grant('payments');
+      const due = new Date('2030-01-02T03:00:00Z');
+      assert.deepEqual(await kit.runJob('payments'), { due, result: 'ok', detail: '' });
+      const { result, detail } = (await kit.runJob('payments'))!;
+      assert.deepEqual([result, detail], ['failed', 'disk full']);
+      assert.deepEqual(runs, ['2030-01-02T03:00:00.000Z', '2030-01-03T03:00:00.000Z']);
+    });
+
+    test('a job stays due on standby, and a run that was cut off is begun again', async (t) => {
+      const { kit, payments } = start(t);
+      const attempts: number[] = [];
+      const work = ({ attempt }: { attempt: number }) =>
+        attempts.push(attempt) === 2 ? gate().opened : undefined;
+      payments.schedule('0 3 * * *', work, { retry: true });
+      assert.equal(await kit.runJob(), undefined);
+      assert.deepEqual(attempts, []);
+      await kit.grant();
+      assert.deepEqual(attempts, [1]);
+      const running = kit.runJob();
+      await nextTurn();
+      await kit.revoke();
+      assert.equal((await running)?.result, 'cut-off');
+      await kit.grant();
+      assert.deepEqual(attempts, [1, 1, 2]);
+    });
+
+    test('a graceful close lets a run finish', async (t) => {
+      const { kit, elector, payments } = start(t, { standbys: ['b'] });
+      const run = gate();
+      payments.schedule('0 3 * * *', () => run.opened);
+      await kit.grant();
+      const running = kit.runJob();
+      await nextTurn();
+      const closing = elector.close({ graceful: true });
+      await nextTurn();
+      run.open();
+      await closing;
+      assert.equal((await running)?.result, 'ok');
+    });
+
+    test('a guard admits calls while it leads, and then names the successor', async (t) => {
+      const { kit, elector, payments } = start(t, { standbys: ['b', 'c'] });
+      const guard = leaderGuard(elector, 'payments');
+      const named = () => {
+        const record = guard.refusal().known?.sealed.record;
+        return record?.kind === 'leader' ? record.leader.address : record?.kind;
+      };
+      assert.equal(named(), 'b.test:8080');
+      const { epoch } = await kit.grant();
+      assert.equal(guard.check(), undefined);
+      await payments.proclaim({ address: '10.0.0.7:9090' });
+      assert.equal(named(), '10.0.0.7:9090');
+      await assert.rejects(payments.stepDown('', { to: 'x' }), { code: 'HAND_OVER_REFUSED' });
+      const ended = await payments.stepDown('', { to: 'c' });
+      assert.deepEqual([ended?.epoch, ended?.successor], [epoch, 'c']);
+      assert.notEqual(guard.check(), undefined);
+      assert.equal(named(), 'c.test:8080');
+    });
+
+    for (const standbys of [[], ['b']]) {
+      test(`a pause beside ${standbys.length} standbys lasts until resume`, async (t) => {
+        const { kit, elector, payments } = start(t, { standbys });
+        await kit.grant();
+        await elector.pause();
+        const { kind } = elector.member.leader(payments.election)!.sealed.record;
+        assert.equal(kind, standbys.length === 0 ? 'vacancy' : 'leader');
+        await assert.rejects(kit.grant(), /the elector is paused/);
+        await elector.resume();
+        assert.ok((await kit.grant()).isLeader());
+      });
+    }
+  });
+}
+
+test('a mistake of the test is refused by its name', async () => {
+  const elections = ['a', 'b'];
+  const kit = createTestElector({ elections });
+  await assert.rejects(kit.grant(), { message: 'election: must be one of a, b' });
+  await assert.rejects(kit.revoke('c'), { code: 'UNKNOWN_ELECTION' });
+  await assert.rejects(kit.runJob('a'), /a has no job: call schedule\(\) first/);
+  for (const wrong of [{ elections: [] }, { standbys: ['test'] }, { now: new Date(NaN) }]) {
+    const message = new RegExp(`^${Object.keys(wrong).join()}: must`);
+    const create = () => createTestElector({ elections, ...wrong });
+    assert.throws(create, { code: 'INVALID_ARGUMENT', message });
+  }
+});
+
+test('an elector that leads and has a job lets its process end', async () => {
+  const program = `
+    import { createTestElector } from '${import.meta.resolve('./index.js')}';
+    const kit = createTestElector({ elections: ['a'] });
+    kit.elector.election('a').schedule('* * * * *', () => console.log('ran'));
+    await kit.grant();
+    await kit.runJob();`;
+  const args = ['--input-type=module', '--eval', program];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 60_000 });
+  assert.equal(stdout, 'ran\n');
+});

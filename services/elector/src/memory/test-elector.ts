@@ -1,0 +1,150 @@
+/** An elector whose leaderships a test grants and ends, so that a program can be tested without etcd or ports. */
+import { ifGiven, parseAddress, parseNodeId, takeList, takeName, takeObject } from '@herald/core';
+import type { NodeId } from '@herald/core';
+import { toLeader } from '../campaign/candidate.ts';
+import type { Profile } from '../campaign/candidate.ts';
+import type { Leadership } from '../campaign/leadership.ts';
+import { PauseKey } from '../campaign/pause-key.ts';
+import { processClock } from '../clock.ts';
+import { warnerOf } from '../create-elector.ts';
+import { Elector } from '../elector.ts';
+import { checked, invalidArgument } from '../errors.ts';
+import type { ElectorOptions } from '../options.ts';
+import { ElectorRuntime } from '../runtime.ts';
+import { takeSettings } from '../settings.ts';
+import { etcdOver, intactHistory, loneMember, MemoryKeys } from './stand-ins.ts';
+import { StillClock } from './still-clock.ts';
+import { TestElection } from './test-election.ts';
+import type { TestRun } from './test-election.ts';
+
+export interface TestElectorOptions extends Pick<
+  ElectorOptions,
+  'elections' | 'id' | 'logger' | 'stopTimeoutMs' | 'ttlSeconds'
+> {
+  /**
+   * Ids of other candidates, at `ID.test:8080`. One of them leads while this elector does not, and `stepDown` can name
+   * them. Default: none.
+   */
+  readonly standbys?: readonly string[];
+  /** The time of day for jobs, until `runJob` moves it. Default: now. */
+  readonly now?: Date;
+}
+
+/** An elector in memory, and what a test does to it. If it has one election, the methods need no name. */
+export class TestElector implements AsyncDisposable {
+  /** For the program under test. It is on standby until `grant`. */
+  readonly elector: Elector;
+  readonly #elections: ReadonlyMap<string, TestElection>;
+
+  /** Use `createTestElector`. */
+  constructor(given: TestElectorOptions) {
+    const { elections, id: name = 'test', now, standbys: others = [] } = given;
+    const { logger: log, stopTimeoutMs: stopMs, ttlSeconds: ttl } = given;
+    const warn = warnerOf(given);
+    const settings = takeSettings(
+      { elections, id: name, logger: log, stopTimeoutMs: stopMs, ttlSeconds: ttl, insecure: true },
+      undefined,
+      warn,
+    );
+    const { id, logger, ttlSeconds } = settings;
+    const dayMs = ifGiven(now, 'now', takeTime) ?? processClock.dayMs();
+    const standbys = takeList(others, 'standbys', (each, field) =>
+      profileOf(takeName(each, field, parseNodeId), ttlSeconds),
+    );
+    if (new Set([id, ...standbys.map((each) => each.id)]).size <= standbys.length) {
+      throw invalidArgument('standbys', `must differ from each other, and from ${id}`);
+    }
+    const electorAddress = parseAddress('elector.test:7400');
+    const member = loneMember(id, electorAddress, standbys.map(toLeader));
+    const keys = new MemoryKeys();
+    const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory() };
+    const options = {
+      ...settings,
+      ...store,
+      clock: new StillClock(dayMs),
+      gossip: member,
+      health: undefined,
+      keys,
+      pauseKey: new PauseKey({ ...store, id, logger }),
+      random: () => 0.5,
+      standbys,
+      warn,
+    };
+    const all = [...settings.elections].map(([election, service]) => {
+      const { address = electorAddress, metadata = {} } = service;
+      const profile = { id, address, electorAddress, metadata, ttlSeconds, priority: 0 };
+      return new TestElection(election, profile, { ...options, clock: new StillClock(dayMs) });
+    });
+    const candidacies = all.map(({ candidacy }) => candidacy);
+    const loop = {
+      start: () => undefined,
+      close: async () => void (await Promise.all(candidacies.map((each) => each.close()))),
+    };
+    const runtime = new ElectorRuntime(loop, candidacies, options, undefined);
+    this.#elections = new Map(all.map((each) => [each.candidacy.election, each]));
+    this.elector = new Elector(member, runtime, { stop: () => undefined });
+    // No caller has to hear of a successor, so `close` need not linger.
+    this.elector.hurry();
+  }
+
+  /**
+   * Makes the elector lead, with a higher token than before. Resolves when the program's loops have begun.
+   *
+   * @throws ElectorError `INVALID_ARGUMENT` while it is paused, closed, or handing over
+   */
+  async grant(election?: string): Promise<Leadership> {
+    return this.#election(election).grant();
+  }
+
+  /** Ends the leadership at once, as the loss of its lease does. It does not wait for work in progress. */
+  async revoke(election?: string): Promise<void> {
+    return this.#election(election).revoke();
+  }
+
+  /** Ends the leadership in a planned change. Resolves when work in progress has ended, or its time limit has passed. */
+  async handOver(election?: string): Promise<void> {
+    return this.#election(election).handOver();
+  }
+
+  /**
+   * Moves the time of day to the job's next due time, and resolves when that run has ended.
+   *
+   * @returns undefined if no run began, as on standby: then the job stays due until `grant`
+   * @throws ElectorError `INVALID_ARGUMENT` if the election has no schedule
+   */
+  async runJob(election?: string): Promise<TestRun | undefined> {
+    return this.#election(election).runJob();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.elector.close();
+  }
+
+  #election(name: string | undefined): TestElection {
+    const names = [...this.#elections.keys()];
+    const meant = name === undefined && names.length === 1 ? names[0] : name;
+    const found = meant && this.#elections.get(this.elector.election(meant).election);
+    if (found instanceof TestElection) return found;
+    throw invalidArgument('election', `must be one of ${names.join(', ')}`);
+  }
+}
+
+/**
+ * An elector in memory, for tests of programs that lead. It needs no `close`.
+ *
+ * @throws ElectorError `INVALID_ARGUMENT` when an option breaks its rule
+ */
+export function createTestElector(options: TestElectorOptions): TestElector {
+  return checked(() => new TestElector(takeObject(options, 'options')));
+}
+
+function profileOf(id: NodeId, ttlSeconds: number): Profile {
+  const electorAddress = parseAddress(`${id}.test:7400`);
+  return { id, address: `${id}.test:8080`, electorAddress, metadata: {}, ttlSeconds, priority: 0 };
+}
+
+function takeTime(given: Date, field: string): number {
+  const timeMs = takeObject(given, field, 'a Date', ['getTime']).getTime();
+  if (Number.isNaN(timeMs)) throw invalidArgument(field, 'must be a valid Date');
+  return timeMs;
+}
