@@ -65,7 +65,7 @@ const arrows = layers.flatMap((layer, level) =>
 const rooms = {
   'packages/client': ['grpc-native', 'memory'],
   'packages/member': ['tls'],
-  'services/gossip-node': ['dns', 'http', 'page', 'xds'],
+  'services/gossip-node': ['dns', 'http', 'metrics', 'page', 'xds'],
   'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'memory', 'run'],
 };
 

@@ -4,6 +4,7 @@
  */
 import { takeObject } from '@herald/core';
 import type { Warn } from '@herald/core';
+import { register } from '@herald/gossip-node/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
 import { followOwnAddress, heraldVersion } from '@herald/program/embedding';
@@ -16,6 +17,7 @@ import { closeOnSignal } from './close-on-signal.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';
+import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options.ts';
 import { checkedEtcdTls, openProtection } from './protection.ts';
 import { ElectorServices } from './service.ts';
@@ -44,8 +46,10 @@ export async function startElector(
   const etcdTls = usesTls && access.tls !== undefined ? checkedEtcdTls(access.tls) : undefined;
   const protection = openProtection(options, usesTls && etcdTls === undefined);
   let release = (): void => undefined;
+  let unregister = (): void => undefined;
   const onClosed = (): void => {
     release();
+    unregister();
     protection[Symbol.dispose]();
   };
   try {
@@ -54,12 +58,18 @@ export async function startElector(
     const settings = checked(() => takeSettings(options, identity, warn));
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
     const etcd = { ...settings.etcd, access: etcdAccess };
+    const { metrics: registry } = settings;
+    const meter = registry && new ElectorMeter();
     const elector = await joinGossip(
       { ...settings, etcd },
       protection,
-      { ...extras, warn },
+      { ...extras, warn, ...(meter && { meter }) },
       onClosed,
     );
+    if (registry && meter) {
+      const metrics = meter.expose(elector, protection);
+      unregister = register(registry, metrics, { elector: elector.id, warn });
+    }
     followOwnAddress(options.advertise, asMovable(elector));
     if (settings.handleSignals) release = closeOnSignal(elector);
     return elector;
@@ -123,6 +133,7 @@ async function joinGossip(
     ...(trust && { trust }),
     ...(signer && { signer }),
   });
+  if (extras.meter) member.observers.add(extras.meter);
   try {
     await waitForRecords(member, settings);
     const runtime = await startRuntime(settings, member, member.address, extras);

@@ -1,7 +1,8 @@
 /** What is counted as it happens; what can be asked for is asked for when metrics are read. */
 import type { ElectionName } from '@herald/core';
+import type { MemberObserver } from '@herald/member';
 
-export interface Meter {
+export interface Meter extends MemberObserver {
   renewed(election: ElectionName, outcome: 'ok' | 'failed', durationMs: number): void;
   etcdCall(session: 'data' | 'lease', outcome: 'ok' | 'failed'): void;
 }

@@ -25,6 +25,7 @@ const checkElector = optionCheck<ElectorOptions>('createElector', {
   state: true,
   signal: true,
   logger: true,
+  metrics: true,
   observer: true,
   keys: true,
   tls: true,

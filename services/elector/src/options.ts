@@ -1,4 +1,5 @@
 /** What `createElector` is given. `settings.ts` reads it. */
+import type { MetricsRegistry } from '@herald/gossip-node/metrics';
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 import type { HealthCheck } from './campaign/health.ts';
@@ -111,6 +112,11 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly signal?: AbortSignal;
   /** A pino logger. Default: none. */
   readonly logger?: Logger;
+  /**
+   * A registry of prom-client 14 or 15. It shows the metrics of `herald elector` until `close`, with this elector's id as
+   * the label `elector`. Default: none.
+   */
+  readonly metrics?: MetricsRegistry;
   /** Called as records and members change; it must be quick and must not throw. */
   readonly observer?: MemberObserver;
 }

@@ -25,6 +25,7 @@ import {
   takeYesNo,
 } from '@herald/core';
 import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
+import { registryMethods } from '@herald/gossip-node/metrics';
 import { defaultNodeId } from '@herald/member';
 import {
   parseListenAddress,
@@ -61,7 +62,7 @@ type Defaulted =
 export interface ElectorSettings
   extends
     Required<Pick<ElectorOptions, Defaulted>>,
-    Pick<GivenOptions, 'health' | 'observer' | 'signal' | 'state'> {
+    Pick<GivenOptions, 'health' | 'metrics' | 'observer' | 'signal' | 'state'> {
   readonly id: NodeId;
   readonly cluster: ClusterName;
   /** Address and metadata of the service in each election. Without an address, it is that of the elector. */
@@ -154,6 +155,9 @@ export function takeSettings(
       ifAny(logger, 'logger', (given, field) =>
         takeObject(given, field, 'a pino logger', loggerMethods),
       ) ?? silentLogger,
+    metrics: ifAny(options.metrics, 'metrics', (given, field) =>
+      takeObject(given, field, 'a Registry of prom-client', registryMethods),
+    ),
     observer: ifAny(observer, 'observer', takeObject),
   };
   checkSizes(settings);

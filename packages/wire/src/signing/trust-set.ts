@@ -23,6 +23,8 @@ export type RecordObjection = 'unsigned' | 'unknown-key' | 'bad-signature';
 
 /** What stands at every entrance of records. */
 export interface RecordCheck {
+  /** Ids of the trusted keys, for metrics. */
+  readonly keyIds?: readonly string[];
   /** Why `sealed` is not accepted; `undefined` if it is. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
   /** Calls `listener` each time when accepted records may no longer be acceptable; returns what stops that. */

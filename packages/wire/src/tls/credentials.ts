@@ -37,7 +37,11 @@ export interface Needs {
 }
 
 const plainText = { tls: undefined, trust: undefined, signer: undefined };
-const nothingOpen = { etcd: {}, [Symbol.dispose]: () => undefined };
+const nothingOpen = {
+  etcd: {},
+  reloads: { replaced: 0, refused: 0 },
+  [Symbol.dispose]: () => undefined,
+};
 
 /**
  * @returns To be disposed of: a folder is read again until then.

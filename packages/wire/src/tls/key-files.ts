@@ -38,6 +38,8 @@ export interface Credentials extends Disposable {
   readonly signer: RecordSigner | undefined;
   /** As it is now. */
   readonly etcd: EtcdSecrets;
+  /** How often changed files were taken, and how often refused. It goes on counting. */
+  readonly reloads: { readonly replaced: number; readonly refused: number };
 }
 
 export interface KeyFilesOptions {
@@ -57,6 +59,7 @@ const reloadIntervalMs = 5_000;
  * when something is wrong with its certificate.
  */
 export class KeyFiles implements Credentials {
+  readonly reloads = { replaced: 0, refused: 0 };
   readonly #party: FileSet<keyof PartyPaths, Party> | undefined;
   readonly #etcd: FileSet<keyof EtcdSecrets, EtcdSecrets> | undefined;
   readonly #timer: NodeJS.Timeout;
@@ -68,8 +71,12 @@ export class KeyFiles implements Credentials {
    */
   constructor(
     { party, etcd }: KeySources,
-    { report = warn, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
+    { report: tell = warn, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
   ) {
+    const report: FileReport = (outcome, text) => {
+      this.reloads[outcome]++;
+      tell(outcome, text);
+    };
     if (party !== undefined) {
       this.#party = new FileSet({ paths: party, open: openParty, report });
     }

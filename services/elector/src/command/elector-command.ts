@@ -1,9 +1,7 @@
 /** `herald elector`: an elector as a process, beside the service that shall lead. */
 import { InvalidValueError } from '@herald/core';
 import {
-  exposeMember,
   identityOf,
-  LeaderMeter,
   listenOf,
   openSecurity,
   serveDns,
@@ -11,8 +9,8 @@ import {
   startError,
 } from '@herald/gossip-node/command';
 import { addNodeRoutes, createAskElector } from '@herald/gossip-node';
+import { register } from '@herald/gossip-node/metrics';
 import { MemberError } from '@herald/member';
-import type { MemberObserver } from '@herald/member';
 import { aborted, defineCommand, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import { processLimits } from '@herald/program/embedding';
@@ -24,6 +22,7 @@ import type { ElectionOptions } from '../options.ts';
 import type { Elector } from '../elector.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { addLeaderRoute } from '../http/index.ts';
+import { ElectorMeter } from '../metrics.ts';
 import type { ElectorExtras, GivenOptions } from '../settings.ts';
 import { startOnAnyPort } from './any-port.ts';
 import {
@@ -34,7 +33,6 @@ import {
 } from './elector-options.ts';
 import type { campaignOptions, CampaignCommandOptions } from './elector-options.ts';
 import { etcdAccess, etcdPathsOf } from './etcd-files.ts';
-import { createMeter, exposeCandidacies, exposeHistory, exposeJobs } from './metrics.ts';
 import { createHealthCheck } from './service-check.ts';
 import { delayHandOvers, stopTimeoutMsFor } from './stop-delay.ts';
 
@@ -93,14 +91,9 @@ export async function serveElector(
   const { health, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
   const { connectionsPerAddressMax } = options;
   const registry = new Registry();
-  const meter = new LeaderMeter(registry);
-  const { keys } = openSecurity(context, registry, etcdPathsOf(options));
+  const meter = new ElectorMeter();
+  const { keys } = openSecurity(context, etcdPathsOf(options));
   const given = toElectorOptions(options, elections);
-  const observer: MemberObserver = {
-    applied: (held, isChange) => {
-      meter.applied(held, isChange);
-    },
-  };
   const etcd = { endpoints: options.etcd, waitMs: options.etcdWaitMs };
   // A certificate with a name is for one member.
   const mayMove =
@@ -111,7 +104,6 @@ export async function serveElector(
     health,
     lastWill,
     logger,
-    observer,
     signal,
     stopTimeoutMs,
     // One that may move is named by the port that it gets.
@@ -124,7 +116,7 @@ export async function serveElector(
   const extras: ElectorExtras = {
     checksPortOnly,
     connectionsPerAddressMax,
-    meter: createMeter(registry),
+    meter,
     warn: (field, text) => {
       logger.warn(`${flagOf(field, options)}: ${text}`);
     },
@@ -134,11 +126,7 @@ export async function serveElector(
     throw asProcessError(error, options);
   });
   own('elector', elector);
-  meter.expose(elector.member);
-  exposeMember(registry, elector.member);
-  exposeCandidacies(registry, elector.elections);
-  exposeJobs(registry, elector.elections);
-  exposeHistory(registry, elector);
+  register(registry, meter.expose(elector, keys));
   await serveHttp(context, registry, {
     title: 'Herald elector',
     checks: { elections: () => describeReadiness(elector) },

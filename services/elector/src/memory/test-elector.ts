@@ -1,5 +1,13 @@
 /** An elector whose leaderships a test grants and ends, so that a program can be tested without etcd or ports. */
-import { ifGiven, parseAddress, parseNodeId, takeList, takeName, takeObject } from '@herald/core';
+import {
+  ifGiven,
+  optionCheck,
+  parseAddress,
+  parseNodeId,
+  takeList,
+  takeName,
+  takeObject,
+} from '@herald/core';
 import type { NodeId } from '@herald/core';
 import { toLeader } from '../campaign/candidate.ts';
 import type { Profile } from '../campaign/candidate.ts';
@@ -29,6 +37,16 @@ export interface TestElectorOptions extends Pick<
   /** The time of day for jobs, until `runJob` moves it. Default: now. */
   readonly now?: Date;
 }
+
+const checkNames = optionCheck<TestElectorOptions>('createTestElector', {
+  elections: true,
+  id: true,
+  logger: true,
+  now: true,
+  standbys: true,
+  stopTimeoutMs: true,
+  ttlSeconds: true,
+});
 
 /** An elector in memory, and what a test does to it. If it has one election, the methods need no name. */
 export class TestElector implements AsyncDisposable {
@@ -135,6 +153,7 @@ export class TestElector implements AsyncDisposable {
  * @throws ElectorError `INVALID_ARGUMENT` when an option breaks its rule
  */
 export function createTestElector(options: TestElectorOptions): TestElector {
+  checkNames(options);
   return checked(() => new TestElector(takeObject(options, 'options')));
 }
 

@@ -7,8 +7,6 @@ export {
   listenOf,
   memberOptions,
 } from './member-options.ts';
-export { LeaderMeter } from './leader-metrics.ts';
-export { exposeMember } from './metrics.ts';
 export { openSecurity } from './security.ts';
 export type { MemberSecurity } from './security.ts';
 export { serveDns, serveHttp, startError } from './serve.ts';

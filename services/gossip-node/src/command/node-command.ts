@@ -28,8 +28,7 @@ import {
   memberOptions,
   takeMemberAddresses,
 } from './member-options.ts';
-import { LeaderMeter } from './leader-metrics.ts';
-import { exposeMember } from './metrics.ts';
+import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '../metrics/index.ts';
 import { openSecurity } from './security.ts';
 import { serveDns, serveHttp, startError } from './serve.ts';
 import { countXdsAnswers, servePlainXds, xdsListenOption } from './serve-xds.ts';
@@ -95,14 +94,15 @@ export const nodeCommand = defineCommand({
   run: async (context) => {
     const { logger, options, own, signal, version } = context;
     const registry = new Registry();
-    const { cluster, keys } = openSecurity(context, registry);
+    const { cluster, keys } = openSecurity(context);
     const { tls, trust } = keys;
     const listen = listenOf(options, defaultPort);
     const { connectionsPerAddressMax, fanout, watchesMax } = options;
     const { advertise, join } = takeMemberAddresses(options, defaultPort, (flag, text) => {
       logger.warn(`${flag}: ${text}`);
     });
-    const meter = new LeaderMeter(registry);
+    const metrics = new Metrics();
+    const meter = new LeaderMeter(metrics);
     const endpointsSent = countXdsAnswers(registry);
     const logLeader = createLeaderLog(logger);
     const node = await createGossipNode({
@@ -131,7 +131,9 @@ export const nodeCommand = defineCommand({
     own('gossip node', node);
     followOwnAddress(options.advertise, node.member);
     meter.expose(node.member);
-    exposeMember(registry, node.member);
+    exposeKeys(metrics, keys);
+    exposeMember(metrics, node.member);
+    register(registry, metrics);
     logger.info({ nodeId: node.nodeId, address: node.address }, 'node ready');
     await servePlainXds(context, node.member, { watchesMax, endpointsSent });
     await serveHttp(context, registry, {

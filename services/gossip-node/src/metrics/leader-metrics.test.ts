@@ -5,15 +5,19 @@ import type { HeldRecord, LeaderRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { Registry } from 'prom-client';
 import { LeaderMeter } from './leader-metrics.ts';
+import { Metrics } from './metrics.ts';
+import { register } from './registry.ts';
 
 test('changes of leader and the time without one are counted, however short, but renewals are not', async () => {
   const registry = new Registry();
-  const meter = new LeaderMeter(registry);
+  const metrics = new Metrics();
+  const meter = new LeaderMeter(metrics);
   const election = parseElectionName('payments');
   const issuer = parseNodeId('a');
   let nowMs = 100_000;
   let held: HeldRecord | undefined;
   meter.expose({ elections: () => [election], leader: () => held, nowMs: () => nowMs });
+  register(registry, metrics);
   const apply = (record: LeaderRecord, isChange: boolean): void => {
     held = { sealed: encodeRecord(record), appliedAtMs: nowMs, ageAtApplyMs: 100, hops: 1 };
     meter.applied(held, isChange);

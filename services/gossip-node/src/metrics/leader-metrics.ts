@@ -3,9 +3,7 @@ import { ageMs, limits, validForMs } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { Member } from '@herald/member';
-import { exposeCounts } from '@herald/program/http';
-import { Gauge, Histogram } from 'prom-client';
-import type { Registry } from 'prom-client';
+import type { Metrics } from './metrics.ts';
 
 /** Spanning trees are shallow, so larger values are worth knowing exactly. */
 const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
@@ -26,32 +24,29 @@ interface ElectionHistory {
 /** Counts what scrapes would miss: changes of leader, and short times without one. */
 export class LeaderMeter {
   readonly #histories = new Map<ElectionName, ElectionHistory>();
-  readonly #registry: Registry;
-  readonly #hops: Histogram;
-  readonly #age: Histogram;
+  readonly #metrics: Metrics;
+  readonly #observeHops: ReturnType<Metrics['histogram']>;
+  readonly #observeAge: ReturnType<Metrics['histogram']>;
 
-  constructor(registry: Registry) {
-    this.#registry = registry;
-    const shared = { labelNames: ['kind'], registers: [registry] };
-    this.#hops = new Histogram({
-      name: 'herald_news_hops',
-      help: 'Hops that leader records took to reach this member',
-      buckets: hopsBuckets,
-      ...shared,
-    });
-    this.#age = new Histogram({
-      name: 'herald_news_age_seconds',
-      help: 'Age of leader records on arrival at this member',
-      buckets: ageBucketsSeconds,
-      ...shared,
-    });
+  constructor(metrics: Metrics) {
+    this.#metrics = metrics;
+    this.#observeHops = metrics.histogram(
+      'herald_news_hops',
+      'Hops that leader records took to reach this member',
+      hopsBuckets,
+    );
+    this.#observeAge = metrics.histogram(
+      'herald_news_age_seconds',
+      'Age of leader records on arrival at this member',
+      ageBucketsSeconds,
+    );
   }
 
   /** To be called with each record that the member applies. */
   applied(held: HeldRecord, isChange: boolean): void {
     const kind = isChange ? 'change' : 'renewal';
-    this.#hops.observe({ kind }, held.hops);
-    this.#age.observe({ kind }, held.ageAtApplyMs / 1_000);
+    this.#observeHops({ kind }, held.hops);
+    this.#observeAge({ kind }, held.ageAtApplyMs / 1_000);
 
     const { appliedAtMs, sealed } = held;
     const { election, kind: says, version } = sealed.record;
@@ -69,19 +64,12 @@ export class LeaderMeter {
   /** Adds the metrics. Their values are read at each scrape. */
   expose(member: Pick<Member, 'elections' | 'leader' | 'nowMs'>): void {
     const addGauge = (name: string, help: string, valueOf: (held: HeldRecord) => number): void => {
-      new Gauge({
-        name: `herald_leader_${name}`,
-        help,
-        labelNames: ['election'],
-        registers: [this.#registry],
-        collect() {
-          this.reset();
-          for (const election of member.elections()) {
-            const held = member.leader(election);
-            if (held !== undefined) this.set({ election }, valueOf(held));
-          }
-        },
-      });
+      this.#metrics.gauge(`herald_leader_${name}`, help, () =>
+        member.elections().flatMap((election) => {
+          const held = member.leader(election);
+          return held === undefined ? [] : [{ labels: { election }, value: valueOf(held) }];
+        }),
+      );
     };
     addGauge('epoch', 'Epoch of the newest leadership known', ({ sealed }) => {
       return Number(sealed.record.version.epoch);
@@ -105,16 +93,11 @@ export class LeaderMeter {
       help: string,
       valueOf: (history: ElectionHistory) => number,
     ): void => {
-      exposeCounts(
-        this.#registry,
-        { name: `herald_leader_${name}`, help, label: 'election' },
-        () => {
-          const known = member.elections().map((election) => {
-            const history = this.#histories.get(election);
-            return [election, history === undefined ? 0 : valueOf(history)];
-          });
-          return Object.fromEntries(known) as Record<string, number>;
-        },
+      this.#metrics.counter(`herald_leader_${name}`, help, () =>
+        member.elections().map((election) => {
+          const history = this.#histories.get(election);
+          return { labels: { election }, value: history === undefined ? 0 : valueOf(history) };
+        }),
       );
     };
     addCounter('changes_total', 'Leaderships that this member has learnt of', (history) => {

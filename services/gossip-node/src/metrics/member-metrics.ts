@@ -3,55 +3,34 @@
  * scrape copies the values.
  */
 import type { Member, MemberStats } from '@herald/member';
-import { exposeCounts } from '@herald/program/http';
-import { Gauge } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { samplesOf } from './metrics.ts';
+import type { Metrics } from './metrics.ts';
 
 /** The parts of a member that answer at once. A scrape never asks other members. */
 type MeasuredMember = Pick<Member, 'isIsolated' | 'memberCounts' | 'stats'>;
 
 /** Adds the metrics. Their values are read at each scrape. */
-export function exposeMember(registry: Registry, member: MeasuredMember): void {
-  const registers = [registry];
-  new Gauge({
-    name: 'herald_members',
-    help: 'Members that this one knows of, itself included, by state',
-    labelNames: ['state'],
-    registers,
-    collect() {
+export function exposeMember(metrics: Metrics, member: MeasuredMember): void {
+  metrics.gauge(
+    'herald_members',
+    'Members that this one knows of, itself included, by state',
+    () => {
       const { live, unreachable, left } = member.memberCounts();
-      this.set({ state: 'live' }, live);
-      this.set({ state: 'unreachable' }, unreachable);
-      this.set({ state: 'left' }, left);
+      return samplesOf('state', { live, unreachable, left });
     },
+  );
+  metrics.gauge('herald_links', 'Links to other members, by direction', () => {
+    const { inbound, outbound } = member.stats().links;
+    return samplesOf('direction', { inbound, outbound });
   });
-  new Gauge({
-    name: 'herald_links',
-    help: 'Links to other members, by direction',
-    labelNames: ['direction'],
-    registers,
-    collect() {
-      const { inbound, outbound } = member.stats().links;
-      this.set({ direction: 'inbound' }, inbound);
-      this.set({ direction: 'outbound' }, outbound);
-    },
-  });
-  new Gauge({
-    name: 'herald_isolated',
-    help: '1 while this member knows of others and has no link to any',
-    registers,
-    collect() {
-      this.set(Number(member.isIsolated()));
-    },
-  });
-  new Gauge({
-    name: 'herald_watches',
-    help: 'Open client watches, one for each client and election',
-    registers,
-    collect() {
-      this.set(member.stats().watchers);
-    },
-  });
+  metrics.gauge(
+    'herald_isolated',
+    '1 while this member knows of others and has no link to any',
+    () => [{ value: Number(member.isIsolated()) }],
+  );
+  metrics.gauge('herald_watches', 'Open client watches, one for each client and election', () => [
+    { value: member.stats().watchers },
+  ]);
 
   const addCounter = (
     name: string,
@@ -59,9 +38,7 @@ export function exposeMember(registry: Registry, member: MeasuredMember): void {
     label: string,
     read: (stats: MemberStats) => Readonly<Record<string, number>>,
   ): void => {
-    exposeCounts(registry, { name: `herald_${name}_total`, help, label }, () =>
-      read(member.stats()),
-    );
+    metrics.counter(`herald_${name}_total`, help, () => samplesOf(label, read(member.stats())));
   };
   addCounter(
     'frames',

@@ -1,0 +1,110 @@
+/** The metrics of an elector, the same for `herald elector` and for a program's own registry. */
+import type { ElectionName, HeldRecord } from '@herald/core';
+import {
+  exposeKeys,
+  exposeMember,
+  LeaderMeter,
+  Metrics,
+  samplesOf,
+} from '@herald/gossip-node/metrics';
+import type { Credentials } from '@herald/wire';
+import type { Candidacy } from './candidacy.ts';
+import type { Elector } from './elector.ts';
+import type { Meter } from './meter.ts';
+
+/** From a loopback round trip to the timeout of a renewal. */
+const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
+
+/** Counts from before the elector's start. Everything else is read at each scrape. */
+export class ElectorMeter implements Meter {
+  readonly #metrics = new Metrics();
+  readonly #leaders = new LeaderMeter(this.#metrics);
+  readonly #observeRenewal = this.#metrics.histogram(
+    'herald_elector_renewal_duration_seconds',
+    'Duration of lease renewals in etcd, including failed ones',
+    durationBucketsSeconds,
+  );
+  readonly #countCall = this.#metrics.events(
+    'herald_elector_etcd_calls_total',
+    'Calls to etcd; leases have a connection of their own',
+  );
+
+  applied(held: HeldRecord, isChange: boolean): void {
+    this.#leaders.applied(held, isChange);
+  }
+
+  renewed(election: ElectionName, outcome: string, durationMs: number): void {
+    this.#observeRenewal({ election, outcome }, durationMs / 1_000);
+  }
+
+  etcdCall(connection: string, outcome: string): void {
+    this.#countCall({ connection, outcome });
+  }
+
+  /** All metrics of the elector that has started with this meter. Call it once. */
+  expose({ elections, history, member }: Elector, keys: Credentials): Metrics {
+    const metrics = this.#metrics;
+    this.#leaders.expose(member);
+    exposeKeys(metrics, keys);
+    exposeMember(metrics, member);
+    exposeCandidacies(metrics, elections);
+    exposeJobs(metrics, elections);
+    metrics.gauge(
+      'herald_elector_history_lost',
+      '1 while this elector stays out of all elections because etcd lost its history',
+      () => [{ value: Number(history.refusal !== undefined) }],
+    );
+    return metrics;
+  }
+}
+
+function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]): void {
+  const show = (name: string, help: string, holds: (candidacy: Candidacy) => boolean): void => {
+    metrics.gauge(`herald_elector_${name}`, help, () =>
+      candidacies.map((each) => ({
+        labels: { election: each.election },
+        value: Number(holds(each)),
+      })),
+    );
+  };
+  show(
+    'leading',
+    '1 while this elector leads or hands over, by its own deadline',
+    ({ term }) => term !== undefined,
+  );
+  show('waiting', '1 while this elector is on standby', ({ state }) => state === 'waiting');
+  show(
+    'paused',
+    '1 while this elector is paused by an operator',
+    ({ state }) => state === 'paused',
+  );
+  show(
+    'trouble',
+    '1 while this elector has a problem; "herald status" shows it',
+    ({ trouble }) => trouble !== '',
+  );
+}
+
+/** Shows when jobs are due, which all electors with the schedule know, and how their runs ended. */
+function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
+  metrics.gauge(
+    'herald_job_next_due_timestamp_seconds',
+    'The first due time of a job that was not begun yet, in seconds since 1970; in the past, if it is overdue',
+    () =>
+      candidacies.flatMap(({ election, jobProgress }) => {
+        const dueMs = jobProgress?.nextDueMs;
+        return dueMs === undefined ? [] : [{ labels: { election }, value: dueMs / 1_000 }];
+      }),
+  );
+  metrics.counter(
+    'herald_job_runs_total',
+    'Runs of jobs that ended while this elector led; cut-off: its elector crashed or lost the leadership',
+    () =>
+      candidacies.flatMap(({ election, jobProgress }) =>
+        samplesOf('result', jobProgress?.ended ?? {}).map(({ labels, value }) => ({
+          labels: { election, ...labels },
+          value,
+        })),
+      ),
+  );
+}

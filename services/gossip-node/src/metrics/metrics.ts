@@ -1,0 +1,99 @@
+/** The metrics of one member. Most are read when they are scraped; the others are counted as things happen. */
+
+export type Labels = Readonly<Record<string, string>>;
+
+export interface Sample {
+  readonly value: number;
+  readonly labels?: Labels;
+  /** Of a histogram: `_bucket`, `_sum` or `_count`. */
+  readonly suffix?: string;
+}
+
+export interface Metric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge' | 'histogram';
+  readonly read: () => readonly Sample[];
+}
+
+/** One sample for each value of the label. */
+export function samplesOf(label: string, values: Readonly<Record<string, number>>): Sample[] {
+  return Object.entries(values).map(([key, value]) => ({ labels: { [label]: key }, value }));
+}
+
+export class Metrics {
+  readonly #all: Metric[] = [];
+
+  get all(): readonly Metric[] {
+    return this.#all;
+  }
+
+  gauge(name: string, help: string, read: Metric['read']): void {
+    this.#all.push({ name, help, type: 'gauge', read });
+  }
+
+  /** @param read Returns the counts since the start. */
+  counter(name: string, help: string, read: Metric['read']): void {
+    this.#all.push({ name, help, type: 'counter', read });
+  }
+
+  /** A counter of events. @returns counts one */
+  events(name: string, help: string): (labels: Labels) => void {
+    const series = new Series(() => ({ value: 0 }));
+    this.counter(name, help, () => series.all);
+    return (labels) => {
+      series.of(labels).value++;
+    };
+  }
+
+  /** @returns observes one value */
+  histogram(
+    name: string,
+    help: string,
+    bounds: readonly number[],
+  ): (labels: Labels, value: number) => void {
+    const series = new Series(() => ({
+      buckets: bounds.map((bound) => ({ bound, count: 0 })),
+      sum: 0,
+      count: 0,
+    }));
+    const read = (): Sample[] =>
+      series.all.flatMap(({ buckets, count, labels, sum }) => [
+        ...[...buckets, { bound: '+Inf', count }].map((bucket) => ({
+          suffix: '_bucket',
+          labels: { le: String(bucket.bound), ...labels },
+          value: bucket.count,
+        })),
+        { suffix: '_sum', labels, value: sum },
+        { suffix: '_count', labels, value: count },
+      ]);
+    this.#all.push({ name, help, type: 'histogram', read });
+    return (labels, value) => {
+      const state = series.of(labels);
+      for (const bucket of state.buckets) if (value <= bucket.bound) bucket.count++;
+      state.sum += value;
+      state.count++;
+    };
+  }
+}
+
+/** A state for each combination of labels. Callers give the labels of one metric in one order. */
+class Series<State> {
+  readonly #byLabels = new Map<string, State & { readonly labels: Labels }>();
+  readonly #create: () => State;
+
+  constructor(create: () => State) {
+    this.#create = create;
+  }
+
+  get all(): (State & { readonly labels: Labels })[] {
+    return [...this.#byLabels.values()];
+  }
+
+  of(labels: Labels): State {
+    const key = Object.values(labels).join('\n');
+    const state = this.#byLabels.get(key) ?? { ...this.#create(), labels };
+    this.#byLabels.set(key, state);
+    return state;
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * Shows metrics in a registry of prom-client. A registry only asks a metric for `name`, `get()` and `reset()`, so none of
+ * prom-client's classes is needed, and the registry may come from any copy of it. It takes each name once, so the members of
+ * one process share a collector for each name.
+ */
+import type { Warn } from '@herald/core';
+import type { Labels, Metric, Metrics } from './metrics.ts';
+
+/** A `Registry` of prom-client 14 or 15. */
+export interface MetricsRegistry {
+  registerMetric(metric: never): void;
+  getSingleMetric(name: string): unknown;
+  removeSingleMetric(name: string): void;
+}
+
+export const registryMethods = ['registerMetric', 'getSingleMetric', 'removeSingleMetric'];
+
+export interface RegisterOptions {
+  /** The value of the label `elector`. Default: no such label, for a process with one member. */
+  readonly elector?: string;
+  /** Called for a name that the registry has from elsewhere. That metric is left out. */
+  readonly warn?: Warn;
+}
+
+interface Source {
+  readonly labels: Labels;
+  readonly read: Metric['read'];
+}
+
+/** The same in all copies of Herald in one process. */
+const sources = Symbol.for('herald.metric.sources');
+
+class Collector {
+  /** A registry for OpenMetrics removes `_total` from it. */
+  name: string;
+  readonly help: string;
+  readonly type: Metric['type'];
+  readonly aggregator = 'sum';
+  readonly [sources] = new Set<Source>();
+
+  constructor({ help, name, type }: Metric) {
+    this.name = name;
+    this.help = help;
+    this.type = type;
+  }
+
+  get(): Promise<object> {
+    const { aggregator, help, name, type } = this;
+    const values = [...this[sources]].flatMap((source) =>
+      source.read().map(({ labels, suffix, value }) => ({
+        value,
+        labels: { ...labels, ...source.labels },
+        ...(suffix !== undefined && { metricName: name + suffix }),
+      })),
+    );
+    return Promise.resolve({ aggregator, help, name, type, values });
+  }
+
+  reset(): void {
+    // The counts belong to the members.
+  }
+}
+
+/** @returns removes them again */
+export function register(
+  registry: MetricsRegistry,
+  { all }: Metrics,
+  { elector, warn }: RegisterOptions = {},
+): () => void {
+  const collectors = all.flatMap((metric) => {
+    const found = registry.getSingleMetric(metric.name) ?? new Collector(metric);
+    if (isCollector(found)) return [{ metric, collector: found }];
+    warn?.('metrics', `the registry has another ${metric.name}, so Herald's is left out`);
+    return [];
+  });
+  const others = collectors.flatMap(({ collector }) => [...collector[sources]]);
+  const labels = elector === undefined ? {} : { elector: uniqueAmong(others, elector) };
+  const removals = collectors.map(({ collector, metric: { name, read } }) => {
+    const source = { labels, read };
+    collector[sources].add(source);
+    registry.registerMetric(collector as never);
+    return () => {
+      collector[sources].delete(source);
+      const isUnused = collector[sources].size === 0;
+      if (isUnused && registry.getSingleMetric(name) === collector)
+        registry.removeSingleMetric(name);
+    };
+  });
+  return () => {
+    for (const remove of removals) remove();
+  };
+}
+
+function isCollector(metric: object): metric is Collector {
+  return sources in metric;
+}
+
+/** Electors of different clusters can have one id, and Prometheus drops a series that comes twice. */
+function uniqueAmong(others: readonly Source[], id: string): string {
+  const taken = new Set(others.map(({ labels }) => labels['elector']));
+  let unique = id;
+  for (let count = 2; taken.has(unique); count++) unique = `${id}#${count}`;
+  return unique;
+}
