@@ -24,7 +24,7 @@ const marker = '<!-- npm run reference -->\n';
 /** What stands above a table. */
 const notes = {
   Metrics: [
-    'Electors and nodes serve them at `/metrics` of `--http-listen`, with those of Node (`process_*`, `nodejs_*`).',
+    'Electors and nodes serve them at `/metrics` of `--http-listen`, with those of Node (`process_*`, `nodejs_*`). `createElector` adds them to the registry in its option `metrics`.',
   ],
   Limits: ['`packages/core/src/limits.ts` has the other bounds on what members and clients send.'],
 };

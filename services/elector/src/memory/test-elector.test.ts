@@ -177,3 +177,9 @@ test('an elector that leads and has a job lets its process end', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 60_000 });
   assert.equal(stdout, 'ran\n');
 });
+
+test('an unknown option is named in a warning', (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => undefined);
+  createTestElector({ elections: ['a'], standby: ['b'] } as never);
+  assert.match(String(mock.calls[0]?.arguments[0]), /"standby" is unknown.* mean standbys\?/);
+});
