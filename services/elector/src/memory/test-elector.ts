@@ -27,8 +27,10 @@ import type { TestRun } from './test-election.ts';
 
 export interface TestElectorOptions extends Pick<
   ElectorOptions,
-  'elections' | 'id' | 'logger' | 'stopTimeoutMs' | 'ttlSeconds'
+  'elections' | 'logger' | 'stopTimeoutMs' | 'ttlSeconds'
 > {
+  /** Name of the elector. Default: `test`. */
+  readonly id?: string;
   /**
    * Ids of other candidates, at `ID.test:8080`. One of them leads while this elector does not, and `stepDown` can name
    * them. Default: none.
@@ -50,7 +52,7 @@ const checkNames = optionCheck<TestElectorOptions>('createTestElector', {
 
 /** An elector in memory, and what a test does to it. If it has one election, the methods need no name. */
 export class TestElector implements AsyncDisposable {
-  /** For the program under test. It is on standby until `grant`. */
+  /** For the program under test. It is on standby until `grant`. Its `member` only knows the leaders. */
   readonly elector: Elector;
   readonly #elections: ReadonlyMap<string, TestElection>;
 
