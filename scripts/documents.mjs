@@ -174,7 +174,7 @@ function programOf(language, file, text) {
   return language === 'crontab' ? text.replaceAll(/^(\S+ +){5}/gm, '') : text;
 }
 
-/** Whether there is such a program. As root, one that is missing is installed, as `npm test` does with etcd. */
+/** Whether there is such a program. As root, one that is missing is installed. */
 async function has(program) {
   const isThere = () => spawnSync('which', [program]).status === 0;
   const name = packages[program];

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
+import { putEtcdOnPath } from '@herald/testbed';
 import ts from 'typescript';
 import { mutate, mutations } from './mutations.mjs';
 
@@ -33,6 +34,8 @@ if (chosen.length === 0) {
 const mutants = chosen.map((each) => ({ ...each, code: translate(mutate(each), each.file) }));
 
 const copy = fs.mkdtempSync(join(tmpdir(), 'herald-mutate-'));
+await putEtcdOnPath();
+
 /** The test file that runs. */
 let running;
 process.on('exit', () => {

@@ -16,6 +16,10 @@ if (major < 20 || (major === 20 && minor < 19)) {
   console.error(`setup: Herald needs Node 20.19 or later, this is ${process.versions.node}`);
   process.exit(1);
 }
+if (process.platform === 'win32') {
+  console.error('setup: Herald supports Linux and macOS. On Windows, use WSL (wsl --install)');
+  process.exit(1);
+}
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 if (isLinkedToTemporaryClone()) {
   console.error('setup: to install Herald globally from git, this npm needs --install-links');

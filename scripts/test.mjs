@@ -17,6 +17,7 @@ import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
+import { putEtcdOnPath } from '@herald/testbed';
 import { assemblePackage } from './pack.mjs';
 
 /** Most files wait half of their time or more. Slow ones start whole clusters and compilers. */
@@ -73,6 +74,9 @@ const rounds = [
   { entries: entriesOf(together), concurrency: isFast ? CONCURRENCY.fast : CONCURRENCY.slow },
   { entries: [...alone, ...(hasEngine ? inContainers : [])].map(built), concurrency: 1 },
 ];
+
+// Tests and the samples of the documents start etcd and etcdctl by name.
+await putEtcdOnPath();
 
 // Tests start `herald` as it is published. A test of packing writes to `dist-packages`.
 const herald = await assemblePackage('packages/cli', 'dist');

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { credentials } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
-import { startEtcd, startHerald, totalUsage } from '@herald/testbed';
+import { putEtcdOnPath, startEtcd, startHerald, totalUsage } from '@herald/testbed';
 import { channelOptions, NodeClient } from '@herald/wire';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { median, unknown, withUnit } from './figures.ts';
@@ -24,6 +24,7 @@ export const start = defineBenchmark({
   },
   run: async ({ options: { runs }, signal, log }) => {
     const { client, program } = await publishedFiles();
+    await putEtcdOnPath();
     await using etcd = await startEtcd({ signal });
     const listen = ['--listen', '127.0.0.1:0', '--insecure'];
     // A service that listens is all that an elector asks for, and etcd does.

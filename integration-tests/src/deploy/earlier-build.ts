@@ -4,6 +4,7 @@ import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { putEtcdOnPath } from '@herald/testbed';
 
 /** A clone that is built. */
 export interface Build {
@@ -47,6 +48,8 @@ export async function buildCommit(commit: string, folder: string): Promise<Build
     const [ours, theirs] = [ownBuild.folder, folder].map((clone) => join(clone, 'node_modules'));
     await cp(String(ours), String(theirs), { recursive: true, verbatimSymlinks: true });
   }
+  // An earlier set-up that finds no etcd on the PATH installs the system's package, or fails.
+  await putEtcdOnPath();
   await run(process.execPath, ['scripts/setup.mjs'], { cwd: folder, timeout });
   return { name: commit, folder };
 }

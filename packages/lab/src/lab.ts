@@ -211,7 +211,7 @@ async function makeKeys(electorIds: readonly string[], own: Own): Promise<string
 }
 
 /** `3.4.23, /usr/bin/etcd`. */
-function describeEtcd({ version, source, endpoints }: EtcdCluster): string {
+export function describeEtcd({ version, source, endpoints }: EtcdCluster): string {
   switch (source.kind) {
     case 'external':
       return `${version}, at ${endpoints.join(', ')}`;

@@ -29,7 +29,7 @@ export type { EtcdMember } from './etcd/etcd-member.ts';
 export { startEtcd } from './etcd/etcd-server.ts';
 export type { EtcdServer, StartEtcdOptions } from './etcd/etcd-server.ts';
 export { etcdctl } from './etcd/etcdctl.ts';
-export { findEtcd } from './etcd/find-etcd.ts';
+export { findEtcd, putEtcdOnPath } from './etcd/find-etcd.ts';
 export type { EtcdSource } from './etcd/find-etcd.ts';
 export { openEtcd } from './etcd/open-etcd.ts';
 

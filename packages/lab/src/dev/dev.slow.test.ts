@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { eventually, runProgram, startHerald, temporaryFolder } from '@herald/testbed';
+import { eventually, runHerald, runProgram, startHerald, temporaryFolder } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 
 const skip = process.platform === 'linux' ? false : 'finds processes through /proc';
@@ -18,6 +18,18 @@ async function untilPrinted(dev: Program, text: string): Promise<void> {
 }
 
 describe('herald dev', { skip }, () => {
+  it('--etcd-only serves electors with the default --etcd, and refuses a port that is taken', async () => {
+    await using dev = startDev('--etcd-only');
+    await untilPrinted(dev, 'at http://127.0.0.1:2379');
+    const words = ['run', '--election', 'a', '--listen', '127.0.0.1:0', '--id', 'a', '--no-wait'];
+    assert.match((await runHerald([...words, '--', 'echo', 'I lead'])).stdout, /^I lead$/m);
+    const second = await runHerald(['dev', '--etcd-only']);
+    assert.equal(second.exit, 3);
+    assert.match(second.stderr, /port 2379 is taken/);
+    dev.signal('SIGINT');
+    assert.equal(await dev.ended(), 0, dev.stdout + dev.stderr);
+  });
+
   it('--once shows the main job, writes the report, and ends with 0', async () => {
     await using folder = await temporaryFolder('herald-dev-report');
     const json = join(folder.path, 'report.json');

@@ -21,6 +21,7 @@ import { labDefaults, startLab } from '../lab.ts';
 import { formatMs, Terminal } from '../terminal.ts';
 import { Controls } from './controls.ts';
 import { demonstrate } from './demonstration.ts';
+import { serveEtcd } from './etcd-only.ts';
 import { LabPage } from './page.ts';
 import { stayUp } from './stay-up.ts';
 
@@ -60,6 +61,11 @@ const options = defineOptions({
     description: 'Lease time in whole seconds: a leader whose machine fails is replaced after it',
   },
   etcd: etcdOption,
+  etcdOnly: {
+    flag: '--etcd-only',
+    schema: onOff(),
+    description: 'Start only an empty etcd at 127.0.0.1:2379, for electors of your own',
+  },
   insecure: {
     flag: '--insecure',
     schema: onOff(),
@@ -93,12 +99,21 @@ export const devCommand = defineCommand({
   examples: ['herald dev', 'herald dev --nodes 200', 'herald dev --once --json report.json'],
   service: { log: 'stderr', level: 'fatal' },
   shutdownTimeoutMs: () => shutdownTimeoutMs,
-  check: ({ ttl }) =>
-    ttl % 1_000 === 0
+  check: ({ ttl, etcdOnly, once }) => [
+    ...(ttl % 1_000 === 0
       ? []
-      : [{ field: '--ttl', message: 'must be in whole seconds, as etcd’s leases are' }],
+      : [{ field: '--ttl', message: 'must be in whole seconds, as etcd’s leases are' }]),
+    ...(etcdOnly && once
+      ? [
+          {
+            field: '--once',
+            message: 'cannot be used with --etcd-only, which has no demonstration',
+          },
+        ]
+      : []),
+  ],
   run: async ({
-    options: { nodes, electors, ttl, etcd, insecure, once, json, loseNodes },
+    options: { nodes, electors, ttl, etcd, etcdOnly, insecure, once, json, loseNodes },
     logger,
     own,
     signal,
@@ -108,6 +123,10 @@ export const devCommand = defineCommand({
     const terminal = new Terminal(process.stdout);
     const ttlSeconds = ttl / 1_000;
     try {
+      if (etcdOnly) {
+        await serveEtcd(terminal, signal);
+        return;
+      }
       const sizes = `${counted(nodes, 'node')}, ${counted(electors, 'elector')}`;
       terminal.heading(`Starting a Herald cluster on this machine: etcd, ${sizes}`);
       const page = new LabPage();

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { cp, rm } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { eventually } from '../eventually.ts';
 import type { WaitLimits } from '../eventually.ts';
 import { takeFreePorts } from '../network/free-ports.ts';
@@ -39,11 +39,13 @@ export interface StartEtcdOptions {
   readonly members?: 1 | 3;
   /**
    * The folder with the programs of another version: etcd, etcdctl and, from 3.6 on, etcdutl. Default: ETCD_PROGRAMS, or
-   * what is on the PATH.
+   * what is on the PATH or in the cache.
    */
   readonly programs?: string | undefined;
   /** Where it listens; default: 127.0.0.1. Machines of a test's own network reach that network's `address`. */
   readonly host?: string;
+  /** Where clients find the first member; default: a free one. */
+  readonly port?: number;
   /** More flags for each member, such as `--election-timeout=5000`. */
   readonly flags?: readonly string[];
   /** With them it speaks TLS, and only to clients with a certificate of the same authority. */
@@ -60,8 +62,10 @@ export interface StartEtcdOptions {
 /** Resolves when every member answers. */
 export async function startEtcd(options: StartEtcdOptions = {}): Promise<EtcdServer> {
   const { signal, log, env: given = process.env, programs = given['ETCD_PROGRAMS'] } = options;
-  const env = etcdEnvironment(given, programs);
-  const source = options.source ?? (await findPrograms(env, programs, { signal, log }));
+  const searched = etcdEnvironment(given, programs);
+  const source = options.source ?? (await findPrograms(searched, programs, { signal, log }));
+  // The tools beside it come first: those on the PATH may be of an etcd that is too old.
+  const env = etcdEnvironment(given, dirname(source.path));
   for (let attempt = 1; ; attempt++) {
     const server = await EtcdServer.prepare(source, env, options);
     try {
@@ -124,9 +128,10 @@ export class EtcdServer extends EtcdCluster {
   static async prepare(
     source: BinarySource,
     env: NodeJS.ProcessEnv,
-    { members: count = 1, host = loopback, flags = [], tls }: StartEtcdOptions,
+    { members: count = 1, host = loopback, port, flags = [], tls }: StartEtcdOptions,
   ): Promise<EtcdServer> {
     const ports = await takeFreePorts(2 * count, host);
+    if (port !== undefined) ports[0] = port;
     const urlHost = host.includes(':') ? `[${host}]` : host;
     const folder = await temporaryFolder('herald-etcd');
     const scheme = tls === undefined ? 'http' : 'https';

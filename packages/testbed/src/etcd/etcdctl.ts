@@ -1,6 +1,7 @@
 /** Runs etcd's own programs, with no settings but ours. */
 import { delimiter, resolve } from 'node:path';
 import { run } from '../program/run.ts';
+import { cacheFolder } from './etcd-cache.ts';
 
 /** For a backup, on a busy machine. */
 const timeoutMs = 60_000;
@@ -15,7 +16,9 @@ export function etcdEnvironment(
   programs = env['ETCD_PROGRAMS'],
 ): NodeJS.ProcessEnv {
   const others = Object.entries(env).filter(([name]) => !/^ETCD(CTL)?_/.test(name));
-  const path = [...(programs ? [resolve(programs)] : []), env['PATH'] ?? ''].join(delimiter);
+  const path = [programs && resolve(programs), env['PATH'], cacheFolder(env)]
+    .filter(Boolean)
+    .join(delimiter);
   return { ...Object.fromEntries(others), PATH: path };
 }
 

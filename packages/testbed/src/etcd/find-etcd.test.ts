@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { findEtcd } from './find-etcd.ts';
 import { startEtcd } from './etcd-server.ts';
-
-const onlyRoot = process.getuid?.() === 0 ? false : 'only root installs packages';
 
 /** All of the PATH, so that the machine looks as the test says. */
 let folder: string;
@@ -25,16 +23,6 @@ function putCommand(name: string, script: string): Promise<void> {
 
 function putEtcd(version: string): Promise<void> {
   return putCommand('etcd', `echo "etcd Version: ${version}"`);
-}
-
-/** An apt-get that notes how it is called, and installs an etcd. */
-async function putAptGet(): Promise<() => Promise<string>> {
-  const calls = join(folder, 'calls');
-  const etcd = join(folder, 'etcd');
-  await writeFile(join(folder, 'package'), '#!/bin/sh\necho "etcd Version: 3.4.30"\n');
-  const install = `/bin/cp '${folder}/package' '${etcd}'; /bin/chmod +x '${etcd}'`;
-  await putCommand('apt-get', `echo "$@" >>'${calls}'; [ "$1" != satisfy ] || { ${install}; }`);
-  return () => readFile(calls, 'utf8');
 }
 
 describe('where etcd comes from', () => {
@@ -63,21 +51,7 @@ describe('where etcd comes from', () => {
     assert.deepEqual(await findEtcd(env), { kind: 'binary', path, version: '3.5.21' });
   });
 
-  it(
-    'is the package where there is no program, and it says so first',
-    { skip: onlyRoot },
-    async () => {
-      const log: string[] = [];
-      const calls = await putAptGet();
-      await putCommand('docker', 'exit 0');
-      const found = await findEtcd(env, { log: (line) => log.push(line) });
-      assert.deepEqual(found, { kind: 'binary', path: join(folder, 'etcd'), version: '3.4.30' });
-      assert.match(log.join('\n'), /installing etcd/);
-      assert.match(await calls(), /satisfy .*etcd-server \(>= 3\.4\) etcd-client/);
-    },
-  );
-
-  it('is a Docker image where the etcd is too old and nothing can be installed', async () => {
+  it('is a Docker image where the etcd is too old and nothing can be downloaded', async () => {
     const log: string[] = [];
     await putEtcd('3.3.25');
     await putCommand('docker', 'exit 0');
@@ -99,7 +73,13 @@ describe('where etcd comes from', () => {
   it('is explained where there is none: every reason, and how to get one', async () => {
     await assert.rejects(findEtcd(env), (error: Error & { code?: string }) => {
       assert.equal(error.code, 'unavailable');
-      for (const text of ['no etcd', 'apt-get: ', 'no docker', 'apt-get install', 'brew install']) {
+      for (const text of [
+        'no etcd',
+        'XDG_CACHE_HOME',
+        'no docker',
+        'apt-get install',
+        'brew install',
+      ]) {
         assert.ok(error.message.includes(text), `${text} in:\n${error.message}`);
       }
       return true;

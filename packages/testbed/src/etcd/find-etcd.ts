@@ -1,14 +1,16 @@
 /**
  * Finds a real etcd, and brings one where there is none. It takes the first that can be had: the one that
- * HERALD_ETCD names, the program `etcd`, the system's package (as root), a Docker image.
+ * HERALD_ETCD names, the program on the PATH, the one in the cache, a download into the cache, a Docker image.
  */
+import { delimiter, dirname, join } from 'node:path';
 import { run } from '../program/run.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { readKeys, readStatus } from './ask-etcd.ts';
+import { downloadPackages, downloadRelease, downloadTimeoutMs } from './download-etcd.ts';
+import type { Download, DownloadOptions } from './download-etcd.ts';
+import { cacheFolder, fillCache } from './etcd-cache.ts';
 
 const defaultImage = 'gcr.io/etcd-development/etcd:v3.6.6';
-/** For a package or an image on a slow line. */
-const downloadTimeoutMs = 10 * 60_000;
 
 export type EtcdSource =
   /** Somebody else runs it. It is used, and never stopped. */
@@ -16,7 +18,7 @@ export type EtcdSource =
   | { readonly kind: 'binary'; readonly path: string; readonly version: string }
   | { readonly kind: 'docker'; readonly image: string };
 
-export interface FindEtcdOptions {
+export interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
   /** Only the programs `etcd` and `etcdctl` will do: tests stop, kill and damage the etcd that they use. */
   readonly programs?: boolean;
   /** Told before something is done that takes long. */
@@ -37,9 +39,11 @@ export async function findEtcd(
   const search = { ...options, env };
   const isNamed = options.programs !== true && (env['HERALD_ETCD'] ?? '').trim() !== '';
   if (isNamed) return useEndpoints(search);
-  const places: readonly EtcdFinder[] = options.programs
-    ? [findProgram, installPackage]
-    : [findProgram, installPackage, findImage];
+  const places: readonly EtcdFinder[] = [
+    findOnPath,
+    findInCache,
+    ...(options.programs ? [] : [findImage]),
+  ];
   const reasons: string[] = [];
   for (const look of places) {
     const found = await look(search);
@@ -48,6 +52,14 @@ export async function findEtcd(
     reasons.push(`  - ${found}`);
   }
   throw new TestbedError('unavailable', [...introduction(options), ...reasons, ...ways].join('\n'));
+}
+
+/** Lets this process and its children start `etcd` and `etcdctl` by name, also if they are in the cache. */
+export async function putEtcdOnPath(env: NodeJS.ProcessEnv = process.env): Promise<void> {
+  const source = await findEtcd(env, { programs: true });
+  if (source.kind === 'binary' && dirname(source.path) === cacheFolder(env)) {
+    env['PATH'] = [dirname(source.path), env['PATH'] ?? ''].join(delimiter);
+  }
 }
 
 function introduction({ programs }: FindEtcdOptions): readonly string[] {
@@ -85,11 +97,9 @@ async function useEndpoints({ env }: FinderOptions): Promise<EtcdSource> {
   }
 }
 
-async function findProgram(search: FinderOptions): Promise<EtcdSource | string> {
+async function findOnPath(search: FinderOptions): Promise<EtcdSource | string> {
   try {
-    const version = /^etcd Version: (\S+)/m.exec(await run(search, 'etcd', '--version'))?.[1] ?? '';
-    if (!isSupported(version)) return `the etcd on the PATH is ${version || 'something else'}`;
-    if (search.programs === true) await run(search, 'etcdctl', 'version');
+    const version = await checkPrograms(search);
     const path = (await run(search, 'sh', '-c', 'command -v etcd')).trim();
     return { kind: 'binary', path, version };
   } catch (error) {
@@ -97,30 +107,53 @@ async function findProgram(search: FinderOptions): Promise<EtcdSource | string> 
   }
 }
 
-/** Debian's package also starts a service, which nobody asked for: it is stopped. */
-const installScript = `
-had_etcd=$(command -v etcd)
-apt-get update --quiet
-apt-get satisfy --yes --quiet --no-install-recommends --option DPkg::Lock::Timeout=120 \\
-  'etcd-server (>= 3.4)' 'etcd-client (>= 3.4)' || exit 1
-if [ -n "$had_etcd" ]; then exit 0
-elif [ -d /run/systemd/system ]; then systemctl disable --now etcd
-elif [ -x /etc/init.d/etcd ]; then service etcd stop; update-rc.d etcd disable
-fi
-exit 0
-`;
+const downloads: Readonly<Record<string, Download>> = {
+  'apt-get': downloadPackages,
+  "etcd's release": downloadRelease,
+};
 
-async function installPackage(search: FinderOptions): Promise<EtcdSource | string> {
-  if (process.getuid?.() !== 0) return 'apt-get: only root can install packages';
-  try {
-    await run(search, 'apt-get', '--version');
-    search.log?.('installing etcd (apt-get install etcd-server etcd-client)');
-    const env = { ...search.env, DEBIAN_FRONTEND: 'noninteractive', LC_ALL: 'C' };
-    await run({ ...search, env, timeoutMs: downloadTimeoutMs }, 'sh', '-c', installScript);
-  } catch (error) {
-    return `apt-get: ${(error as Error).message}`;
+/** Fills a cache that is empty, or whose programs do not run. */
+async function findInCache(given: FinderOptions): Promise<EtcdSource | string> {
+  const cache = cacheFolder(given.env);
+  if (cache === undefined) return 'no folder to download it to: set HOME or XDG_CACHE_HOME';
+  const search = { ...given, programs: true };
+  const cached = async (): Promise<EtcdSource> => {
+    return {
+      kind: 'binary',
+      path: join(cache, 'etcd'),
+      version: await checkPrograms(search, cache),
+    };
+  };
+  const found = await cached().catch(() => undefined);
+  if (found !== undefined) return found;
+  const reasons: string[] = [];
+  for (const [name, download] of Object.entries(downloads)) {
+    search.signal?.throwIfAborted();
+    try {
+      await fillCache(cache, async (scratch) => {
+        const unpacked = await download(scratch, search);
+        await checkPrograms(search, unpacked);
+        return unpacked;
+      });
+      return await cached();
+    } catch (error) {
+      reasons.push(`${name}: ${(error as Error).message}`);
+    }
   }
-  return findProgram(search);
+  return [`in ${cache} (XDG_CACHE_HOME moves it):`, ...reasons].join('\n      ');
+}
+
+/**
+ * Resolves with their version, if they run and are recent enough.
+ *
+ * @param folder default: where the PATH leads
+ */
+async function checkPrograms(search: FinderOptions, folder = ''): Promise<string> {
+  const printed = await run(search, join(folder, 'etcd'), '--version');
+  const version = /^etcd Version: (\S+)/m.exec(printed)?.[1] ?? '';
+  if (!isSupported(version)) throw new Error(`its etcd is ${version || 'something else'}`);
+  if (search.programs === true) await run(search, join(folder, 'etcdctl'), 'version');
+  return version;
 }
 
 async function findImage(search: FinderOptions): Promise<EtcdSource | string> {

@@ -1,9 +1,12 @@
 /** The etcd that there is, for trials: the one that somebody named, one that is started, or one in a container. */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { takeFreePorts } from '../network/free-ports.ts';
 import { startProgram } from '../program/program.ts';
 import { run } from '../program/run.ts';
 import { watchOver } from '../program/watchdog.ts';
+import { TestbedError } from '../testbed-error.ts';
 import { readStatus } from './ask-etcd.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import { untilServing } from './etcd-member.ts';
@@ -12,14 +15,15 @@ import type { StartEtcdOptions } from './etcd-server.ts';
 import { findEtcd } from './find-etcd.ts';
 import type { EtcdSource } from './find-etcd.ts';
 
-export interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 'signal'> {
+export interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 'port' | 'signal'> {
   /** Default: what `findEtcd` finds. */
   readonly source?: EtcdSource;
 }
 
 /** Resolves when it answers. */
 export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdCluster> {
-  const { env = process.env, log, signal } = options;
+  const { env = process.env, log, port, signal } = options;
+  if (port !== undefined) await assertFree(port);
   const source = options.source ?? (await findEtcd(env, { log, signal }));
   switch (source.kind) {
     case 'external':
@@ -27,17 +31,26 @@ export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdClust
     case 'binary':
       return startEtcd({ ...options, source });
     case 'docker':
-      return startContainer(source, env, signal);
+      return startContainer(source, { ...options, env });
   }
+}
+
+/** Another etcd on that port would answer in place of ours, and be taken for it. */
+async function assertFree(port: number): Promise<void> {
+  const server = createServer().listen(port, '127.0.0.1');
+  await once(server, 'listening').catch((cause: unknown) => {
+    const message = `port ${port} is taken; if an etcd runs there, use that one, or stop it`;
+    throw new TestbedError('unavailable', message, { cause });
+  });
+  await once(server.close(), 'close');
 }
 
 /** One member in a container, which is removed when it ends. */
 async function startContainer(
   source: Extract<EtcdSource, { kind: 'docker' }>,
-  env: NodeJS.ProcessEnv,
-  signal: AbortSignal | undefined,
+  { env, port: wanted, signal }: OpenEtcdOptions & { readonly env: NodeJS.ProcessEnv },
 ): Promise<EtcdCluster> {
-  const [port = 0] = await takeFreePorts(1);
+  const [port = 0] = wanted === undefined ? await takeFreePorts(1) : [wanted];
   const endpoint = `http://127.0.0.1:${port}`;
   const name = `herald-etcd-${randomBytes(6).toString('hex')}`;
   const watch = watchOver({ kind: 'container', name });

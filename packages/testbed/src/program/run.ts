@@ -8,18 +8,19 @@ const timeoutMsDefault = 30_000;
 
 export interface ExecOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
+  readonly cwd?: string;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs?: number;
 }
 
 /** What the command printed. Throws an error with the last line that it printed when it fails. */
 export async function run(
-  { env, signal, timeoutMs = timeoutMsDefault }: ExecOptions,
+  { env, cwd, signal, timeoutMs = timeoutMsDefault }: ExecOptions,
   command: string,
   ...args: readonly string[]
 ): Promise<string> {
   try {
-    return (await execute(command, args, { env, signal, timeout: timeoutMs })).stdout;
+    return (await execute(command, args, { env, cwd, signal, timeout: timeoutMs })).stdout;
   } catch (error) {
     signal?.throwIfAborted();
     const failure = error as Error & { code?: unknown; killed?: boolean; stderr?: string };

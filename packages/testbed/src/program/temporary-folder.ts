@@ -9,8 +9,8 @@ export interface TemporaryFolder extends AsyncDisposable {
 }
 
 /** A folder that only this user can enter. It goes when it is disposed of, or when this process ends. */
-export async function temporaryFolder(name: string): Promise<TemporaryFolder> {
-  const path = join(tmpdir(), `${name}-${randomBytes(6).toString('hex')}`);
+export async function temporaryFolder(name: string, parent = tmpdir()): Promise<TemporaryFolder> {
+  const path = join(parent, `${name}-${randomBytes(6).toString('hex')}`);
   const watch = watchOver({ kind: 'directory', path });
   await mkdir(path, { mode: 0o700 });
   return {
