@@ -56,7 +56,7 @@ test('each metric that an alert names has a series, and a refused key is counted
 
   t.mock.method(process, 'emitWarning', () => undefined);
   await writeFile(join(keys, 'cert.pem'), 'damaged');
-  intervals.mock.calls[0]!.arguments[0]!();
+  intervals.mock.calls[0]!.arguments[0]();
   assert.deepEqual(await seriesOf(metrics, 'herald_reloads_total'), [
     'herald_reloads_total{outcome="replaced",elector="elector-1"} 0',
     'herald_reloads_total{outcome="refused",elector="elector-1"} 1',

@@ -53,7 +53,10 @@ export function etcdOver(keys: MemoryKeys): Etcd {
       const revision = keys.put(entry);
       return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
     },
-    remove: (key) => Promise.resolve(keys.remove(key)),
+    remove: (key) => {
+      keys.remove(key);
+      return Promise.resolve();
+    },
     [Symbol.dispose]: () => undefined,
   };
   return etcd as Etcd;
@@ -115,7 +118,10 @@ export function loneMember(nodeId: NodeId, address: Address, standbys: readonly 
       ask: [],
       nodeId,
     }),
-    close: () => Promise.resolve(closing.abort()),
+    close: () => {
+      closing.abort();
+      return Promise.resolve();
+    },
   };
   return member as Member;
 }

@@ -98,7 +98,9 @@ export class TestElector implements AsyncDisposable {
     const candidacies = all.map(({ candidacy }) => candidacy);
     const loop = {
       start: () => undefined,
-      close: async () => void (await Promise.all(candidacies.map((each) => each.close()))),
+      close: async () => {
+        await Promise.all(candidacies.map((each) => each.close()));
+      },
     };
     const runtime = new ElectorRuntime(loop, candidacies, options, undefined);
     this.#elections = new Map(all.map((each) => [each.candidacy.election, each]));
