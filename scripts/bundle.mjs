@@ -1,11 +1,14 @@
 /**
- * Bundles assembled packages, because Node takes longer to find and link a module than to run it. The program gets one
- * file for each command instead of some 700 modules. No library has its dependencies inside, so that a program which
- * uses gRPC itself does not load it twice.
+ * Bundles assembled packages. The program gets one file for each command instead of some 700 modules, because Node takes
+ * longer to find and link a module than to run it. The library gets one CommonJS file for each entry, which every tool
+ * can load. It leaves gRPC outside, so that a program which uses gRPC itself does not load it twice.
  */
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, isAbsolute, join, relative } from 'node:path';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { basename, dirname, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
+import { guardianCode, ownFiles, protoFiles } from './built-in.mjs';
+import { copyDeclarations, importPath } from './declarations.mjs';
 
 /** What is started by its path, as a process or a worker: the name in the bundle, and the file in the package. */
 const entries = {
@@ -18,8 +21,11 @@ const entries = {
 /** Libraries of which only what is used is kept. All others may do something when they are loaded. */
 const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
 
-/** @param folder an assembled package; the bundle goes to `program/` in it, and `dist/main.js` loads it */
-export async function bundleProgram(folder) {
+/**
+ * @param folder an assembled package; the bundle goes to `program/` in it
+ * @param installed the libraries that are installed with the package
+ */
+export async function bundleProgram(folder, installed) {
   const out = join(folder, 'program');
   const files = Object.entries(entries).map(([name, file]) => [name, join(folder, file)]);
   const isEntry = (path) => files.some(([, file]) => file === path);
@@ -29,7 +35,11 @@ export async function bundleProgram(folder) {
     treeshake: {
       moduleSideEffects: (id) => !pure.test(id) && (!id.startsWith(folder) || isEntry(id)),
     },
-    plugins: [{ name: 'paths', transform: (code, id) => withPaths(code, id) }],
+    plugins: [
+      ownFiles,
+      protoFiles,
+      { name: 'paths', transform: (code, id) => withPaths(code, id) },
+    ],
   });
   const { output } = await bundle.write({
     dir: out,
@@ -37,11 +47,10 @@ export async function bundleProgram(folder) {
     chunkFileNames: '[name]-[hash].js',
   });
   writeFileSync(join(out, 'LICENSES.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));
-  writeFileSync(join(folder, 'dist/main.js'), "import '../program/main.js';\n");
 
   /** Modules move, and the files that they name by a path beside them do not. */
   function withPaths(code, id) {
-    if (id.includes('/node_modules/')) return withFolderName(code, id);
+    if (id.includes('/node_modules/')) return withFolderName(code, id, installed);
     return code
       .replace(/new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g, (_, __, path) => {
         return `new URL('${placeOf(join(dirname(id), path))}', import.meta.url)`;
@@ -59,34 +68,81 @@ export async function bundleProgram(folder) {
   }
 }
 
-/** Replaces the modules of an assembled library by one file for each of its `exports`, and the files that these share. */
-export async function bundleLibrary(folder, exports) {
-  const files = Object.values(exports).map((entry) => join(entry.default));
+/** Node 20 has these symbols in its main context only, and Jest 29 runs tests in another one. */
+const disposeSymbols = ['dispose', 'asyncDispose']
+  .map((name) => `Symbol.${name} ??= Symbol.for('nodejs.${name}');`)
+  .join('\n');
+
+/**
+ * Writes `library/` in an assembled package. Each entry has its code in `NAME.js`, and `NAME.mjs` exports the same
+ * objects, so `instanceof` holds between `import` and `require`.
+ *
+ * @param entries by name, each with its module (`default`) and its declarations (`types`)
+ * @param installed the libraries that stay outside. All others are built in.
+ * @returns those of `installed` that the library imports
+ */
+export async function bundleLibrary(folder, entries, installed) {
+  const out = join(folder, 'library');
+  const isInstalled = (id) => installed.includes(libraryOf(id));
   const bundle = await rolldown({
-    input: Object.fromEntries(files.map((file) => [file, join(folder, file)])),
+    input: Object.fromEntries(
+      Object.entries(entries).map(([name, entry]) => [name, join(folder, entry.default)]),
+    ),
     platform: 'node',
-    external: (id) => !id.startsWith('.') && !isAbsolute(id),
+    external: (id) => isBuiltin(id) || isInstalled(id),
+    plugins: [ownFiles, protoFiles, guardianCode],
   });
-  const { output } = await bundle.generate({
-    entryFileNames: '[name]',
-    chunkFileNames: 'dist/[name]-[hash].js',
+  const { output } = await bundle.write({
+    dir: out,
+    format: 'cjs',
+    strict: true,
+    esModule: true,
+    // Jest cannot run `import()`.
+    dynamicImportInCjs: false,
+    intro: disposeSymbols,
+    entryFileNames: '[name].js',
+    chunkFileNames: 'shared/[name]-[hash].js',
     // Users see the names of classes in logs and in the debugger.
     keepNames: true,
     minifyInternalExports: false,
   });
-  for (const name of readdirSync(folder, { recursive: true })) {
-    if (name.endsWith('.js')) rmSync(join(folder, name));
+  writeFileSync(join(out, 'package.json'), '{ "type": "commonjs" }\n');
+
+  for (const { code, exports, fileName, isEntry, name } of output) {
+    const [path] = /.*\b(__dirname|__filename|import\.meta)\b.*/.exec(code) ?? [];
+    if (path !== undefined) throw new Error(`${fileName} needs a file beside it: ${path.trim()}`);
+    if (isEntry) writeWrappers(join(out, name), exports, join(out, 'types', entries[name].types));
   }
-  for (const { code, fileName } of output) {
-    if (code.includes('import.meta')) throw new Error(`${fileName} names a file that has moved`);
-    writeFileSync(join(folder, fileName), code);
-  }
+  const declared = Object.values(entries).map(({ types }) => types);
+  const types = copyDeclarations(folder, declared, join(out, 'types'), isInstalled);
+
+  const notices = licences([...output.flatMap(({ moduleIds }) => moduleIds), ...types.files]);
+  if (notices !== '') writeFileSync(join(out, 'LICENSES.txt'), notices);
+  const imported = [...output.flatMap(({ imports }) => imports), ...types.imported].map(libraryOf);
+  return installed.filter((name) => imported.includes(name));
 }
 
-/** Libraries read proto files beside them. They are installed all the same, wherever npm puts them. */
-function withFolderName(code, id) {
+/** Beside an entry's code: the ES module, and the declarations of both. */
+function writeWrappers(stem, names, declarations) {
+  const code = `./${basename(stem)}.js`;
+  writeFileSync(`${stem}.mjs`, `export { ${names.join(', ')} } from '${code}';\n`);
+  writeFileSync(`${stem}.d.mts`, `export * from '${code}';\n`);
+  writeFileSync(`${stem}.d.ts`, `export * from '${importPath(stem, declarations)}';\n`);
+}
+
+/** `protobufjs` for `protobufjs/minimal.js`. */
+function libraryOf(imported) {
+  return /^(@[^/]+\/)?[^/]*/.exec(imported)[0];
+}
+
+/**
+ * An installed library finds the files beside it, wherever npm puts it. The others name their folder only for features
+ * that Herald does not use, such as pino's transports.
+ */
+function withFolderName(code, id, installed) {
   if (!/\b__dirname\b/.test(code)) return null;
   const [, library, file] = /^.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\/(.*)$/.exec(id);
+  if (!installed.includes(library)) return code.replace(/\b__dirname\b/g, 'import.meta.dirname');
   const manifest = `import.meta.resolve('${library}/package.json')`;
   const folder = `process.getBuiltinModule('node:url').fileURLToPath(new URL('./${dirname(file)}', ${manifest}))`;
   return code.replace(/\b__dirname\b/g, folder);

@@ -1,12 +1,21 @@
 /**
  * `npm run pack`: writes the packages that are published to `dist-packages/`, each as one tarball that installs alone.
- * The other packages of this repository that one imports go inside, as `lib/NAME/`; imports of them become relative
- * paths, and what they depend on becomes a dependency of the package.
+ * The other packages of this repository that one imports are copied into it, as `lib/NAME/`, and imports of them become
+ * relative paths. Then `library/` and `program/` are bundled from these modules, and replace them. The `dependencies` of
+ * the root `package.json` and optional peers stay outside the library. All other libraries are built in.
  *
  * With `--folder` it only writes their folders to `dist/`. `dist/herald/` is what this repository is when npm installs it from git.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { urlOf } from '../site/pages.mjs';
 import { bundleLibrary, bundleProgram } from './bundle.mjs';
@@ -22,9 +31,13 @@ const ownImports =
   /(?<=(?:from |import |import\(|resolve\()['"])(@herald\/[^/'"]+|herald(?=\/))([^'"]*)/g;
 
 const readManifest = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+const mapValues = (object, map) =>
+  Object.fromEntries(Object.entries(object).map(([key, value]) => [key, map(value)]));
+const only = (keys, object) =>
+  Object.fromEntries(Object.entries(object).filter(([key]) => keys.includes(key)));
 const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`);
 /** Folders, and the names that they are published under. */
-const { homepage, published, workspaces } = readManifest('.');
+const { dependencies, homepage, published, workspaces } = readManifest('.');
 const packages = new Map(
   workspaces.map((folder) => {
     const manifest = readManifest(folder);
@@ -32,20 +45,35 @@ const packages = new Map(
   }),
 );
 
-/** Writes a package as it is published, with the program or the client in few files, and returns its folder in `out`. */
+/** Writes a package as it is published, and returns its folder in `out`. */
 export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
   const folder = resolve(out, basename(manifest.name));
   rmSync(folder, { recursive: true, force: true });
   assemble(manifest, folder);
-  writeJson(join(folder, 'package.json'), { ...publishedManifest(manifest), name, homepage });
   // The image is built without documents.
   if (existsSync(join(source, 'README.md'))) {
     writeFileSync(join(folder, 'README.md'), publishedReadme(source, name));
   }
-  await (manifest.bin === undefined
-    ? bundleLibrary(folder, manifest.exports)
-    : bundleProgram(folder));
+  const entries = libraryEntries(manifest);
+  const peers = optionalPeers(manifest);
+  const [imported] = await Promise.all([
+    bundleLibrary(folder, entries, Object.keys({ ...dependencies, ...peers })),
+    manifest.bin && bundleProgram(folder, Object.keys(dependencies)),
+  ]);
+  removeModules(folder);
+  if (manifest.bin) {
+    mkdirSync(join(folder, 'dist'), { recursive: true });
+    writeFileSync(join(folder, 'dist/main.js'), "import '../program/main.js';\n");
+  }
+  writeJson(join(folder, 'package.json'), {
+    ...publishedManifest(manifest, Object.keys(entries)),
+    name,
+    homepage,
+    dependencies: only(imported, dependencies),
+    peerDependencies: peers,
+    peerDependenciesMeta: mapValues(peers, () => ({ optional: true })),
+  });
   return folder;
 }
 
@@ -90,6 +118,21 @@ function assemble({ name: packageName }, folder) {
   }
 }
 
+/** Leaves of the assembled packages what is no module: the page and the proto files. */
+function removeModules(folder) {
+  const isModule = (name) =>
+    /(\.js|\.d\.ts|\.bin|package\.json)$/.test(name) && !name.includes('/static/');
+  const prune = (path) => {
+    for (const each of readdirSync(path, { withFileTypes: true })) {
+      const inner = join(path, each.name);
+      if (each.isDirectory()) prune(inner);
+      else if (isModule(relative(folder, inner))) rmSync(inner);
+    }
+    if (readdirSync(path).length === 0) rmSync(path, { recursive: true });
+  };
+  for (const part of ['dist', 'lib']) prune(join(folder, part));
+}
+
 /** A package's page as a registry shows it: samples import the published name, and links lead to the site. */
 function publishedReadme(source, name) {
   // In the repository, samples import the client from `herald/client`.
@@ -107,32 +150,47 @@ function placeOf(name, within) {
   return name === within ? '' : join('lib', basename(packages.get(name).folder));
 }
 
-/** What a package is published with: all that its parts depend on, and `herald` has the client's entries, too. */
-function publishedManifest({ scripts, devDependencies, files, ...manifest }) {
-  const dependencies = {};
-  const parts = [...withImported(manifest.name)].map((name) => packages.get(name).manifest);
-  for (const [name, range] of parts.flatMap((part) => Object.entries(part.dependencies ?? {}))) {
-    if (packages.has(name)) continue;
-    if ((dependencies[name] ??= range) !== range) {
-      throw new Error(`${name} is wanted as ${range} and as ${dependencies[name]}`);
-    }
-  }
-  const { exports } = manifest;
-  return { ...manifest, exports: { ...exports, ...entriesOfClient(manifest.name) }, dependencies };
+/** `main`, `types` and `typesVersions` are for tools that ignore `exports`, such as TypeScript with `module: commonjs`. */
+function publishedManifest({ scripts, devDependencies, files, exports, ...manifest }, entries) {
+  const inner = entries.filter((name) => name !== 'index');
+  const conditions = (name) => ({
+    import: { types: `./library/${name}.d.mts`, default: `./library/${name}.mjs` },
+    default: { types: `./library/${name}.d.ts`, default: `./library/${name}.js` },
+  });
+  return {
+    ...manifest,
+    main: './library/index.js',
+    types: './library/index.d.ts',
+    typesVersions: {
+      '*': Object.fromEntries(inner.map((name) => [name, [`./library/${name}.d.ts`]])),
+    },
+    exports: {
+      ...exports,
+      '.': conditions('index'),
+      ...Object.fromEntries(inner.map((name) => [`./${name}`, conditions(name)])),
+      './package.json': './package.json',
+    },
+  };
 }
 
-/** `herald/client` is `@herald/client`, and so on. */
-function entriesOfClient(within) {
+/** The `exports` that have types, as `index`, `testing` and so on. `herald/client` is `@herald/client`. */
+function libraryEntries({ name: within }) {
+  const entriesOf = (name, prefix) =>
+    Object.entries(packages.get(name).manifest.exports)
+      .filter(([, files]) => files.types !== undefined)
+      .map(([entry, files]) => [
+        join(prefix, entry).replace(/^\.$/, 'index'),
+        mapValues(files, (path) => join(placeOf(name, within), path)),
+      ]);
   const client = '@herald/client';
-  if (within === client) return {};
-  const { exports } = packages.get(client).manifest;
-  const moved = (path) => `./${join(placeOf(client, within), path)}`;
-  return Object.fromEntries(
-    Object.entries(exports).map(([entry, files]) => [
-      `./${join('client', entry)}`,
-      Object.fromEntries(Object.entries(files).map(([kind, path]) => [kind, moved(path)])),
-    ]),
-  );
+  const ofClient = within === client ? [] : entriesOf(client, 'client');
+  return Object.fromEntries([...entriesOf(within, ''), ...ofClient]);
+}
+
+/** Libraries of the user's that some entry works with. */
+function optionalPeers({ name }) {
+  const parts = [...withImported(name)].map((part) => packages.get(part).manifest);
+  return Object.assign({}, ...parts.map((part) => part.peerDependencies));
 }
 
 /** The package and all of this repository that it imports, directly or not. */

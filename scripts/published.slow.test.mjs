@@ -35,7 +35,11 @@ describe('a tarball that is installed alone', () => {
   it('has all that the client loads, as ES module and as CommonJS, and depends on gRPC only', async () => {
     const cwd = await project('client', tarballs.client);
     const manifest = readJson(join(cwd, 'node_modules/@herald/client/package.json'));
-    assert.deepEqual(Object.keys(manifest.dependencies), ['@grpc/grpc-js', 'protobufjs']);
+    assert.deepEqual(Object.keys(manifest.dependencies), [
+      '@grpc/grpc-js',
+      '@grpc/proto-loader',
+      'protobufjs',
+    ]);
     const entries = ['@herald/client', '@herald/client/grpc', '@herald/client/testing'];
     const imports = entries.map((entry) => `import '${entry}';`).join('');
     const requires = entries.map((entry) => `require('${entry}');`).join('');

@@ -74,7 +74,7 @@ async function publishedFiles(): Promise<{ readonly client: string; readonly pro
   const cwd = fileURLToPath(root);
   await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd });
   return {
-    client: `${root.href}dist/client/dist/index.js`,
+    client: `${root.href}dist/client/library/index.mjs`,
     program: `${cwd}dist/herald/bin/herald.js`,
   };
 }

@@ -9,7 +9,6 @@ import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
-import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { Backoff } from '@herald/core';
@@ -23,6 +22,7 @@ import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Deadline } from './deadline.ts';
+import { guardianLaunch } from './guardian-launch.ts';
 import type { Notice } from './notice.ts';
 import type { SessionIdentity } from './process-session.ts';
 
@@ -69,8 +69,6 @@ export interface LastWillOptions {
   readonly random: Random;
   readonly logger: Logger;
 }
-
-const guardianScript = fileURLToPath(new URL('guardian.js', import.meta.url));
 
 export class LastWill implements AsyncDisposable {
   readonly #options: LastWillOptions;
@@ -153,12 +151,12 @@ export class LastWill implements AsyncDisposable {
   #start(): void {
     this.#startedAtMs = monotonicNowMs();
     try {
-      const guardian = spawn(process.execPath, [guardianScript], {
+      const guardian = spawn(process.execPath, guardianLaunch.args, {
         cwd: '/',
         // Signals to our process group, such as Ctrl-C, do not reach it.
         detached: true,
         // What this process is made to load by options has no place in that one.
-        env: { ...process.env, NODE_OPTIONS: '' },
+        env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '' },
         stdio: ['pipe', 'ignore', 'ignore'],
       });
       this.#guardian = guardian;

@@ -1,0 +1,61 @@
+/** Collects the type declarations of a library: those that its entries reach, and no others. */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { isBuiltin } from 'node:module';
+import { dirname, join, relative, resolve } from 'node:path';
+
+/** A comment, which is skipped, or the name of an imported module. */
+const imports = /\/\*[^]*?\*\/|\/\/.*|(?<=\b(?:from |import |import\(|require\()['"])([^'"]+)/g;
+
+/**
+ * Copies declarations to `out`. Those of a library that is not installed with the package are copied too.
+ *
+ * @param entries paths in `folder`, which keep their place in `out`
+ * @param isInstalled tells by the name in an import
+ * @returns the files that were copied, and the names that they still import
+ */
+export function copyDeclarations(folder, entries, out, isInstalled) {
+  const files = new Set(entries.map((entry) => join(folder, entry)));
+  const imported = new Set();
+  const placeOf = (file) =>
+    file.startsWith(`${folder}/`)
+      ? join(out, relative(folder, file))
+      : join(out, 'built-in', file.split('/node_modules/').at(-1));
+
+  for (const file of files) {
+    const text = readFileSync(file, 'utf8').replace(imports, (match, name) => {
+      if (name === undefined || isBuiltin(name)) return match;
+      if (isInstalled(name)) {
+        imported.add(name);
+        return match;
+      }
+      const target = declarationOf(name, file);
+      files.add(target);
+      return importPath(placeOf(file), placeOf(target));
+    });
+    mkdirSync(dirname(placeOf(file)), { recursive: true });
+    writeFileSync(placeOf(file), text.replace(/^\/\/# sourceMappingURL=.*\n?/m, ''));
+  }
+  return { files, imported };
+}
+
+/** How one file imports the declarations in another. */
+export function importPath(from, to) {
+  return relative(dirname(from), to)
+    .replace(/^(?!\.\.\/)/, './')
+    .replace(/\.d\.ts$/, '.js');
+}
+
+function declarationOf(name, importer) {
+  const path = name.startsWith('.') ? join(dirname(importer), name) : typesOfLibrary(name);
+  const stem = path.replace(/(\.d)?\.[jt]s$/, '');
+  const found = [`${stem}.d.ts`, `${stem}/index.d.ts`].find((file) => existsSync(file));
+  if (found === undefined) throw new Error(`${importer} imports ${name}, which has no types`);
+  return found;
+}
+
+function typesOfLibrary(name) {
+  const folder = resolve('node_modules', name);
+  if (!existsSync(join(folder, 'package.json'))) return folder;
+  const { types, typings, main } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  return join(folder, types ?? typings ?? main ?? '');
+}
