@@ -52,6 +52,22 @@ describe('the keys of a cluster', () => {
     assert.ok(trusted.some((key) => key.keyId === keyId));
   });
 
+  it('have one folder for all electors if none is named, and it stays beside named ones', async () => {
+    await write(0, { electors: [] });
+    const signingKey = await read('elector', 'signing.key');
+    await write();
+    assert.deepEqual((await keeper('elector')).identity, { cluster, role: 'elector' });
+    assert.equal(await read('elector', 'signing.key'), signingKey);
+    assert.equal(parseTrustedKeys(await read('client', 'trusted-keys.pem')).length, 3);
+    assert.deepEqual(await write(0, { electors: [] }), []);
+  });
+
+  it('keep the name of an elector that is called "elector"', async () => {
+    await write(0, { electors: [parseNodeId('elector')] });
+    await write();
+    assert.equal((await keeper('elector')).identity.name, 'elector');
+  });
+
   it('have names for tools that look at the host', async () => {
     await write();
     for (const member of ['elector-1', 'node']) {

@@ -31,9 +31,9 @@ const options = defineOptions({
   electors: {
     flag: '--elector <id>',
     repeatable: true,
-    schema: listOf(parsedBy(parseNodeId), { min: 1 }),
+    schema: listOf(parsedBy(parseNodeId)),
     description:
-      'Elector, which gets a folder; those that have one stay, until you remove it and run this again',
+      'Elector that gets its own folder, which stays until you remove it; default: one folder, "elector", for all electors',
   },
   etcd: {
     flag: '--etcd <host>',
@@ -45,7 +45,7 @@ const options = defineOptions({
     flag: '--out <folder>',
     schema: text(),
     default: 'keys',
-    description: 'Where to write: a folder for each elector and for node, client and operator',
+    description: 'Where to write: folders for electors, node, client and operator',
   },
   days: {
     flag: '--days <count>',
@@ -68,7 +68,10 @@ export const certsCommand = defineCommand({
     '--keys. Run it again to renew them or to add an elector, and copy what was made or renewed to its ' +
     'holder. To take an elector out, remove its folder and run it again without that --elector.',
   options,
-  examples: ['herald certs --cluster demo --elector elector-1 --elector elector-2'],
+  examples: [
+    'herald certs --cluster demo',
+    'herald certs --cluster demo --elector elector-1 --elector elector-2',
+  ],
   run: async ({ options: { cluster, electors, etcd, out, days, json }, note, print }) => {
     const request = { folder: out, cluster, electors, etcd, validForMs: days * dayMs };
     const folders = await writeClusterKeys(request);
@@ -90,10 +93,10 @@ export const certsCommand = defineCommand({
   },
 });
 
-function purposeOf({ holder, name }: HolderFolder, path: string): string {
+function purposeOf({ holder, isShared, name }: HolderFolder, path: string): string {
   switch (holder) {
     case 'elector':
-      return `for elector ${name}: herald elector --keys ${path} …`;
+      return `for ${isShared ? 'every elector' : `elector ${name}`}: herald elector --keys ${path} …`;
     case 'node':
       return `for every node: herald node --keys ${path} …`;
     case 'client':

@@ -27,7 +27,7 @@ import type { CertificateRequest, IssuedCertificate } from './authority.ts';
 export interface ClusterKeysOptions {
   readonly folder: string;
   readonly cluster: ClusterName;
-  /** Those that have a folder already need not be named again. */
+  /** Those that have a folder already need not be named again. None: one folder for all electors. */
   readonly electors: readonly NodeId[];
   /** Members of etcd, by the host names that others dial; none when etcd has certificates of its own. */
   readonly etcd: readonly string[];
@@ -41,6 +41,8 @@ export interface ClusterKeysOptions {
 export interface HolderFolder {
   readonly name: string;
   readonly holder: PeerRole | 'etcd' | 'authority';
+  /** Set for the folder that all electors may use. */
+  readonly isShared?: true;
   readonly outcome: 'made' | 'renewed' | 'kept';
   /** Files that were written. */
   readonly written: readonly string[];
@@ -54,6 +56,8 @@ const replacedShares = { authority: 1 / authorityLifetimes, certificate: 1 / 3 }
 /** One certificate for each of these roles: any member of the role may use it. */
 const sharedRoles = ['node', 'client', 'operator'] as const satisfies readonly PeerRole[];
 const authorityFolder = 'authority';
+/** Its certificate has no name, so any elector may use it. */
+const sharedElectorFolder = 'elector';
 
 /**
  * Herald's members look at the URI alone. Tools that come without Herald look at the host that they have
@@ -69,9 +73,9 @@ export async function writeClusterKeys(
   const files = new KeyFolder(options);
   const herald = await files.authority('herald');
   const forEtcd = await files.authority('etcd');
-  const electors = union(options.electors, await files.holdersOf('signing.key')).map((id) =>
-    parseNodeId(id),
-  );
+  const wanted = options.electors.length === 0 ? [sharedElectorFolder] : options.electors;
+  const shared = (await files.isElectorFolderNamed()) ? undefined : sharedElectorFolder;
+  const electors = union(wanted, await files.holdersOf('signing.key')).map((id) => parseNodeId(id));
   const etcd = union(options.etcd, await files.etcdMembers());
   checkNames([...electors, ...etcd]);
   if (electors.length > trustedKeysMax) {
@@ -104,7 +108,8 @@ export async function writeClusterKeys(
     await files.write(join(role, 'trusted-keys.pem'), trustedKeys);
   }
   for (const elector of electors) {
-    await files.certificate(elector, herald, identify('elector', elector));
+    const name = elector === shared ? undefined : elector;
+    await files.certificate(elector, herald, identify('elector', name));
     await files.write(join(elector, 'trusted-keys.pem'), trustedKeys);
     if (etcd.length === 0) continue;
     // No host names: etcd would look them up, to see whether the caller has such an address.
@@ -120,7 +125,9 @@ export async function writeClusterKeys(
   return holders.map(({ name, holder }) => {
     const written = files.written.filter((path) => dirname(path) === name);
     const changed = before.includes(name) ? 'renewed' : 'made';
-    return { name, holder, written, outcome: written.length === 0 ? 'kept' : changed };
+    const outcome = written.length === 0 ? 'kept' : changed;
+    const isShared = holder === 'elector' && name === shared;
+    return { name, holder, written, outcome, ...(isShared && { isShared }) };
   });
 }
 
@@ -149,6 +156,14 @@ class KeyFolder {
       if ((await this.#read(join(name, file))) !== '') found.push(name);
     }
     return found;
+  }
+
+  /** An elector may have the id `elector`. A folder that exists keeps its kind, because running electors depend on it. */
+  async isElectorFolderNamed(): Promise<boolean> {
+    const cert = parseCertificate(await this.#read(join(sharedElectorFolder, 'cert.pem')));
+    if (cert === undefined) return this.#options.electors.some((id) => id === sharedElectorFolder);
+    const names = cert.subjectAltName?.split(', ') ?? [];
+    return names.some((name) => name.endsWith(`/elector/${sharedElectorFolder}`));
   }
 
   async etcdMembers(): Promise<readonly string[]> {

@@ -27,6 +27,7 @@ export interface MemberOptions extends MemberSettings {
 export async function createMember(options: MemberOptions): Promise<Member> {
   const { connectionsPerAddressMax: perAddressMax, listen, logger = silentLogger, tls } = options;
   if (tls !== undefined) checkOwnIdentity(tls, options);
+  const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
   const admission = new Admission({ perAddressMax }, logger, nowMs);
   const server = new AnsweringServer(
@@ -39,7 +40,6 @@ export async function createMember(options: MemberOptions): Promise<Member> {
       admission.disconnect(peer);
     },
   );
-  const listener = await listenOn(listen);
   const listening = listener.address() as AddressInfo;
   const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${listening.port}`);
   const seeds = options.seeds.filter((seed) => !isName(seed));

@@ -11,7 +11,8 @@ import type { MemberSettings } from './options.ts';
 
 /** @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`. */
 export async function listenOn({ host, port }: MemberSettings['listen']): Promise<Server> {
-  const listener = createServer().listen(port, hostToListenOn(host));
+  // Without `exclusive`, workers of node:cluster share the port, and each gets connections that are meant for another.
+  const listener = createServer().listen({ port, host: hostToListenOn(host), exclusive: true });
   try {
     await once(listener, 'listening');
     return listener;

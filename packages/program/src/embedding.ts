@@ -3,7 +3,7 @@
  */
 export { takeEndpoint } from './endpoint.ts';
 export { processLimits } from './limits.ts';
-export { parseListenAddress } from './listen-address.ts';
+export { electorPorts, isHostAlone, parseListenAddress } from './listen-address.ts';
 export type { ListenAddress } from './listen-address.ts';
 export { silentLogger } from './log/log-levels.ts';
 export { followOwnAddress } from './own-address.ts';

@@ -8,6 +8,11 @@ export interface ListenAddress {
   readonly port: number;
 }
 
+/** The ports that an elector takes by default, in the order in which it tries them. 7410 is left to a node. */
+export const electorPorts = Array.from({ length: 100 }, (_, index) => 7_400 + index).filter(
+  (port) => port !== 7_410,
+);
+
 const listenPattern =
   /^(?:\[([0-9A-Fa-f:.]+(?:%\w+)?)\]|([A-Za-z0-9](?:[\w.-]*[A-Za-z0-9])?)):(\d{1,5})$/;
 
@@ -20,6 +25,11 @@ export function parseListenAddress(text: string, field = 'address'): ListenAddre
     refuse(field, 'must be host:port such as 127.0.0.1:7000, [::1]:7000 or 0.0.0.0:0', text);
   }
   return { host, port };
+}
+
+/** Whether a value has the form of a host without a port. A number does not, because it is meant as a port. */
+export function isHostAlone(value: unknown): value is string {
+  return typeof value === 'string' && /^(?!\d+$)(\[.+\]|[^:]+)$/.test(value.trim());
 }
 
 /** Whether it listens on all addresses, so that others cannot use the host as it is. */

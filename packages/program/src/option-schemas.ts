@@ -11,11 +11,11 @@ import {
   takeWholeNumber,
   takeYesNo,
 } from '@herald/core';
-import type { Address, NumberRange } from '@herald/core';
+import type { NumberRange } from '@herald/core';
 import { z } from 'zod';
 import { takeEndpoint } from './endpoint.ts';
 import { processLimits } from './limits.ts';
-import { parseListenAddress } from './listen-address.ts';
+import { isHostAlone, parseListenAddress } from './listen-address.ts';
 import type { ListenAddress } from './listen-address.ts';
 import { takeOwnAddress } from './own-address.ts';
 
@@ -112,11 +112,13 @@ export function httpEndpoint(): z.ZodType<string, string> {
 }
 
 /**
- * `host:port` at which others reach this process. The host `own-address` stays as it is, because the address behind
- * it can change.
+ * `host` or `host:port` at which others reach this process. The host `own-address` stays as it is, because the address
+ * behind it can change.
  */
-export function advertisedAddress(): z.ZodType<Address, string> {
+export function advertisedAddress(): z.ZodType<string, string> {
   return parsedBy((given) => {
+    // `takeAdvertised` checks a host once it has its port.
+    if (isHostAlone(given)) return given;
     takeOwnAddress(given, 'address');
     return takeAddress(given, 'address');
   });

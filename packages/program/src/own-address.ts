@@ -34,11 +34,12 @@ export interface MovableMember {
  * container another network. Does nothing while there is not exactly one address.
  */
 export function followOwnAddress(advertised: unknown, member: MovableMember): void {
-  if (!isOwnAddress(String(advertised))) return;
+  if (String(advertised).trim().split(':')[0] !== ownHost) return;
+  const port = member.address.slice(member.address.lastIndexOf(':') + 1);
   const check = (): void => {
     let address: Address;
     try {
-      address = takeOwnAddress(advertised, 'address');
+      address = takeOwnAddress(`${ownHost}:${port}`, 'address');
     } catch {
       return;
     }

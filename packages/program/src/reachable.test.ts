@@ -51,3 +51,10 @@ test('a member needs an address for others, unless it listens there or all are o
   }
   assert.equal(advertised(undefined, networkOf('10.0.0.7:7400', { others })), undefined);
 });
+
+test('a host that is advertised without a port gets the port on which the member listens', () => {
+  assert.equal(advertised('web-1', networkOf('[::]:7403')), 'web-1:7403');
+  assert.equal(advertised('[fd00::7]', networkOf('[::]:7403')), '[fd00::7]:7403');
+  assert.throws(() => advertised('7400', networkOf('[::]:7403')), /must be host:port/);
+  assert.throws(() => advertised('web-1', networkOf('[::]:0')), /must be host:port/);
+});

@@ -8,6 +8,7 @@ import {
   takeDestination,
 } from '@herald/core';
 import type { Address, Warn } from '@herald/core';
+import { isHostAlone } from './listen-address.ts';
 import type { ListenAddress } from './listen-address.ts';
 import { takeOwnAddress } from './own-address.ts';
 
@@ -31,7 +32,8 @@ export function takeServiceAddress(
 }
 
 /**
- * The address of the member itself. Undefined if the address where it listens will do.
+ * The address of the member itself. A host alone gets the port on which it listens. Undefined if the address where it
+ * listens will do.
  *
  * @throws InvalidValueError also if the address has to be given and is not.
  */
@@ -41,15 +43,16 @@ export function takeAdvertised(
   network: NetworkOptions,
   warn: Warn,
 ): Address | undefined {
-  const { host } = network.listen;
+  const { host, port } = network.listen;
   if (value !== undefined && value !== null) {
     const options = { isLocal: isOneMachine(network), here: ownHost(host), warn };
-    return takeDestination(takeOwnAddress(value, field), field, options);
+    const address = isHostAlone(value) && port !== 0 ? `${value.trim()}:${port}` : value;
+    return takeDestination(takeOwnAddress(address, field), field, options);
   }
   // A loopback address will do if all others are on this machine.
   if (hostKind(host) === 'other' || network.others.every(isOnThisMachine)) return undefined;
   const where = joinAddress(network.listen);
-  const fix = 'give the host:port by which they do';
+  const fix = 'give the host:port by which they do, or own-address';
   const rule = `is required, since others cannot reach this process at ${where}; ${fix}`;
   throw new InvalidValueError(field, rule);
 }

@@ -11,6 +11,7 @@ import { followOwnAddress, heraldVersion } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
+import { onAnyPort } from './any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './clock.ts';
 import { closeOnSignal } from './close-on-signal.ts';
@@ -23,6 +24,7 @@ import { checkedEtcdTls, openProtection } from './protection.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './settings.ts';
+import { warnOfTwin } from './warn-of-twin.ts';
 
 /**
  * Starts an elector, which campaigns in its elections and publishes the leader to all nodes. Resolves when it listens,
@@ -55,23 +57,25 @@ export async function startElector(
   try {
     const { identity } = protection.tls ?? {};
     const { warn = warnerOf(options) } = extras;
-    const settings = checked(() => takeSettings(options, identity, warn));
-    const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
-    const etcd = { ...settings.etcd, access: etcdAccess };
-    const { metrics: registry } = settings;
-    const meter = registry && new ElectorMeter();
-    const elector = await joinGossip(
-      { ...settings, etcd },
-      protection,
-      { ...extras, warn, ...(meter && { meter }) },
-      onClosed,
+    const { handleSignals, metrics: registry } = checked(() =>
+      takeSettings(options, identity, warn),
     );
+    const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
+    const meter = registry && new ElectorMeter();
+    const allExtras = { ...extras, warn, ...(meter && { meter }) };
+    const elector = await onAnyPort(options, (port) => {
+      // The default id and the address depend on the port. Warnings have been given above.
+      const settings = checked(() => takeSettings(options, identity, undefined, port));
+      const etcd = { ...settings.etcd, access: etcdAccess };
+      return joinGossip({ ...settings, etcd }, protection, allExtras, onClosed);
+    });
+    warnOfTwin(elector, identity?.name !== undefined, warn);
     if (registry && meter) {
       const metrics = meter.expose(elector, protection);
       unregister = register(registry, metrics, { elector: elector.id, warn });
     }
     followOwnAddress(options.advertise, asMovable(elector));
-    if (settings.handleSignals) release = closeOnSignal(elector);
+    if (handleSignals) release = closeOnSignal(elector);
     return elector;
   } catch (error) {
     protection[Symbol.dispose]();

@@ -50,12 +50,13 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly etcd?: string | readonly string[] | EtcdOptions;
   /**
    * `host:port` to listen on, for other members and clients; port 0 takes a free one.
-   * Default: `[::]:7400`, all addresses of IPv4 and IPv6; `127.0.0.1:7400` with `insecure`.
+   * Default: `[::]:7400`, all addresses of IPv4 and IPv6; `127.0.0.1:7400` with `insecure`. If that port is in
+   * use and `advertise` names no port, the next free one up to 7499.
    */
   readonly listen?: string;
   /**
-   * `host:port` where others reach it; the host may be `own-address`. Default: `listen`. Required where that is `0.0.0.0` or
-   * `[::]` and others are on other machines.
+   * `host` or `host:port` where others reach it; the host may be `own-address`. A host alone gets the port on which the
+   * elector listens. Default: `listen`. Required where that is `0.0.0.0` or `[::]` and others are on other machines.
    */
   readonly advertise?: string;
   /** `host:port` of some members to join. Electors of one election also find each other through etcd. */

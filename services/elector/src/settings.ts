@@ -100,16 +100,18 @@ export interface ElectorExtras {
 
 /**
  * @param identity From its certificate, if that is known.
+ * @param port Where it listens unless `listen` is given.
  * @throws InvalidValueError with the option's name
  */
 export function takeSettings(
   options: GivenOptions,
   identity?: PeerIdentity,
   warn: Warn = () => undefined,
+  port: number = defaults.port,
 ): ElectorSettings {
   const { cluster, elections, health, logger, observer, prefix, signal, state } = options;
   const insecure = takeYesNo(options.insecure, 'insecure');
-  const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${defaults.port}`;
+  const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${port}`;
   const listen = takeName(options.listen ?? defaultListen, 'listen', parseListenAddress);
   // To dial a wildcard reaches this machine, wherever the others are.
   const join = takeList(options.join ?? [], 'join', (each, field) =>

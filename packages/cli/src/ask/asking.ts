@@ -38,10 +38,13 @@ import type {
 import { standardOutput } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { withRemembered } from '../remembered.ts';
+import { findLocalMember, openElectorPorts } from './local-member.ts';
 
 /** How the cluster is reached, and how answers are shown. Tests put their own in place. */
 export interface Asking {
   readonly transport: (security: SecurityOptions) => Transport & OperatorTransport;
+  /** Where else on this machine an elector may listen. Default: nowhere. */
+  readonly openPorts?: () => Promise<readonly string[]>;
   /** Such as `12:03:04`. */
   readonly timeOfDay: () => string;
   readonly screen: Screen;
@@ -49,6 +52,7 @@ export interface Asking {
 
 export const overGrpc: Asking = {
   transport: createGrpcTransport,
+  openPorts: openElectorPorts,
   timeOfDay: () => new Date().toTimeString().slice(0, 8),
   screen: standardOutput,
 };
@@ -65,7 +69,8 @@ export const join = {
   repeatable: true,
   schema: listOf(address, { min: 1 }),
   default: ['127.0.0.1:7410', '127.0.0.1:7400'],
-  description: 'Member to ask. One reachable member is enough',
+  description:
+    'Member to ask. One reachable member is enough. By default, ports up to 7499 are tried too',
 } as const;
 
 export const election = {
@@ -121,15 +126,35 @@ export function connect({ transport }: Asking, options: SecurityChoice): Connect
 interface ClientChoice extends SecurityChoice {
   readonly join: readonly string[];
   readonly election?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The usual addresses, unless they do not answer and an elector on another port of this machine does. */
+export async function localMembers(
+  { openPorts: others, transport }: Asking,
+  { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
+  { tls }: Connection,
+  usual: readonly string[] = join.default,
+): Promise<readonly string[]> {
+  if (others === undefined) return usual;
+  const found = await findLocalMember({
+    transport: transport({ insecure, tls }),
+    usual,
+    others,
+    timeoutMs,
+  });
+  return found === undefined || usual.includes(found) ? usual : [found];
 }
 
 /** Asks the members of `--join`; questions for the members themselves are about no election. */
-export function openClient(
+export async function openClient(
   asking: Asking,
   options: ClientChoice,
   connection = connect(asking, options),
-): Client {
-  const { election = 'any', join: seeds } = options;
+): Promise<Client> {
+  const { election = 'any', join: named } = options;
+  const isDefault = named.join() === join.default.join();
+  const seeds = isDefault ? await localMembers(asking, options, connection) : named;
   return createClient({ seeds, election, ...connection });
 }
 

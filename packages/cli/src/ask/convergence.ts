@@ -49,7 +49,7 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
     options: { election, join, timeoutMs: timeout('10s'), json, ...security },
     examples: [`herald ${name} --election payments --insecure`],
     run: async ({ options, print, signal }) => {
-      await using client = openClient(asking, options);
+      await using client = await openClient(asking, options);
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
       print(options.json ? toLine(answer) : format(answer, asking.screen));

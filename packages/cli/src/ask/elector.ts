@@ -155,7 +155,7 @@ async function leadingElector(
   options: ParsedOptions<typeof stepDownOptions>,
   signal: AbortSignal,
 ): Promise<{ readonly address: string; readonly id: string }> {
-  await using client = openClient(asking, options);
+  await using client = await openClient(asking, options);
   const { timeoutMs = silenceMs.stepDown } = options;
   const { electorAddress, leaderId } = await client.getLeader({ signal, timeoutMs });
   if (electorAddress !== undefined) return { address: electorAddress, id: leaderId };

@@ -55,7 +55,7 @@ export const leaderCommand = (asking: Asking) =>
     examples: ['herald leader --election payments --insecure'],
     run: async ({ options, print, signal }) => {
       const { allowExpired, maxAgeMs, minEpoch, timeoutMs, verify } = options;
-      await using client = openClient(asking, options);
+      await using client = await openClient(asking, options);
       const leader = await client.getLeader({
         signal,
         timeoutMs,
@@ -88,7 +88,7 @@ export const watchCommand = (asking: Asking) =>
       ...security,
     },
     run: async ({ options, note, print, signal }) => {
-      await using client = openClient(asking, options);
+      await using client = await openClient(asking, options);
       let lastTrouble: string | undefined;
       const timer = setInterval(() => {
         const { watchTrouble } = client.stats();

@@ -17,6 +17,7 @@ import {
   elector,
   join,
   json,
+  localMembers,
   openClient,
   security,
   timeout,
@@ -28,8 +29,14 @@ const waitMarginMs = 50;
 /** Lineages are 32 bits wide on the wire. */
 const lineageMax = 2 ** 32 - 1;
 
+const usualElector = '127.0.0.1:7400';
+
 const raiseOptions = {
-  elector: { ...elector, default: '127.0.0.1:7400' },
+  elector: {
+    ...elector,
+    optional: true,
+    description: `Elector to ask; default: ${usualElector}, or another port up to 7499 that answers`,
+  },
   join: {
     ...join,
     schema: listOf(elector.schema),
@@ -71,19 +78,20 @@ export const raiseLineageCommand = (asking: Asking) =>
     run: async ({ note, options, print, signal: stopped }) => {
       const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
       const signal = AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]);
-      const endpoints = [options.elector, ...options.join];
+      const asked = options.elector ?? (await localElector(asking, options));
+      const endpoints = [asked, ...options.join];
       const lists = await Promise.all(
         endpoints.map((endpoint) => membersAt(endpoint, asking, options, signal)),
       );
       if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {
         throw new ProcessError(
           'FAILED',
-          `the elector at ${options.elector} knows of no other live member, so the newest leaders cannot be ` +
+          `the elector at ${asked} knows of no other live member, so the newest leaders cannot be ` +
             'checked: name a member with --join, or give --alone if none is left',
         );
       }
       const connection = connect(asking, options);
-      await using operator = createOperator({ elector: options.elector, ...connection });
+      await using operator = createOperator({ elector: asked, ...connection });
       const status = await operator.status({ signal, timeoutMs });
       const elections = status.elections.map((each) => each.election);
       const call = {
@@ -120,13 +128,18 @@ async function raiseWhenFree(
   }
 }
 
+async function localElector(asking: Asking, options: RaiseOptions): Promise<string> {
+  const [found] = await localMembers(asking, options, connect(asking, options), [usualElector]);
+  return found ?? usualElector;
+}
+
 async function membersAt(
   endpoint: string,
   asking: Asking,
   options: RaiseOptions,
   signal: AbortSignal,
 ): Promise<MemberList> {
-  await using client = openClient(asking, { ...options, join: [endpoint] });
+  await using client = await openClient(asking, { ...options, join: [endpoint] });
   return await client.listMembers({ signal, timeoutMs: options.timeoutMs });
 }
 

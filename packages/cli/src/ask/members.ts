@@ -18,7 +18,7 @@ export const membersCommand = (asking: Asking) =>
     options: memberOptions,
     examples: ['herald members --insecure'],
     run: async ({ options, print, signal }) => {
-      await using client = openClient(asking, options);
+      await using client = await openClient(asking, options);
       const list = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
       print(
         options.json
@@ -41,7 +41,7 @@ export const linksCommand = (asking: Asking) =>
       if (more.length > 0) throw new ProcessError('BAD_CONFIGURATION', 'name one member at most');
       const asked = id === undefined ? undefined : await findMember(id, asking, options, signal);
       const at = asked === undefined ? options : { ...options, join: [asked.contact.address] };
-      await using client = openClient(asking, at);
+      await using client = await openClient(asking, at);
       const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
       const own = members.find(({ self }) => self)?.contact.nodeId ?? id ?? 'the member';
       const links = members.filter(({ linked }) => linked).sort(byId);
@@ -66,7 +66,7 @@ export async function findMember(
   signal: AbortSignal,
   role?: 'elector',
 ): Promise<MemberInfo> {
-  await using client = openClient(asking, options);
+  await using client = await openClient(asking, options);
   const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
   const candidates = members.filter(({ contact }) => role === undefined || contact.role === role);
   const found = candidates.find(({ contact }) => contact.nodeId === id);

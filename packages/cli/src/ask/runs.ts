@@ -117,7 +117,7 @@ async function askElectors(
 ): Promise<JobInfo> {
   const { forget, timeoutMs } = options;
   const connection = connect(asking, options);
-  await using client = openClient(asking, options, connection);
+  await using client = await openClient(asking, options, connection);
   const { members } = await client.listMembers({ signal, timeoutMs });
   const electors = members.filter(
     (member) => member.contact.role === 'elector' && standingOf(member) === 'live',

@@ -20,6 +20,7 @@ import {
   elector,
   join,
   json,
+  localMembers,
   openClient,
   security,
   timeout,
@@ -138,12 +139,14 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
 
 /** Those that were named have to answer; of the default ones, one. Any that does is asked how the cluster is. */
 async function members(patient: Patient): Promise<readonly Finding[]> {
-  const { connection, options, signal } = patient;
+  const { asking, connection, options, signal } = patient;
   if (connection === undefined) return [];
   const { timeoutMs } = options;
   const questions = { ...connection, signal, timeoutMs };
   const isNamed = options.join.length > 0;
-  const asked = isNamed ? options.join : join.default.map((each) => parseAddress(each));
+  const asked = isNamed
+    ? options.join
+    : (await localMembers(asking, options, connection)).map((each) => parseAddress(each));
   const found = await Promise.all(
     asked.map(async (address) => ({ address, findings: await checkMember(address, questions) })),
   );
@@ -164,7 +167,7 @@ async function checkCluster(
 ): Promise<readonly Finding[]> {
   const { timeoutMs } = options;
   const connection = connect(asking, options);
-  await using client = openClient(asking, { ...options, join }, connection);
+  await using client = await openClient(asking, { ...options, join }, connection);
   const look = { client, connection, election: undefined, signal, timeoutMs };
   const state = await lookAtCluster(look).catch((error: unknown) => {
     if (error instanceof HeraldClientError && !signal.aborted) return error;

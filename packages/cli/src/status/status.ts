@@ -42,7 +42,7 @@ export const statusCommand = (asking: Asking) =>
     run: async ({ options, print, signal }) => {
       const { election, timeoutMs } = options;
       const connection = connect(asking, options);
-      await using client = openClient(asking, options, connection);
+      await using client = await openClient(asking, options, connection);
       const state = await lookAtCluster({ client, connection, election, signal, timeoutMs });
       print(options.json ? statusLine(state) : formatStatus(state, asking.screen));
       return problemsOf(state).length === 0 ? exitCodes.ok : exitCodes.unwell;

@@ -24,7 +24,7 @@ export const topCommand = (asking: Asking) =>
     run: async ({ note, options, print, signal: stopped }) => {
       const { election, json, timeoutMs } = options;
       const connection = connect(asking, options);
-      await using client = openClient(asking, options, connection);
+      await using client = await openClient(asking, options, connection);
       const { screen, timeOfDay } = asking;
       const isLive = !json && screen.size !== undefined;
       using keys = isLive ? quitKeys() : undefined;

@@ -1,7 +1,6 @@
 /** `herald elector`: an elector as a process, beside the service that shall lead. */
-import { InvalidValueError } from '@herald/core';
+import { InvalidValueError, joinAddress } from '@herald/core';
 import {
-  identityOf,
   listenOf,
   openSecurity,
   serveDns,
@@ -24,7 +23,6 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { addLeaderRoute } from '../http/index.ts';
 import { ElectorMeter } from '../metrics.ts';
 import type { ElectorExtras, GivenOptions } from '../settings.ts';
-import { startOnAnyPort } from './any-port.ts';
 import {
   checkCampaignOptions,
   electorOptions,
@@ -95,10 +93,6 @@ export async function serveElector(
   const { keys } = openSecurity(context, etcdPathsOf(options));
   const given = toElectorOptions(options, elections);
   const etcd = { endpoints: options.etcd, waitMs: options.etcdWaitMs };
-  // A certificate with a name is for one member.
-  const mayMove =
-    takesAnyPort && given.listen === undefined && keys.tls?.identity.name === undefined;
-  const { port } = listenOf(options, defaults.port);
   const all: GivenOptions = {
     ...given,
     health,
@@ -106,8 +100,9 @@ export async function serveElector(
     logger,
     signal,
     stopTimeoutMs,
-    // One that may move is named by the port that it gets.
-    ...(!mayMove && { id: identityOf(options, keys.tls?.identity, port).id }),
+    ...(takesAnyPort
+      ? { advertise: withoutDefaultPort(options, keys.tls?.identity.name) }
+      : { listen: joinAddress(listenOf(options, defaults.port)) }),
     tls: keys.tls,
     trustedKeys: keys.trust,
     signingKey: keys.signer,
@@ -121,8 +116,7 @@ export async function serveElector(
       logger.warn(`${flagOf(field, options)}: ${text}`);
     },
   };
-  const starting = mayMove ? startOnAnyPort(all, extras) : startElector(all, extras);
-  const elector = await starting.catch((error: unknown) => {
+  const elector = await startElector(all, extras).catch((error: unknown) => {
     throw asProcessError(error, options);
   });
   own('elector', elector);
@@ -137,6 +131,18 @@ export async function serveElector(
   });
   await serveDns(context, registry, elector.member);
   return elector;
+}
+
+/**
+ * Before `--advertise` accepted a host alone, several `herald run` on one machine shared `HOST:7400`, and each advertised
+ * the port that it got. Such commands must keep starting. That never applied to a certificate with a name.
+ */
+function withoutDefaultPort(
+  { advertise, listen }: CampaignCommandOptions,
+  certifiedName: string | undefined,
+): string | undefined {
+  if (listen !== undefined || certifiedName !== undefined) return advertise;
+  return advertise?.replace(new RegExp(`:${defaults.port}$`), '');
 }
 
 /** In the terms of the command line. */

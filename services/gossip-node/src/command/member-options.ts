@@ -45,7 +45,7 @@ export const memberOptions = defineOptions({
     optional: true,
     description:
       'Address for other members and clients; default: that of --listen. The host own-address means the only ' +
-      'address of this machine or container',
+      'address of this machine or container. A host alone gets the port on which the member listens',
     group: commonOptionsHeading,
   },
   id: {
@@ -72,7 +72,7 @@ export const memberOptions = defineOptions({
     optional: true,
     description:
       'Where to serve gRPC for members and clients; default: port 7400 for an elector, 7410 for a node, on all ' +
-      'IPv4 and IPv6 addresses, or with --insecure only on 127.0.0.1',
+      'IPv4 and IPv6 addresses, or with --insecure only on 127.0.0.1. "herald run" takes the next free port',
     group: 'Network',
   },
   httpListen: {

@@ -1,0 +1,73 @@
+/** Finds a member on this machine for a command that names none. Electors take any free port of a range. */
+import { once, setMaxListeners } from 'node:events';
+import { connect } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Transport } from '@herald/client';
+import { parseAddress } from '@herald/core';
+import type { Address } from '@herald/core';
+import { electorPorts } from '@herald/program/embedding';
+
+const host = '127.0.0.1';
+/** A closed port refuses at once. One that accepts and does not answer delays the next port by this much. */
+const headStartMs = 250;
+/** How long a port may take to accept, and how long answers are awaited after all ports were asked. */
+const patienceMs = 2_000;
+
+/** The addresses of electors on this machine where something listens. A TCP connection is far cheaper than a gRPC call. */
+export async function openElectorPorts(): Promise<readonly string[]> {
+  const ifOpen = async (port: number): Promise<string[]> => {
+    const socket = connect({ host, port });
+    try {
+      await once(socket, 'connect', { signal: AbortSignal.timeout(patienceMs) });
+      return [`${host}:${port}`];
+    } catch {
+      return [];
+    } finally {
+      socket.destroy();
+    }
+  };
+  return (await Promise.all(electorPorts.map(ifOpen))).flat();
+}
+
+export interface LocalSearch {
+  /** Is closed afterwards, so that it does not keep dialling. */
+  readonly transport: Transport;
+  /** Are asked first. */
+  readonly usual: readonly string[];
+  /** Is called only if none of the usual addresses answers at once. */
+  readonly others: () => Promise<readonly string[]>;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The first address at which a member answers. Undefined if there is none. */
+export async function findLocalMember(search: LocalSearch): Promise<Address | undefined> {
+  const { others, timeoutMs = patienceMs, usual } = search;
+  await using transport = search.transport;
+  const ended = new AbortController();
+  const { signal } = ended;
+  setMaxListeners(0, signal);
+  let found: Address | undefined;
+  const ask = async (address: Address): Promise<void> => {
+    await transport.members(address, { signal });
+    found ??= address;
+    ended.abort();
+  };
+  const asked: Promise<unknown>[] = [];
+  const giveHeadStart = async (addresses: readonly string[]): Promise<void> => {
+    if (signal.aborted) return;
+    const answers = Promise.allSettled(addresses.map((address) => ask(parseAddress(address))));
+    asked.push(answers);
+    await Promise.race([answers, pause(headStartMs, undefined, { ref: false })]);
+  };
+
+  await giveHeadStart(usual);
+  const rest = signal.aborted ? [] : (await others()).filter((each) => !usual.includes(each));
+  // Without an alternative, the command itself waits for the usual addresses and reports why they fail.
+  if (rest.length > 0) {
+    for (const address of rest) await giveHeadStart([address]);
+    const patience = pause(Math.min(timeoutMs, patienceMs), undefined, { ref: false });
+    await Promise.race([Promise.all(asked), patience]);
+  }
+  ended.abort();
+  return found;
+}
