@@ -136,7 +136,13 @@ const habits = [
 ];
 
 export default defineConfig([
-  globalIgnores(['**/dist/', '**/generated/', '**/coverage/', 'scripts/pages/']),
+  globalIgnores([
+    '**/dist/',
+    '**/generated/',
+    '**/coverage/',
+    'scripts/pages/',
+    'scripts/projects/',
+  ]),
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
     files: ['**/*.{ts,tsx}'],
