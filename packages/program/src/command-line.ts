@@ -25,11 +25,15 @@ export type CommandLine<Table extends OptionTable> =
   | { readonly kind: 'help' }
   | { readonly kind: 'refused'; readonly problems: readonly OptionProblem[] };
 
-/** @param argv What follows the command's name. */
+/**
+ * @param argv What follows the command's name.
+ * @param programVariables Variables of the program's other commands.
+ */
 export function readCommandLine<const Table extends OptionTable>(
   command: Pick<Command<Table>, 'options' | 'operands' | 'check'>,
   argv: readonly string[],
   env: Environment,
+  programVariables: readonly string[] = [],
 ): CommandLine<Table> {
   const table: OptionTable = command.options;
   assertTable(table);
@@ -47,7 +51,8 @@ export function readCommandLine<const Table extends OptionTable>(
   const options = values as ParsedOptions<Table>;
   if (problems.length === 0) problems.push(...(command.check?.(options) ?? []));
   if (problems.length > 0) return { kind: 'refused', problems };
-  return { kind: 'options', options, operands, warnings: misspeltVariables(table, env) };
+  const warnings = misspeltVariables(table, env, programVariables);
+  return { kind: 'options', options, operands, warnings };
 }
 
 interface SplitArguments {
@@ -153,10 +158,9 @@ function findSource(
       text === null ? [text] : splitAtCommas(text);
     return { kind: 'flag', field: flag, texts: isSplit ? given.flatMap(split) : given };
   }
-  const variable = option.env === undefined ? '' : trimVariable(env[option.env] ?? '');
-  if (option.env !== undefined && variable !== '') {
-    const texts = isList ? variable.split(',').map(trimVariable) : [variable];
-    return { kind: 'variable', field: option.env, texts: texts.filter((text) => text !== '') };
+  if (option.env !== undefined) {
+    const texts = readVariable(option, env[option.env] ?? '');
+    if (texts !== undefined) return { kind: 'variable', field: option.env, texts };
   }
   if (option.repeatable === true) {
     return { kind: 'default', field: flag, texts: option.default ?? [] };
@@ -165,6 +169,19 @@ function findSource(
   const fallback = option.default ?? (isSwitch && option.optional !== true ? 'false' : undefined);
   if (fallback === undefined) return undefined;
   return { kind: 'default', field: flag, texts: [fallback] };
+}
+
+/** The values that a variable gives to an option. Undefined if it is not set, or does not apply. */
+function readVariable(option: CommandOption, text: string): readonly string[] | undefined {
+  const variable = trimVariable(text);
+  if (variable === '') return undefined;
+  const items = variable
+    .split(',')
+    .map(trimVariable)
+    .filter((item) => item !== '');
+  if (option.repeatable === true) return items;
+  const value = option.fromVariable === undefined ? variable : option.fromVariable(items);
+  return value === undefined ? undefined : [value];
 }
 
 /**
@@ -227,11 +244,16 @@ function describeUnknownFlag(
   return { field, message: `is not a known flag; ${fix}` };
 }
 
-/** Variables of other commands are ignored, but one that is similar to a known one is probably misspelt. */
-function misspeltVariables(table: OptionTable, env: Environment): string[] {
+/** A variable that no command has is probably misspelt if it is similar to one of this command. */
+function misspeltVariables(
+  table: OptionTable,
+  env: Environment,
+  programVariables: readonly string[],
+): string[] {
   const known = new Set(Object.values(table).flatMap((option) => option.env ?? []));
   return Object.keys(env)
     .filter((name) => name.startsWith('HERALD_') && !known.has(name as `HERALD_${string}`))
+    .filter((name) => !programVariables.includes(name))
     .flatMap((name) => {
       const nearest = nearestName(name, known);
       return nearest === undefined ? [] : [`${name} is ignored; did you mean ${nearest}?`];

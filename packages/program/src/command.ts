@@ -31,6 +31,11 @@ export interface SingleOption extends OptionEntry {
   readonly default?: string;
   /** May be left out without a default. Its value is then `undefined`. */
   readonly optional?: true;
+  /**
+   * For a variable that another command reads as a list: makes this option's value from the list's items. Undefined
+   * means that the variable does not apply.
+   */
+  readonly fromVariable?: (items: readonly string[]) => string | undefined;
 }
 
 /** Can be given several times, or once with commas between its values. */

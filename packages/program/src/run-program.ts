@@ -31,6 +31,8 @@ export interface ProgramDefinition {
   readonly summary: string;
   readonly version: string;
   readonly commands: readonly ListedCommand[];
+  /** The variables of all commands. Commands share an environment, so none takes another's variable for a typo. */
+  readonly variables?: readonly string[];
 }
 
 /** Input and output of a program. Tests pass their own. */
@@ -124,7 +126,7 @@ export async function runCommandLine(program: ProgramDefinition, io: ProgramIo):
   const command = services?.withLogOptions(listed) ?? listed;
   const name = `${program.name} ${command.name}`.trimEnd();
   const variables = command.variables?.(env, dispatch.rest) ?? env;
-  const line = readCommandLine(command, dispatch.rest, variables);
+  const line = readCommandLine(command, dispatch.rest, variables, program.variables);
   if (line.kind === 'help') {
     print(commandHelp(program.name, command));
     return exitCodes.ok;

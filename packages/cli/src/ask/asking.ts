@@ -13,6 +13,7 @@ import type {
   TrustSet,
 } from '@herald/client';
 import { parseElectionName, takeDestination } from '@herald/core';
+import type { ElectionName } from '@herald/core';
 import {
   defineOptions,
   durationMs,
@@ -73,11 +74,33 @@ export const join = {
     'Member to ask. One reachable member is enough. By default, ports up to 7499 are tried too',
 } as const;
 
+/** The names in the `HERALD_ELECTION` of an elector: `payments=10.0.0.1:8080,reports`. */
+const electionNames = (items: readonly string[]): readonly string[] => [
+  ...new Set(items.map((item) => item.replace(/(?<=.)=.*/s, ''))),
+];
+
+function parseOneElection(text: string): ElectionName {
+  if (text.includes(',')) throw new Error('names several elections; choose one with --election');
+  return parseElectionName(text);
+}
+
 export const election = {
   flag: '--election <name>',
   env: 'HERALD_ELECTION',
-  schema: parsedBy(parseElectionName),
+  schema: parsedBy(parseOneElection),
+  fromVariable: (items: readonly string[]) => electionNames(items).join(),
   description: 'Name of the election',
+} as const;
+
+/** For a command that can show all elections. It does so beside an elector that has several. */
+export const electionFilter = {
+  ...election,
+  optional: true,
+  fromVariable: (items: readonly string[]) => {
+    const [name, ...others] = electionNames(items);
+    return others.length === 0 ? name : undefined;
+  },
+  description: 'Only this election',
 } as const;
 
 export const elector = {

@@ -4,7 +4,7 @@ import { exitCodes } from '@herald/program';
 import {
   askCommand,
   connect,
-  election,
+  electionFilter,
   join,
   json,
   openClient,
@@ -22,7 +22,7 @@ import { notesOf, problemsOf } from './problems.ts';
 
 export const statusOptions = {
   join,
-  election: { ...election, optional: true, description: 'Only this election' },
+  election: electionFilter,
   timeoutMs: {
     ...timeout('2s'),
     description: 'Time limit for each member, such as 500ms or 10s',

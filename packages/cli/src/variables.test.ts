@@ -1,0 +1,82 @@
+/** Operators run `herald` in the pod of a service, or with the variables of its unit. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { parseEnv } from 'node:util';
+import type { Environment } from '@herald/program';
+import { runHere } from '@herald/program/testing';
+import { temporaryFolder } from '@herald/testbed';
+import { createProgram } from './program.ts';
+import { variables } from './variables.ts';
+
+const program = createProgram();
+const commands = await Promise.all(program.commands.map((listed) => listed.load()));
+const asking = commands.filter((command) => command.variables !== undefined);
+const needingOneElection = ['leader', 'watch', 'convergence', 'trace', 'step-down'];
+
+/** Runs a command up to where it would ask, and prints the election that it would ask about. */
+async function read(name: string, env: Environment, ...flags: string[]) {
+  const command = asking.find((each) => each.name === name);
+  assert.ok(command);
+  const run: typeof command.run = ({ options, print }) =>
+    Promise.resolve(print(`${JSON.stringify(options['election'] ?? null)}\n`));
+  const listed = { name, summary: '', load: () => Promise.resolve({ ...command, run }) };
+  const argv = [...name.split(' '), ...flags];
+  const { stderr, stdout } = await runHere({ ...program, commands: [listed] }, argv, env);
+  return { stderr, stdout };
+}
+
+function unitVariables(role: string): Environment {
+  const file = new URL(`../../../deploy/systemd/${role}.env`, import.meta.url);
+  return parseEnv(readFileSync(file, 'utf8').replaceAll('#HERALD_', 'HERALD_')) as Environment;
+}
+
+test('every command that asks accepts the variables of a service without a warning', async () => {
+  await using folder = await temporaryFolder('herald-variables');
+  await runHere(program, ['certs', '--cluster', 'prod', '--elector', 'e', '--out', folder.path]);
+  const pod = {
+    HERALD_ADDRESS: 'own-address:8080',
+    HERALD_ADVERTISE: 'own-address:7400',
+    HERALD_ELECTION: 'payments=own-address:8080',
+    HERALD_ETCD: 'https://etcd.example.com:2379',
+    HERALD_HTTP_LISTEN: '[::]:9400',
+    HERALD_ID: 'machine-1',
+    HERALD_JOIN: 'herald-elector.default.svc:7400',
+    HERALD_STATE: '/state',
+  };
+  assert.ok(asking.length >= 13);
+  for (const { name, options } of asking) {
+    const own = Object.values(options).map((option) => option.env as string);
+    const unread = variables.filter((variable) => !own.includes(variable));
+    const everything = Object.fromEntries(unread.map((variable) => [variable, 'any']));
+    const node = { ...unitVariables('node'), HERALD_ELECTION: 'payments' };
+    for (const service of [pod, unitVariables('elector'), node, { ...pod, ...everything }]) {
+      const env = { ...service, HERALD_KEYS: `${folder.path}/e` };
+      const stdout = 'election' in options ? '"payments"' : 'null';
+      assert.deepEqual({ name, ...(await read(name, env)) }, { name, stderr: '', stdout });
+    }
+  }
+});
+
+test('beside an elector of several elections, a command shows all or asks for --election', async () => {
+  const env = { HERALD_INSECURE: 'true', HERALD_ELECTION: 'payments=[::1]:8080, reports' };
+  for (const { name } of asking) {
+    const ended = await read(name, env);
+    if (!needingOneElection.includes(name)) {
+      assert.deepEqual(ended, { stderr: '', stdout: 'null' });
+      continue;
+    }
+    const problem = 'names several elections; choose one with --election, got "payments,reports"';
+    assert.ok(ended.stderr.includes(`HERALD_ELECTION: ${problem}`), ended.stderr);
+    const chosen = await read(name, env, '--election', 'reports');
+    assert.deepEqual(chosen, { stderr: '', stdout: '"reports"' });
+  }
+});
+
+test('the list of variables is complete, and a typo still gets a warning', async () => {
+  const ofOptions = commands.flatMap(({ options }) => Object.values(options));
+  const missing = ofOptions.flatMap(({ env }) => (env && !variables.includes(env) ? env : []));
+  assert.deepEqual(missing, []);
+  const { stderr } = await read('status', { HERALD_INSECURE: 'true', HERALD_JION: 'a:1' });
+  assert.match(stderr, /HERALD_JION is ignored; did you mean HERALD_JOIN\?/);
+});

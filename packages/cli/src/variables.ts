@@ -1,0 +1,15 @@
+/** Every variable of `herald`. They are listed here because a command does not load the others. A test keeps the list complete. */
+
+/** `herald run` and `herald once` set these for their command, which may call `herald` in turn. */
+const setForCommands = 'ATTEMPT DUE EPOCH LINEAGE';
+
+const ofOptions = `
+  ADDRESS ADVERTISE ALLOW_FOREIGN CHECK CLUSTER CONFIG CONNECTIONS_PER_ADDRESS_MAX DNS_LISTEN ELECTION ELECTOR
+  ETCD ETCD_CA ETCD_CERT ETCD_KEY ETCD_PASSWORD_FILE ETCD_USERNAME ETCD_WAIT FANOUT FINISH_TIMEOUT HTTP_LISTEN
+  ID INSECURE JOIN KEYS LAST_WILL LISTEN LOG_FORMAT LOG_LEVEL METADATA NO_WAIT PREEMPT_DELAY PREFIX PRIORITY
+  RESTART RETRY SCHEDULE SIGNING_KEY STANDBY START_TIMEOUT STATE STOP_DELAY STOP_TIMEOUT TIMEZONE TLS_CA
+  TLS_CERT TLS_KEY TRUSTED_KEYS TTL WAIT WATCHES_MAX XDS_LISTEN ZONE`;
+
+export const variables: readonly string[] = `${setForCommands} ${ofOptions}`
+  .split(/\s+/)
+  .map((name) => `HERALD_${name}`);
