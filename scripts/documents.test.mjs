@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
-import { slugOf } from '../site/pages.mjs';
+import { slugOf, withOutsideLinks } from '../site/pages.mjs';
 import { pages } from './documents.mjs';
 
 describe('links in the documents', () => {
@@ -32,6 +32,25 @@ describe('links in the documents', () => {
     assert.deepEqual(
       broken.map(({ link, page }) => `${page}: ${link}`),
       [],
+    );
+  });
+});
+
+describe('links in the README of a published package', () => {
+  const page =
+    '[a last\nwill](../../docs/OPERATIONS.md#last-will), [it](../client/README.md), [up](#lead)';
+
+  it('lead to the site if there is a homepage', () => {
+    assert.equal(
+      withOutsideLinks(page, 'packages/cli', 'https://docs.test'),
+      '[a last\nwill](https://docs.test/operations.html#last-will), [it](https://docs.test/packages/client/), [up](#lead)',
+    );
+  });
+
+  it('become names of files if there is none', () => {
+    assert.equal(
+      withOutsideLinks(page, 'packages/cli', undefined),
+      'a last\nwill (`docs/OPERATIONS.md#last-will`), it (`packages/client/README.md`), [up](#lead)',
     );
   });
 });

@@ -17,7 +17,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
-import { urlOf } from '../site/pages.mjs';
+import { withOutsideLinks } from '../site/pages.mjs';
 import { bundleLibrary, bundleProgram } from './bundle.mjs';
 
 const OUT = 'dist-packages';
@@ -133,16 +133,13 @@ function removeModules(folder) {
   for (const part of ['dist', 'lib']) prune(join(folder, part));
 }
 
-/** A package's page as a registry shows it: samples import the published name, and links lead to the site. */
+/** A package's page as a registry shows it: samples import the published name, and no link is relative. */
 function publishedReadme(source, name) {
   // In the repository, samples import the client from `herald/client`.
   const inSamples = readManifest(source).name.replace('@', '');
   const imports = new RegExp(`(?<=(?:from|import) ')${inSamples}(?=['/])`, 'g');
-  return readFileSync(join(source, 'README.md'), 'utf8')
-    .replaceAll(imports, name)
-    .replaceAll(/(?<=\]\()\.\.\/[^)]+/g, (link) => {
-      return homepage + urlOf(join(source, link)).replace(/(?<!\/)(#|$)/, '.html$1');
-    });
+  const page = readFileSync(join(source, 'README.md'), 'utf8').replaceAll(imports, name);
+  return withOutsideLinks(page, source, homepage);
 }
 
 /** Where a package is in another one's tarball. */

@@ -1,3 +1,5 @@
+import { join } from 'node:path';
+
 /** What the site shows, in its order: titles, and files of this repository. A new page needs one line here. */
 export const sections = {
   Start: {
@@ -73,4 +75,13 @@ export function urlOf(link) {
     .replace(/\.md$/, '')
     .toLowerCase();
   return `/${path}${anchor === undefined ? '' : `#${anchor}`}`;
+}
+
+/** A page of `folder` for readers outside the repository: its links lead to the site, or name files if there is none. */
+export function withOutsideLinks(page, folder, homepage) {
+  return page.replaceAll(/\[([^\]]+)\]\((\.\.\/[^)]+)\)/g, (_, text, link) => {
+    const target = join(folder, link);
+    if (homepage === undefined) return `${text} (\`${target}\`)`;
+    return `[${text}](${homepage}${urlOf(target).replace(/(?<!\/)(#|$)/, '.html$1')})`;
+  });
 }
