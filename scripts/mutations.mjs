@@ -328,7 +328,7 @@ export const mutations = [
     'campaign/decide.ts',
     ['campaign/decide', ...simulation],
     [
-      ['P1.4', 'the second in line leads', 'position === 0 ?', 'position <= 1 ?'],
+      ['P1.4', 'the first standby leads too', 'position === 0 ?', 'position <= 1 ?'],
       [
         'P1.4',
         'a leader whose key is gone leads on',

@@ -26,7 +26,7 @@ createServer((request, response) => {
   });
 }).listen(port, '127.0.0.1');
 
-console.log(`${id} stands in line`);
+console.log(`${id} has started`);
 for await (const { epoch, signal } of payments.leadership()) {
   console.log(`${id} leads, epoch ${epoch}`);
   signal.addEventListener('abort', () => console.log(`${id} leads no more`));

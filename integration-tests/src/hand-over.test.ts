@@ -58,7 +58,7 @@ it('P1: `herald step-down --to` makes the elector lead that it names, and nobody
   const words = ['step-down', '--election', 'payments', '--to'];
   const nobody = await runHerald([...words, 'nobody', ...join]);
   assert.equal(nobody.exit, 1);
-  assert.match(nobody.stderr, /refused: .*nobody does not stand in line/);
+  assert.match(nobody.stderr, /refused: .*nobody is not on standby/);
 
   const done = await untilDone(...words, 'third');
   assert.match(done.stdout, /stepped down from payments: epoch \d+ ended, third leads/);
@@ -85,7 +85,7 @@ it('`herald pause` keeps an elector out of line, also when it is started again, 
 
   const last = await untilDone('pause', 'first');
   assert.match(last.stdout, /^first is paused, /);
-  assert.deepEqual(await etcd.keys('herald/default/payments/'), [], 'nobody stands in line');
+  assert.deepEqual(await etcd.keys('herald/default/payments/'), [], 'no candidate is left');
   assert.deepEqual(third.loggedSoFar('leadership started'), []);
   await untilDone('resume', 'third');
   await third.logged('leadership started');

@@ -140,5 +140,5 @@ async function heal({ lab, signal }: EventSetup): Promise<void> {
 async function untilInLine(lab: Lab, signal: AbortSignal): Promise<void> {
   const inLine = async (): Promise<boolean> =>
     (await lab.candidates()).length === lab.electors.all.length;
-  await eventually('every elector to lead or to stand in line', inLine, { signal });
+  await eventually('every elector to lead or to be on standby', inLine, { signal });
 }

@@ -1,7 +1,7 @@
 /**
  * What tests of the whole stand on: an etcd of three members, electors with a service beside them that
  * writes, gossip nodes and a client under load, each in a process and on a line of its own. Decides when all
- * is well (one leader, every node says so, everybody is in line, writes come through), and how everything is
+ * is well (one leader, every node says so, all others are on standby, writes come through), and how everything is
  * brought back after whatever was done.
  */
 import { randomBytes } from 'node:crypto';
@@ -233,7 +233,7 @@ export class Cluster implements AsyncDisposable {
     await this.until(`${to} to lead`, async () => {
       const leader = await this.settled();
       if (leader.electorId === to) return true;
-      // Refused until it stands in line, and the leader has heard of it.
+      // Refused until it is on standby, and the leader has heard of it.
       const { successor = to } = (await this.#askToStepDown(leader, { to })) ?? {};
       if (successor !== to) throw new Error(`P1.9: ${successor} was handed what was for ${to}`);
       return false;
@@ -409,7 +409,7 @@ export class Cluster implements AsyncDisposable {
    */
   async #untilAllWereInLine(): Promise<void> {
     const missing = new Set(this.electorIds);
-    await this.until('every elector to lead or to stand in line', async () => {
+    await this.until('every elector to lead or to be on standby', async () => {
       await Promise.all(
         [...missing].map(async (id) => {
           const state = (await this.status(id))?.state;

@@ -1,5 +1,5 @@
 /**
- * etcd can revoke a lease that was renewed (etcd-io/etcd#12528), and then gives the election to the next in line while the
+ * etcd can revoke a lease that was renewed (etcd-io/etcd#12528), and then gives the election to the first standby while the
  * former leader's deadline is still ahead. Nobody can know at that very moment. Decides what is still promised: a leader
  * ends as soon as its elector hears of a successor.
  */

@@ -73,7 +73,7 @@ export class SimulatedEtcd {
   }
 
   /**
-   * From now on the campaigns run by themselves: leaders renew, leases expire, the next in line wins,
+   * From now on the campaigns run by themselves: leaders renew, leases expire, the first standby wins,
    * and an elector that comes back reads and publishes what it missed.
    */
   runCampaigns(): void {

@@ -99,8 +99,8 @@ const electionStatus = sparse(
   message({
     election: electionName,
     /**
-     * - `joining`: not connected to etcd, or not yet in line.
-     * - `waiting`: in line behind another candidate.
+     * - `joining`: not connected to etcd, or not yet a candidate.
+     * - `waiting`: on standby behind another candidate.
      * - `paused`: kept out of all its elections by an operator.
      * - `refusing`: etcd's history was lost, and an operator has to raise the lineage.
      */
@@ -118,7 +118,7 @@ const electionStatus = sparse(
     place: uint32,
     /** `undefined` when this elector has no schedule for it. Holds its last run at most. */
     job: optional(job),
-    /** In line, the leader and this one included; `undefined`: an elector of an earlier build does not say. */
+    /** All candidates, the leader and this one included; `undefined`: an elector of an earlier build does not say. */
     candidates: optional(uint32, 0),
     /** All that is checked of the service is that its port is open, which it also is where the service hangs. */
     checksPortOnly: asIs<boolean | undefined>(),
@@ -139,7 +139,7 @@ export const stepDownRequest = sparse(
     election: electionName,
     /** For people and logs; may be empty. */
     reason: detail,
-    /** The elector that shall lead next; `undefined`: the next in line. */
+    /** The elector that shall lead next; `undefined`: the first standby. */
     to: optional(nodeId, ''),
   }),
 );

@@ -82,11 +82,11 @@ export const pace = {
   noticeMs: (ttlMs: number): number => ttlMs / 5,
   /**
    * How long a candidate that stepped down alone stays away: long enough for another one that is just
-   * starting to get in line, short beside a lease.
+   * starting to become a candidate, short beside a lease.
    */
   holdBackMs: (ttlMs: number): number => clamp(ttlMs / 3, 200, 2_000),
   /**
-   * How long one that lost its lease, or gave it back, stays out of line. It would be the last in line anyway; and a
+   * How long one that lost its lease, or gave it back, stays away. It would be the last standby anyway; and a
    * lease, a key and the reads that the key gives rise to at every elector would compete with the news of the
    * successor, which has to reach the whole fleet just then.
    */

@@ -66,7 +66,7 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'handed-over',
-    fault: 'the leader hands over to the last in line (`step-down --to`)',
+    fault: 'the leader hands over to the last standby (`step-down --to`)',
     run: async (cluster) => {
       await cluster.handOver();
       return cluster.recovered();

@@ -15,7 +15,7 @@ export interface EtcdFault {
 
 export const etcdFaults: readonly EtcdFault[] = [
   {
-    does: 'revoke renewed leases after its leader stood still',
+    does: 'revoke renewed leases after its Raft leader was paused',
     // Rare since then, and not ruled out.
     fixedIn: ['3.4.31', '3.5.13'],
     source: '#12528, #15247',

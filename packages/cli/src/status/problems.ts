@@ -290,7 +290,7 @@ function troubledEtcd(state: ClusterState): readonly Problem[] {
   ];
 }
 
-/** A candidate of another make also stands in line, and so does an elector that this command cannot reach. */
+/** A candidate of another make also counts as a standby, and so does an elector that this command cannot reach. */
 function hasSuccessor({ candidates = 0, state }: ElectorCandidacy): boolean {
   return state === 'waiting' || (state === 'leading' && candidates > 1);
 }

@@ -75,10 +75,10 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     await using c = await joinLine('c', gossip, prefix, a);
     const before = await etcd.keys(path);
     for (const [to, why] of [
-      ['x', /^x does not stand in line$/],
+      ['x', /^x is not on standby$/],
       ['a', /^a leads already$/],
-      ['b', /^b stands in line, but does not answer$/],
-      ['c', /^etcd-[0-9a-f]+ stands before c, and is not Herald's$/],
+      ['b', /^b is on standby, but does not answer$/],
+      ['c', /^etcd-[0-9a-f]+ is ahead of c, and is not Herald's$/],
     ] as const) {
       const refused = { code: 'HAND_OVER_REFUSED', message: why };
       await assert.rejects(a.candidacy.stepDown('', { to }), refused);
@@ -89,7 +89,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     assert.ok([b, c].every(({ candidacy }) => candidacy.state === 'waiting'));
   });
 
-  test('if the one that is named fails just then, the next in line leads, and the caller is told', async () => {
+  test('if the one that is named fails just then, the first standby leads, and the caller is told', async () => {
     const [gossip, prefix] = [newTier(), 'failing'];
     gossip.reachable = ['ghost'];
     const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');

@@ -13,9 +13,9 @@ import { hasSuccessor } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
- * Makes `to` the next in line.
+ * Makes `to` the first standby.
  *
- * @param leader The own key, which is the first in line.
+ * @param leader The own key, which is the lowest.
  * @throws ElectorError `HAND_OVER_REFUSED` that says why `to` cannot follow; then nothing was changed
  */
 export async function moveToFront(
@@ -27,7 +27,7 @@ export async function moveToFront(
   const between = candidatesBefore(line, leader, to);
   const facts = gossip.members().members.find(({ contact }) => contact.nodeId === to)?.facts;
   if (facts?.reachability !== 'reachable' || facts.suspected || facts.status !== 'up') {
-    throw refused(`${to} stands in line, but does not answer`);
+    throw refused(`${to} is on standby, but does not answer`);
   }
   for (const { key } of between) await etcd.remove(key, leader);
 }
@@ -41,14 +41,14 @@ export function candidatesBefore(
   // One that was killed and started again can have two keys. The last one is the living one's.
   const place = line.findLastIndex(({ proposal }) => proposal.leader.id === to);
   const named = line[place];
-  if (named === undefined) throw refused(`${to} does not stand in line`);
+  if (named === undefined) throw refused(`${to} is not on standby`);
   if (named.createRevision === leader.createRevision) throw refused(`${to} leads already`);
   const between = line
     .slice(0, place)
     .filter(({ createRevision }) => createRevision !== leader.createRevision);
   const foreign = between.find(({ proposal }) => proposal.kind === 'foreign');
   if (foreign === undefined) return between;
-  throw refused(`${foreign.proposal.leader.id} stands before ${to}, and is not Herald's`);
+  throw refused(`${foreign.proposal.leader.id} is ahead of ${to}, and is not Herald's`);
 }
 
 /** Who leads after that leadership, as soon as the tier knows; undefined: nobody within 4 s. */

@@ -10,7 +10,7 @@ import { pace } from '../config.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { CandidateKey } from './election-cache.ts';
 
-/** Since when candidates stand in line, by the create revision of their keys. */
+/** Since when candidates are on standby, by the create revision of their keys. */
 export type StandbySince = ReadonlyMap<bigint, number>;
 
 export interface Preference {

@@ -171,7 +171,7 @@ function settingsOf(
   };
 }
 
-/** Any elector in line will do, and so many of etcd's largest values fit into one answer. */
+/** Any candidate that is an elector will do, and so many of etcd's largest values fit into one answer. */
 const candidatesAskedMax = 32;
 
 interface FirstLook {

@@ -120,7 +120,7 @@ class Run {
   async play(): Promise<void> {
     const { world } = this;
     const { random, time, ttlMs } = world;
-    await world.until('all are in line', () =>
+    await world.until('all are candidates', () =>
       world.elections.every((each) => world.lines.of(each).length === 3),
     );
     this.#raiseWhenNeeded();

@@ -1,4 +1,4 @@
-/** Who stands in line in etcd, read from outside, and whose keys were taken from them by a fault. */
+/** The candidates in etcd, read from outside, and whose keys were taken from them by a fault. */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { markKey, readMark } from '../history/index.ts';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';

@@ -31,12 +31,12 @@ function findUnrestIn(
   const leader = world.leaderOf(election)?.candidacy(election);
   if (leader?.version === undefined) return 'nobody leads';
   const line = world.lines.of(election);
-  if (line.length !== applications.length) return `${line.length} keys are in line`;
+  if (line.length !== applications.length) return `${line.length} candidates have a key`;
   for (const { loads, machine } of applications) {
     const { id, life } = machine;
     const candidacy = machine.candidacy(election);
     const key = line.find(({ createRevision }) => createRevision === candidacy?.epoch);
-    if (candidacy === undefined || key === undefined) return `${id} is not in line`;
+    if (candidacy === undefined || key === undefined) return `${id} is not a candidate`;
     if (candidacy.trouble !== '') return `${id} has trouble: ${candidacy.trouble}`;
     const stored = readProposal(key.value.toString(), key.leaseId).leader;
     if (stored.id !== id || stored.metadata['load'] !== loads.get(election)) {

@@ -1,4 +1,4 @@
-/** For tests that script what happens: electors in one election, in line in the order of their names. */
+/** For tests that script what happens: electors in one election, queued in the order of their names. */
 import { assert, parseElectionName, recordStatus } from '@herald/core';
 import type { Candidacy } from '../candidacy.ts';
 import type { GivenOptions } from '../settings.ts';
@@ -10,12 +10,12 @@ import type { WorldOptions } from './world.ts';
 
 export const election = parseElectionName('payments');
 
-/** Starts a machine, and runs until it stands in line. */
+/** Starts a machine, and runs until it is a candidate. */
 export async function join(world: World, id: string, elector: GivenOptions = {}): Promise<Machine> {
   const machine = world.add(id, elector);
   const isInLine = (): boolean =>
     ['waiting', 'leading'].includes(machine.candidacy(election)?.state ?? '');
-  await world.until(`${id} is in line`, isInLine);
+  await world.until(`${id} is a candidate`, isInLine);
   return machine;
 }
 
