@@ -1,4 +1,4 @@
-/** The data that a node sends to the page, as described in docs/HTTP.md. */
+/** The data that a node sends to the page, in the events of `GET /v1/overview`. */
 
 export interface NodeFacts {
   readonly cluster: string;
@@ -26,7 +26,7 @@ export interface ElectionFacts {
   readonly sinceMs: number;
   readonly ageMs: number;
   readonly validForMs: number;
-  /** Present while the leader waits for its work before it hands over. */
+  /** Present while the leader waits for its work before it hands over. The node asks for it every 10 s. */
   readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
 }
 
@@ -47,9 +47,11 @@ export interface MemberSummary {
   readonly zone?: string;
   readonly address: string;
   readonly standing: 'up' | 'suspected' | 'unreachable' | 'left';
+  /** Whether this node has a link to the member. */
   readonly linked: boolean;
 }
 
+/** An entry of `timeline`: the last 200 changes that this node has seen, newest last. */
 export interface PastEvent {
   /** ISO 8601. */
   readonly at: string;
