@@ -15,8 +15,10 @@ etcd:
   secret: ''
 
 certificates:
-  # An issuer of cert-manager. Without one, the Secrets NAME-elector-0, … and NAME-node are yours to make, where NAME is the
-  # release's: each is a folder that `herald certs` wrote.
+  # true: all electors use the Secret NAME-elector, where NAME is the release's. false: each has its own, NAME-elector-0, …,
+  # and every pod mounts them all, because the pods of a StatefulSet have the same volumes.
+  sharedByElectors: false
+  # An issuer of cert-manager. Without one, you make the electors' Secrets and NAME-node, each from a folder of `herald certs`.
   issuer: ''
   issuerKind: Issuer
   # The cluster that cert-manager's certificates are for.
@@ -29,7 +31,7 @@ electors:
   election: payments
   # The port of your service, if it runs in these pods. The elector leads only while the service answers there.
   port: null
-  # Your service, as the containers of a pod …
+  # Your service, as the containers of a pod, which get a preStop that outlasts the hand-over unless they have one …
   containers: []
   # … or as a command that runs only where it leads, by `herald run`: [payments, --port, '8080']. It has to be in the image.
   run: []
@@ -43,25 +45,52 @@ electors:
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}: without it only the port of your service is
   # checked, and one that hangs leads on.
   env: []
-  # More than a planned change takes: HERALD_STOP_TIMEOUT (8s), with a job HERALD_FINISH_TIMEOUT (8s) too, and 9 s.
-  terminationGracePeriodSeconds: 30
+  # Mounts the Secret NAME-operator at /operator, for `herald step-down` and `herald pause` in the elector's container.
+  operatorKeys: false
+  # The default covers a planned change, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
+  # env. Set it if these come from valueFrom.
+  terminationGracePeriodSeconds: null
   # No limit for the CPU: an elector that has to wait for it can lose its lease.
   resources:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 256Mi }
+  # Replaces fields of the elector's container, which is not root and cannot write to its image. For a command in `run`.
+  securityContext: {}
+  # Of the pod, for all its containers.
+  volumes: []
+  # Of the elector's container.
+  volumeMounts: []
   nodeSelector: {}
   tolerations: []
+  serviceAccountName: ''
+  priorityClassName: ''
+  podAnnotations: {}
 
-# The Service NAME-leader: whoever connects to it reaches the leader. Two small HAProxys ask the electors who leads. There only
-# if electors.port is set.
+# The Service NAME-leader takes callers to the leader, through HAProxy. It exists only if electors.port is set.
 leaderService:
   enabled: true
-  replicas: 2
+  # tcp carries any protocol. http fails fewer calls: docs/DEPLOY.md compares them.
+  mode: tcp
+  # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
+  # pod's share of all calls fails for most of a minute.
+  replicas: null
+  # How often each proxy asks each elector. Allow 2 ms for each proxy: 500 for 250 machines.
+  checkIntervalMs: 100
+  # For each proxy; further callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which fits the memory below.
+  maxConnections: null
+  # An image that is stopped with SIGUSR1, as the official ones are.
   image: haproxy:3.2-alpine
   clusterDomain: cluster.local
   resources:
     requests: { cpu: 50m, memory: 64Mi }
-    limits: { memory: 64Mi }
+    limits: { memory: 256Mi }
+  # The machines of your callers. Callers elsewhere go through another machine's proxy.
+  nodeSelector: {}
+  # If there are none, the DaemonSet tolerates every taint, because callers may run anywhere.
+  tolerations: []
+  serviceAccountName: ''
+  priorityClassName: ''
+  podAnnotations: {}
 
 # One on each machine. The Service NAME-node leads to the one on the caller's own machine.
 nodes:
@@ -70,8 +99,13 @@ nodes:
   resources:
     requests: { cpu: 50m, memory: 192Mi }
     limits: { memory: 192Mi }
+  volumes: []
+  volumeMounts: []
   nodeSelector: {}
   tolerations: []
+  serviceAccountName: ''
+  priorityClassName: ''
+  podAnnotations: {}
 
 # Members of the same cluster that were not installed by this release: [herald-elector.infra:7400]
 join: []

@@ -1,3 +1,5 @@
+{{- /* `helm upgrade --reuse-values` takes the defaults of the earlier chart, so every template works without the newer values. */}}
+
 {{- define "herald.labels" -}}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -24,13 +26,43 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- join "," $seeds }}
 {{- end }}
 
-{{- /* Of a pod: what the restricted Pod Security Standard asks for. */}}
-{{- define "herald.podSecurity" -}}
-runAsNonRoot: true
-seccompProfile: { type: RuntimeDefault }
+{{- /* The fields of a pod's spec that come straight from the `values` of its component. */}}
+{{- define "herald.podOptions" -}}
+{{- $options := pick .values "serviceAccountName" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- $_ := set $options "imagePullSecrets" .root.Values.image.pullSecrets }}
+{{- range $field, $value := $options }}
+{{- if not $value }}{{ $_ := unset $options $field }}{{ end }}
+{{- end }}
+{{- /* Variables like HERALD_ELECTOR_PORT would be taken for options. */}}
+{{- $_ := set $options "enableServiceLinks" false }}
+{{- toYaml $options }}
 {{- end }}
 
+{{- /* The chart's `own` variables, then the `given` ones. Server-side apply refuses a name that occurs twice. */}}
+{{- define "herald.env" -}}
+{{- $isGiven := dict }}
+{{- range .given }}{{ $_ := set $isGiven .name true }}{{ end }}
+{{- $kept := list }}
+{{- range fromYamlArray .own }}
+{{- if not (hasKey $isGiven .name) }}{{ $kept = append $kept . }}{{ end }}
+{{- end }}
+{{- concat $kept (.given | default list) | toYaml }}
+{{- end }}
+
+{{- /* The `volumes` of the `component`. */}}
+{{- define "herald.givenVolumes" -}}
+{{- range .volumes }}
+{{- if regexMatch "^(state|tmp|keys(-.*)?)$" .name }}
+{{- fail (printf "%s.volumes: the chart uses the names state, tmp, keys and keys-*; rename %q" $.component .name) }}
+{{- end }}
+{{- end }}
+{{- with .volumes }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{- /* The restricted Pod Security Standard. It is set for each container, because the pod's would also bind the user's. */}}
 {{- define "herald.containerSecurity" -}}
+runAsNonRoot: true
+seccompProfile: { type: RuntimeDefault }
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: { drop: [ALL] }

@@ -2,9 +2,13 @@
 {{- with .Values.certificates }}
 {{- if .issuer }}
 {{- $uris := dict }}
+{{- if .sharedByElectors }}
+{{- $_ := set $uris (print $.Release.Name "-elector") "elector" }}
+{{- else }}
 {{- range $number := until (int $.Values.electors.replicas) }}
 {{- $elector := printf "%s-elector-%d" $.Release.Name $number }}
 {{- $_ := set $uris $elector (printf "elector/%s" $elector) }}
+{{- end }}
 {{- end }}
 {{- range $role := list "node" "client" "operator" }}
 {{- $_ := set $uris (printf "%s-%s" $.Release.Name $role) $role }}

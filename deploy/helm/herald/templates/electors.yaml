@@ -1,13 +1,76 @@
+{{- define "herald.electorEnv" -}}
+{{- $values := .Values.electors }}
+{{- /* An image of its own may hold an earlier Herald, which knows own-address for members only. */}}
+{{- $host := ternary "$(POD_IP)" "own-address" (not (empty $values.image)) }}
+{{- $address := ternary (printf "%s:%v" $host $values.port) "" (not (empty $values.port)) }}
+- { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+- { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+{{- if .Values.certificates.sharedByElectors }}
+# The same id as with a certificate that bears the pod's name.
+- { name: HERALD_ID, value: $(POD_NAME) }
+- { name: HERALD_KEYS, value: /keys }
+{{- else }}
+- { name: HERALD_KEYS, value: /keys/$(POD_NAME) }
+{{- end }}
+- { name: HERALD_ETCD, value: {{ join "," .Values.etcd.endpoints | quote }} }
+- { name: HERALD_JOIN, value: {{ include "herald.join" . | quote }} }
+- { name: HERALD_ADVERTISE, value: 'own-address:7400' }
+- { name: HERALD_HTTP_LISTEN, value: '[::]:9400' }
+- { name: HERALD_STATE, value: /state }
+{{- if $values.run }}
+- { name: HERALD_ELECTION, value: {{ $values.election | quote }} }
+{{- with $address }}
+- { name: HERALD_ADDRESS, value: {{ . | quote }} }
+{{- end }}
+{{- else }}
+- { name: HERALD_ELECTION, value: {{ list $values.election $address | compact | join "=" | quote }} }
+{{- end }}
+{{- end }}
+
+{{- /* electors.containers, with what they need from the chart. */}}
+{{- define "herald.serviceContainers" -}}
+{{- $containers := deepCopy .Values.electors.containers }}
+{{- $seconds := include "herald.lingerSeconds" . | int }}
+{{- $linger := dict "sleep" (dict "seconds" $seconds) }}
+{{- if semverCompare "<1.30.0-0" .Capabilities.KubeVersion.Version }}
+{{- $linger = dict "exec" (dict "command" (list "sleep" (toString $seconds))) }}
+{{- end }}
+{{- /* Kubernetes refuses a sleep that is longer than the grace period. */}}
+{{- $lingers := and $seconds (lt $seconds (include "herald.graceSeconds" . | int)) }}
+{{- range $containers }}
+{{- $lifecycle := .lifecycle | default dict }}
+{{- if and $lingers (not $lifecycle.preStop) }}{{ $_ := set . "lifecycle" (set $lifecycle "preStop" $linger) }}{{ end }}
+{{- /* Earlier charts set these two for the whole pod. A container that has the rest of the restricted standard may rely on that. */}}
+{{- $security := .securityContext | default dict }}
+{{- $dropped := ($security.capabilities | default dict).drop | default list }}
+{{- if and (has "ALL" $dropped) (eq (toString $security.allowPrivilegeEscalation) "false") (ne (toString $security.runAsUser) "0") }}
+{{- range $field, $value := pick (include "herald.containerSecurity" $ | fromYaml) "runAsNonRoot" "seccompProfile" }}
+{{- if not (hasKey $security $field) }}{{ $_ := set $security $field $value }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- toYaml $containers }}
+{{- end }}
+
 {{- $name := printf "%s-elector" .Release.Name }}
 {{- $values := .Values.electors }}
 {{- if not .Values.etcd.endpoints }}{{ fail "etcd.endpoints: name the client URLs of your etcd" }}{{ end }}
 {{- /* `trustedKeysMax` in packages/wire. With cert-manager all electors have one signing key. */}}
-{{- if and (gt (int $values.replicas) 64) (not .Values.certificates.issuer) }}
-{{- fail "electors.replicas: each elector has a signing key, and members trust 64 at most; name fewer" }}
+{{- if and (gt (int $values.replicas) 64) (not .Values.certificates.issuer) (not .Values.certificates.sharedByElectors) }}
+{{- fail "electors.replicas: each elector has a signing key, and members trust 64 at most; name fewer, or set certificates.sharedByElectors" }}
 {{- end }}
-{{- /* An image of its own may hold an earlier Herald, which knows own-address for members only. */}}
-{{- $host := ternary "$(POD_IP)" "own-address" (not (empty $values.image)) }}
-{{- $address := ternary (printf "%s:%v" $host $values.port) "" (not (empty $values.port)) }}
+{{- /*
+The Secret and the folder of each volume with an elector's keys. All pods of a StatefulSet have the same volumes, and a subPath
+would not get renewed files. So if each elector has its own Secret, each pod mounts them all.
+*/}}
+{{- $keys := dict "keys" (dict "secret" $name "path" "/keys") }}
+{{- if not .Values.certificates.sharedByElectors }}
+{{- $keys = dict }}
+{{- range $number := until (int $values.replicas) }}
+{{- $pod := printf "%s-%d" $name $number }}
+{{- $_ := set $keys (printf "keys-%d" $number) (dict "secret" $pod "path" (print "/keys/" $pod)) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -25,13 +88,18 @@ spec:
     metadata:
       labels: {{- include "herald.selector" . | nindent 8 }}
         app.kubernetes.io/component: elector
+      {{- with $values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      # Variables like HERALD_ELECTOR_PORT would be taken for options.
-      enableServiceLinks: false
+      {{- dict "root" . "values" $values | include "herald.podOptions" | nindent 6 }}
+      {{- /* Herald needs no token. An account is named for the user's service, and decides that itself. */}}
+      {{- if not $values.serviceAccountName }}
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: {{ $values.terminationGracePeriodSeconds }}
-      securityContext: {{- include "herald.podSecurity" . | nindent 8 }}
-        fsGroup: 1000
+      {{- end }}
+      terminationGracePeriodSeconds: {{ include "herald.graceSeconds" . }}
+      # Makes the keys readable.
+      securityContext: { fsGroup: 1000 }
       topologySpreadConstraints:
         {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - topologyKey: {{ . }}
@@ -41,15 +109,6 @@ spec:
             matchLabels: {{- include "herald.selector" $ | nindent 14 }}
               app.kubernetes.io/component: elector
         {{- end }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
       containers:
         - name: elector
           image: {{ $values.image | default (include "herald.image" .) }}
@@ -59,54 +118,46 @@ spec:
           {{- else }}
           args: [elector]
           {{- end }}
-          env:
-            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-            - { name: HERALD_KEYS, value: /keys/$(POD_NAME) }
-            - { name: HERALD_ETCD, value: {{ join "," .Values.etcd.endpoints | quote }} }
-            - { name: HERALD_JOIN, value: {{ include "herald.join" . | quote }} }
-            - { name: HERALD_ADVERTISE, value: 'own-address:7400' }
-            - { name: HERALD_HTTP_LISTEN, value: '[::]:9400' }
-            - { name: HERALD_STATE, value: /state }
-            {{- if $values.run }}
-            - { name: HERALD_ELECTION, value: {{ $values.election | quote }} }
-            {{- with $address }}
-            - { name: HERALD_ADDRESS, value: {{ . | quote }} }
-            {{- end }}
-            {{- else }}
-            - { name: HERALD_ELECTION, value: {{ list $values.election $address | compact | join "=" | quote }} }
-            {{- end }}
-            {{- with $values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          env: {{- dict "own" (include "herald.electorEnv" .) "given" $values.env | include "herald.env" | nindent 12 }}
           ports:
             - { name: grpc, containerPort: 7400 }
             - { name: http, containerPort: 9400 }
           {{- include "herald.probes" . | nindent 10 }}
           resources: {{- toYaml $values.resources | nindent 12 }}
-          securityContext: {{- include "herald.containerSecurity" . | nindent 12 }}
+          {{- $security := include "herald.containerSecurity" . | fromYaml }}
+          {{- range $field, $value := $values.securityContext }}{{ $_ := set $security $field $value }}{{ end }}
+          securityContext: {{- toYaml $security | nindent 12 }}
           volumeMounts:
             - { name: state, mountPath: /state }
-            {{- range $number := until (int $values.replicas) }}
-            - { name: keys-{{ $number }}, mountPath: /keys/{{ $name }}-{{ $number }}, readOnly: true }
+            {{- range $volume, $folder := $keys }}
+            - { name: {{ $volume }}, mountPath: {{ $folder.path }}, readOnly: true }
+            {{- end }}
+            {{- if $values.operatorKeys }}
+            - { name: keys-operator, mountPath: /operator, readOnly: true }
             {{- end }}
             {{- if $values.run }}
             - { name: tmp, mountPath: /tmp }
             {{- end }}
-        {{- with $values.containers }}
-        {{- toYaml . | nindent 8 }}
+            {{- with $values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- if $values.containers }}
+        {{- include "herald.serviceContainers" . | nindent 8 }}
         {{- end }}
-      # All pods of a StatefulSet have the same volumes; each uses the keys that bear its name.
       volumes:
         {{- if not $values.state.size }}
         - { name: state, emptyDir: {} }
         {{- end }}
-        {{- range $number := until (int $values.replicas) }}
-        {{- dict "root" $ "isElector" true "volume" (printf "keys-%d" $number) "name" (printf "%s-%d" $name $number) | include "herald.keysVolume" | nindent 8 }}
+        {{- range $volume, $folder := $keys }}
+        {{- dict "root" $ "isElector" true "volume" $volume "name" $folder.secret | include "herald.keysVolume" | nindent 8 }}
+        {{- end }}
+        {{- if $values.operatorKeys }}
+        {{- dict "root" . "isElector" false "volume" "keys-operator" "name" (print .Release.Name "-operator") | include "herald.keysVolume" | nindent 8 }}
         {{- end }}
         {{- if $values.run }}
         - { name: tmp, emptyDir: {} }
         {{- end }}
+        {{- dict "component" "electors" "volumes" $values.volumes | include "herald.givenVolumes" | nindent 8 }}
   {{- with $values.state }}
   {{- if .size }}
   volumeClaimTemplates:

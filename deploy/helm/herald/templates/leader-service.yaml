@@ -1,56 +1,55 @@
-{{- /* As deploy/haproxy/haproxy.cfg, for pods that get new addresses. */}}
-{{- define "herald.haproxy" -}}
-{{- $elector := printf "%s-elector" .Release.Name }}
-{{- $domain := printf "%s.%s.svc.%s" $elector .Release.Namespace .Values.leaderService.clusterDomain -}}
-global
-  log stdout format raw daemon notice
-
-defaults
-  mode tcp
-  log global
-  timeout connect 100ms
-  timeout client 1h
-  timeout server 1h
-
-# The elector's pods get new addresses.
-resolvers cluster
-  parse-resolv-conf
-  hold valid 1s
-
-# `bind :8080` would be IPv4 alone.
-frontend callers
-  bind "${POD_IP}:8080,127.0.0.1:8080"
-  tcp-request inspect-delay 200ms
-  tcp-request content accept if { nbsrv(leader) le 1 }
-  tcp-request content reject if WAIT_END
-  default_backend leader
-
-# New connections wait for a leader. Those to a leader that is handing over stay, and those to a former one are ended.
-backend leader
-  retries 200
-  option redispatch 1
-  option httpchk GET /leader
-  http-check disable-on-404
-  http-check expect error-status L7OKC ! hdr name herald-handing-over
-  http-check expect status 200
-  timeout check 200ms
-  default-server check port 9400 inter 100ms fastinter 1ms fall 20 rise 1 on-marked-down shutdown-sessions
-  default-server resolvers cluster init-addr none
-  {{- range $number := until (int .Values.electors.replicas) }}
-  server {{ $elector }}-{{ $number }} {{ $elector }}-{{ $number }}.{{ $domain }}:{{ $.Values.electors.port }}
-  {{- end }}
-  server nobody 127.0.0.1:1 backup no-check
-
-frontend health
-  mode http
-  bind "${POD_IP}:8404,127.0.0.1:8404"
-  monitor-uri /livez
+{{- /* The pod of a proxy, with the `values` of leaderService. */}}
+{{- define "herald.proxyPod" -}}
+metadata:
+  labels: {{- include "herald.selector" .root | nindent 4 }}
+    app.kubernetes.io/component: leader
+  {{- $checksum := dict "checksum/config" (include "herald.haproxy" .root | sha256sum) }}
+  annotations: {{- merge $checksum (.values.podAnnotations | default dict) | toYaml | nindent 4 }}
+spec:
+  {{- include "herald.podOptions" . | nindent 2 }}
+  automountServiceAccountToken: false
+  # HAProxy's `grace`, and time for the calls in flight.
+  terminationGracePeriodSeconds: 40
+  containers:
+    - name: haproxy
+      image: {{ .values.image }}
+      env:
+        - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+      ports:
+        - { name: callers, containerPort: 8080 }
+        - { name: health, containerPort: 8404 }
+      livenessProbe: { httpGet: { path: /livez, port: health } }
+      # Each elector seems to lead until its first check.
+      {{- $firstCheckSeconds := divf (include "herald.checkIntervalMs" .root) 1000 | ceil | int }}
+      readinessProbe: { httpGet: { path: /readyz, port: health }, initialDelaySeconds: {{ $firstCheckSeconds }}, periodSeconds: 2 }
+      resources: {{- toYaml .values.resources | nindent 8 }}
+      securityContext: {{- include "herald.containerSecurity" .root | nindent 8 }}
+        # The image's user `haproxy`, as a number.
+        runAsUser: 99
+      volumeMounts:
+        - { name: config, mountPath: /usr/local/etc/haproxy, readOnly: true }
+  volumes:
+    - { name: config, configMap: { name: {{ .root.Release.Name }}-leader } }
 {{- end }}
 
-{{- if and .Values.electors.port .Values.leaderService.enabled }}
+{{- /*
+The size of a Deployment that has to stay for now. Helm would delete it as soon as it has created the DaemonSet, and callers would
+have no proxy until those pods are ready. So the first upgrade that finds them ready deletes it.
+*/}}
+{{- define "herald.outgoingProxies" -}}
+{{- if and .Release.IsUpgrade (include "herald.hasProxies" .) (not .Values.leaderService.replicas) }}
+{{- $name := print .Release.Name "-leader" }}
+{{- with lookup "apps/v1" "Deployment" .Release.Namespace $name }}
+{{- $status := (lookup "apps/v1" "DaemonSet" $.Release.Namespace $name).status | default dict }}
+{{- if lt (int $status.numberReady) (max 1 $status.desiredNumberScheduled) }}{{ .spec.replicas }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- if include "herald.hasProxies" . }}
 {{- $name := printf "%s-leader" .Release.Name }}
-{{- $elector := printf "%s-elector" .Release.Name }}
 {{- $values := .Values.leaderService }}
+{{- $outgoing := include "herald.outgoingProxies" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -59,65 +58,49 @@ metadata:
 data:
   haproxy.cfg: |
     {{- include "herald.haproxy" . | nindent 4 }}
+{{- if not $values.replicas }}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: {{ $name }}
+  labels: {{- include "herald.labels" . | nindent 4 }}
+spec:
+  # Each proxy stays until its successor is ready. All change at once, so that they know of an added elector before it leads.
+  updateStrategy:
+    rollingUpdate: { maxSurge: 100%, maxUnavailable: 0 }
+  selector:
+    matchLabels: {{- include "herald.selector" . | nindent 6 }}
+      app.kubernetes.io/component: leader
+  {{- $tolerations := $values.tolerations | default (list (dict "operator" "Exists")) }}
+  template: {{- dict "root" . "values" (set (deepCopy $values) "tolerations" $tolerations) | include "herald.proxyPod" | nindent 4 }}
+{{- end }}
+{{- with $values.replicas | default $outgoing }}
 ---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ $name }}
-  labels: {{- include "herald.labels" . | nindent 4 }}
+  labels: {{- include "herald.labels" $ | nindent 4 }}
 spec:
-  replicas: {{ $values.replicas }}
+  replicas: {{ . }}
+  strategy:
+    rollingUpdate: { maxSurge: 100%, maxUnavailable: 0 }
   selector:
-    matchLabels: {{- include "herald.selector" . | nindent 6 }}
+    matchLabels: {{- include "herald.selector" $ | nindent 6 }}
       app.kubernetes.io/component: leader
-  template:
-    metadata:
-      labels: {{- include "herald.selector" . | nindent 8 }}
-        app.kubernetes.io/component: leader
-      annotations:
-        checksum/config: {{ include "herald.haproxy" . | sha256sum }}
-    spec:
-      automountServiceAccountToken: false
-      securityContext: {{- include "herald.podSecurity" . | nindent 8 }}
-        # The image's user `haproxy`, as a number.
-        runAsUser: 99
+  template: {{- dict "root" $ "values" $values | include "herald.proxyPod" | nindent 4 }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
+          # Pods that are being replaced do not count, or the new ones could end up on one machine.
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
-            matchLabels: {{- include "herald.selector" . | nindent 14 }}
+            matchLabels: {{- include "herald.selector" $ | nindent 14 }}
               app.kubernetes.io/component: leader
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      containers:
-        - name: haproxy
-          image: {{ $values.image }}
-          env:
-            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
-          ports:
-            - { name: callers, containerPort: 8080 }
-            - { name: health, containerPort: 8404 }
-          livenessProbe: { httpGet: { path: /livez, port: health } }
-          readinessProbe: { httpGet: { path: /livez, port: health }, periodSeconds: 2 }
-          resources: {{- toYaml $values.resources | nindent 12 }}
-          securityContext: {{- include "herald.containerSecurity" . | nindent 12 }}
-          volumeMounts:
-            - { name: config, mountPath: /usr/local/etc/haproxy, readOnly: true }
-      volumes:
-        - { name: config, configMap: { name: {{ $name }} } }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}
-  labels: {{- include "herald.labels" . | nindent 4 }}
-spec:
-  selector: {{- include "herald.selector" . | nindent 4 }}
-    app.kubernetes.io/component: leader
-  ports:
-    - { name: callers, port: {{ .Values.electors.port }}, targetPort: callers }
+{{- end }}
+{{- if $values.replicas }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -129,4 +112,47 @@ spec:
   selector:
     matchLabels: {{- include "herald.selector" . | nindent 6 }}
       app.kubernetes.io/component: leader
+{{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "herald.labels" . | nindent 4 }}
+spec:
+  {{- /*
+  Callers use the proxy of their own machine, because one on a lost machine stays in the Service for most of a minute. `Local` drops
+  the calls of a machine without a proxy, so it needs one on each.
+  */}}
+  {{- if not $values.replicas }}
+  {{- if semverCompare ">=1.34.0-0" .Capabilities.KubeVersion.Version }}
+  trafficDistribution: PreferSameNode
+  {{- else if not (or $outgoing $values.nodeSelector $values.tolerations) }}
+  internalTrafficPolicy: Local
+  {{- end }}
+  {{- end }}
+  selector: {{- include "herald.selector" . | nindent 4 }}
+    app.kubernetes.io/component: leader
+  ports:
+    - { name: callers, port: {{ .Values.electors.port }}, targetPort: callers }
+{{- range $number := until (int .Values.electors.replicas) }}
+{{- $pod := printf "%s-elector-%d" $.Release.Name $number }}
+---
+# An address that outlives the pod. The pod's own name would lead to its former address for as long as the DNS caches it.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $pod }}
+  labels: {{- include "herald.labels" $ | nindent 4 }}
+spec:
+  # The proxies' checks decide who gets calls.
+  publishNotReadyAddresses: true
+  selector: {{- include "herald.selector" $ | nindent 4 }}
+    statefulset.kubernetes.io/pod-name: {{ $pod }}
+  ports:
+    - { name: callers, port: {{ $.Values.electors.port }} }
+    {{- if ne (int $.Values.electors.port) 9400 }}
+    - { name: checks, port: 9400 }
+    {{- end }}
+{{- end }}
 {{- end }}

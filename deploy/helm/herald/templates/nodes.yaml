@@ -1,3 +1,12 @@
+{{- define "herald.nodeEnv" -}}
+# The machine's name, which stays when the pod is replaced.
+- { name: HERALD_ID, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+- { name: HERALD_KEYS, value: /keys }
+- { name: HERALD_JOIN, value: {{ include "herald.join" . | quote }} }
+- { name: HERALD_ADVERTISE, value: 'own-address:7410' }
+- { name: HERALD_HTTP_LISTEN, value: '[::]:9410' }
+{{- end }}
+
 {{- if .Values.nodes.enabled }}
 {{- $name := printf "%s-node" .Release.Name }}
 {{- $values := .Values.nodes }}
@@ -16,35 +25,20 @@ spec:
     metadata:
       labels: {{- include "herald.selector" . | nindent 8 }}
         app.kubernetes.io/component: node
+      {{- with $values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      enableServiceLinks: false
+      {{- dict "root" . "values" $values | include "herald.podOptions" | nindent 6 }}
       automountServiceAccountToken: false
-      securityContext: {{- include "herald.podSecurity" . | nindent 8 }}
-        fsGroup: 1000
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      # Makes the keys readable.
+      securityContext: { fsGroup: 1000 }
       containers:
         - name: node
           image: {{ include "herald.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [node]
-          env:
-            # The machine's name, which stays when the pod is replaced.
-            - { name: HERALD_ID, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
-            - { name: HERALD_KEYS, value: /keys }
-            - { name: HERALD_JOIN, value: {{ include "herald.join" . | quote }} }
-            - { name: HERALD_ADVERTISE, value: 'own-address:7410' }
-            - { name: HERALD_HTTP_LISTEN, value: '[::]:9410' }
-            {{- with $values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          env: {{- dict "own" (include "herald.nodeEnv" .) "given" $values.env | include "herald.env" | nindent 12 }}
           ports:
             - { name: grpc, containerPort: 7410 }
             - { name: http, containerPort: 9410 }
@@ -53,8 +47,12 @@ spec:
           securityContext: {{- include "herald.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - { name: keys, mountPath: /keys, readOnly: true }
+            {{- with $values.volumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         {{- dict "root" . "isElector" false "volume" "keys" "name" $name | include "herald.keysVolume" | nindent 8 }}
+        {{- dict "component" "nodes" "volumes" $values.volumes | include "herald.givenVolumes" | nindent 8 }}
 ---
 apiVersion: v1
 kind: Service
