@@ -18,7 +18,7 @@ import { checked, invalid } from './errors.ts';
 import type { HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
 import type { ClientHooks } from './hooks.ts';
-import type { HttpOptions } from './http/request.ts';
+import type { HttpOptions } from './http/http-options.ts';
 import type { AllowTargets } from './targets.ts';
 import type { Transport } from './transport.ts';
 import { clientLimits, defaults } from './tuning.ts';

@@ -13,7 +13,7 @@ import { checked, HeraldClientError } from './errors.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
 import { harmlessHooks } from './hooks.ts';
 import { readRequestFailure } from './http/fetch.ts';
-import { parseHttpOptions } from './http/request.ts';
+import { parseHttpOptions } from './http/http-options.ts';
 import { MemberLists } from './member-lists.ts';
 import { abort } from './on-abort.ts';
 import { ClientCounters } from './parts.ts';

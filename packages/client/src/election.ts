@@ -7,7 +7,7 @@ import type {
   WatchLeaderOptions,
   WithLeaderOptions,
 } from './client-options.ts';
-import type { LeaderFetch } from './http/fetch.ts';
+import type { LeaderFetch } from './http/request.ts';
 import type { LeaderResult, LeaderUpdate } from './results.ts';
 import type { HeardRecord, Work } from './work.ts';
 

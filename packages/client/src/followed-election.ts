@@ -21,7 +21,7 @@ import type { CancelTimer } from './clock.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { CallStart } from './hooks.ts';
 import { createFetch } from './http/fetch.ts';
-import type { LeaderFetch } from './http/fetch.ts';
+import type { LeaderFetch } from './http/request.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { Monitor } from './monitor.ts';
 import type { Followed } from './monitor.ts';

@@ -21,8 +21,8 @@ export type {
   WorkFailure,
 } from './work-failure.ts';
 export type { FetchDispatcher } from './http/dispatch-watch.ts';
-export type { LeaderFetch } from './http/fetch.ts';
-export type { HttpOptions, LeaderRequestInit } from './http/request.ts';
+export type { HttpOptions } from './http/http-options.ts';
+export type { LeaderFetch, LeaderRequestInit } from './http/request.ts';
 export type { AllowTargets } from './targets.ts';
 export type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './results.ts';

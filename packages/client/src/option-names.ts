@@ -9,7 +9,7 @@ import type {
   WithLeaderOptions,
 } from './client-options.ts';
 import type { SecurityOptions } from './grpc/grpc-security.ts';
-import type { HttpOptions } from './http/request.ts';
+import type { HttpOptions } from './http/http-options.ts';
 
 export const securityNames = { keys: true, tls: true, trustedKeys: true, insecure: true } as const;
 export const callNames = { signal: true, timeoutMs: true } as const;

@@ -1,7 +1,7 @@
 /** What the modules of a client share. */
 import type { Random } from '@herald/core';
 import type { BeliefParts } from './belief.ts';
-import type { HttpOptions } from './http/request.ts';
+import type { HttpOptions } from './http/http-options.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import type { Reader } from './work-failure.ts';

@@ -10,7 +10,7 @@ import { refuse, serve } from '../test-support/http-service.ts';
 import type { Handler } from '../test-support/http-service.ts';
 import { clientLimits } from '../tuning.ts';
 import type { FetchDispatcher } from './dispatch-watch.ts';
-import type { LeaderFetch } from './fetch.ts';
+import type { LeaderFetch } from './request.ts';
 
 const post = { method: 'POST', body: 'order' };
 

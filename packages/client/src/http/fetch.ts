@@ -13,13 +13,7 @@ import type { Work, WorkContext } from '../work.ts';
 import { DispatchWatch } from './dispatch-watch.ts';
 import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
-import type { LeaderRequest, LeaderRequestInit } from './request.ts';
-
-/** The standard `fetch`, with a few more options. */
-export type LeaderFetch = (
-  input: string | URL | Request,
-  init?: LeaderRequestInit,
-) => Promise<Response>;
+import type { LeaderFetch, LeaderRequest } from './request.ts';
 
 const redirectStatuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** As in the standard. */

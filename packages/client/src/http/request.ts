@@ -4,15 +4,8 @@ import { parseCall, parseYesNo } from '../client-options.ts';
 import { checked, HeraldClientError, invalid } from '../errors.ts';
 import type { Delays } from '../tuning.ts';
 import type { FetchDispatcher } from './dispatch-watch.ts';
+import { type HttpOptions, takeDispatcher } from './http-options.ts';
 import { ReplayBody } from './replay-body.ts';
-
-/** How `client.fetch` reaches the leader's service. */
-export interface HttpOptions {
-  /** `https` sends every request over TLS. Default: that of the URL, and `http` for a path. */
-  readonly scheme?: 'http' | 'https' | undefined;
-  /** Makes the connections, e.g. undici's `Agent` with your CA. Default: that of Node's `fetch`. */
-  readonly dispatcher?: FetchDispatcher | undefined;
-}
 
 export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   /**
@@ -25,6 +18,12 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   /** Default: `http.dispatcher` of the client. */
   readonly dispatcher?: FetchDispatcher | undefined;
 }
+
+/** The standard `fetch`, with a few more options. */
+export type LeaderFetch = (
+  input: string | URL | Request,
+  init?: LeaderRequestInit,
+) => Promise<Response>;
 
 type Body = Exclude<RequestInit['body'], undefined>;
 
@@ -52,17 +51,6 @@ const bodyHeaders = ['encoding', 'language', 'length', 'location', 'type'].map(
   (name) => `content-${name}`,
 );
 const originHeaders = ['authorization', 'cookie', 'host', 'proxy-authorization'];
-
-/** @throws HeraldClientError `INVALID_ARGUMENT` */
-export function parseHttpOptions(given: HttpOptions | undefined): HttpOptions {
-  return checked(() => {
-    const { dispatcher, scheme } = takeObject(given ?? {}, 'http');
-    return {
-      scheme: takeOneOf(scheme ?? 'http', 'http.scheme', ['http', 'https']),
-      dispatcher: ifAny(dispatcher, 'http.dispatcher', takeDispatcher),
-    };
-  });
-}
 
 /** @throws HeraldClientError `INVALID_ARGUMENT`, or the standard's `TypeError`. */
 export function parseRequest(
@@ -150,10 +138,6 @@ function parseUrl(text: string, { scheme }: HttpOptions): URL {
     throw invalid('input', rule);
   if (scheme === 'https') url.protocol = 'https:';
   return url;
-}
-
-function takeDispatcher(given: FetchDispatcher, field: string): FetchDispatcher {
-  return takeObject(given, field, "a dispatcher such as undici's Agent", ['dispatch']);
 }
 
 function optionsOf({ cache, credentials, integrity, mode, referrer, referrerPolicy }: Request) {

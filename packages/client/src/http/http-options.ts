@@ -1,0 +1,27 @@
+/** The client's option `http`. */
+import { ifAny, takeObject, takeOneOf } from '@herald/core';
+import { checked } from '../errors.ts';
+import type { FetchDispatcher } from './dispatch-watch.ts';
+
+/** How `client.fetch` reaches the leader's service. */
+export interface HttpOptions {
+  /** `https` sends every request over TLS. Default: that of the URL, and `http` for a path. */
+  readonly scheme?: 'http' | 'https' | undefined;
+  /** Makes the connections, e.g. undici's `Agent` with your CA. Default: that of Node's `fetch`. */
+  readonly dispatcher?: FetchDispatcher | undefined;
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseHttpOptions(given: HttpOptions | undefined): HttpOptions {
+  return checked(() => {
+    const { dispatcher, scheme } = takeObject(given ?? {}, 'http');
+    return {
+      scheme: takeOneOf(scheme ?? 'http', 'http.scheme', ['http', 'https']),
+      dispatcher: ifAny(dispatcher, 'http.dispatcher', takeDispatcher),
+    };
+  });
+}
+
+export function takeDispatcher(given: FetchDispatcher, field: string): FetchDispatcher {
+  return takeObject(given, field, "a dispatcher such as undici's Agent", ['dispatch']);
+}
