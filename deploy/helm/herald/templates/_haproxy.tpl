@@ -105,12 +105,15 @@ frontend nobody
   {{- end }}
 
 # Ready once it has found a leader, so a proxy that cannot reach the electors replaces none that can. It then stays ready,
-# because it holds calls while nobody leads. In HTTP mode `nobody` counts as a server.
+# because it holds calls while nobody leads. In HTTP mode `nobody` counts as a second server.
 frontend health
   mode http
   bind "${POD_IP}:8404,127.0.0.1:8404"
   monitor-uri /livez
-  http-request set-var(proc.found) bool(true) if { nbsrv(leader) eq {{ ternary 2 1 $isHttp }} }
+  {{- range $number := until (int .Values.electors.replicas) }}
+  acl leads srv_is_up(leader/{{ $.Release.Name }}-elector-{{ $number }})
+  {{- end }}
+  http-request set-var(proc.found) bool(true) if leads { nbsrv(leader) eq {{ ternary 2 1 $isHttp }} }
   http-request return status 200 if { var(proc.found) -m found }
   http-request return status 503
 {{- end }}
