@@ -3,6 +3,9 @@
 /** `herald run` and `herald once` set these for their command, which may call `herald` in turn. */
 const setForCommands = 'ATTEMPT DUE EPOCH LINEAGE';
 
+/** The units of `deploy/systemd` set this. */
+const setByUnits = 'SYSTEMD';
+
 const ofOptions = `
   ADDRESS ADVERTISE ALLOW_FOREIGN CHECK CLUSTER CONFIG CONNECTIONS_PER_ADDRESS_MAX DNS_LISTEN ELECTION ELECTOR
   ETCD ETCD_CA ETCD_CERT ETCD_KEY ETCD_PASSWORD_FILE ETCD_USERNAME ETCD_WAIT FANOUT FINISH_TIMEOUT HTTP_LISTEN
@@ -10,6 +13,6 @@ const ofOptions = `
   RESTART RETRY SCHEDULE SIGNING_KEY STANDBY START_TIMEOUT STATE STOP_DELAY STOP_TIMEOUT TIMEZONE TLS_CA
   TLS_CERT TLS_KEY TRUSTED_KEYS TTL WAIT WATCHES_MAX XDS_LISTEN ZONE`;
 
-export const variables: readonly string[] = `${setForCommands} ${ofOptions}`
+export const variables: readonly string[] = `${setForCommands} ${setByUnits} ${ofOptions}`
   .split(/\s+/)
   .map((name) => `HERALD_${name}`);

@@ -129,6 +129,8 @@ export interface CommandContext<Table extends OptionTable> {
    * the error if the resource cannot be closed in time.
    */
   readonly own: <Owned extends Resource>(name: string, resource: Owned) => Owned;
+  /** A service calls this once its ports are open and SIGHUP no longer ends it. */
+  readonly ready: () => void;
   /** Sets what is done before a second signal ends the process. It has a second at most. */
   readonly onSecondSignal: (act: () => Promise<void>) => void;
 }

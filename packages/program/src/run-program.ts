@@ -13,6 +13,7 @@ import type { Command, Environment, OptionProblem } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
 import type { NamedCommand } from './help.ts';
 import { processLimits } from './limits.ts';
+import { isJournal, withPriority } from './log/journal.ts';
 import { openLogDestination } from './log/log-sink.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
@@ -20,6 +21,8 @@ import { monotonicNowMs } from './clock.ts';
 import { describeError, exitCodeOf, exitCodes, ProcessError } from './process-error.ts';
 import type { ExitCode } from './process-error.ts';
 import { ProcessScope } from './process-scope.ts';
+import { claimUnit } from './systemd.ts';
+import type { Unit } from './systemd.ts';
 
 /** A command in the list of a program. It is loaded only when it is called, because some take a while to load. */
 export interface ListedCommand extends NamedCommand {
@@ -41,6 +44,9 @@ export interface ProgramIo {
   readonly env: Environment;
   readonly print: (text: string) => void;
   readonly note: (text: string) => void;
+  /** Writes why the command failed. Default: `note`. */
+  readonly noteError?: (text: string) => void;
+  readonly unit?: Unit | undefined;
   /** Aborted when the command has to end. The reason is a text that says why. */
   readonly signal: AbortSignal;
   /** Resolves with the first uncaught error. The state of the process can no longer be trusted then. */
@@ -64,7 +70,12 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   process.stderr.on('error', () => undefined);
   const logs: LogDestination[] = [];
   const crashes: unknown[] = [];
+  const noteError = (text: string): void => {
+    process.stderr.write(isJournal(2) ? withPriority(text, 'error') : text);
+  };
   const exitCode = await runCommandLine(program, {
+    noteError,
+    unit: claimUnit(process.env),
     argv: process.argv.slice(2),
     env: process.env,
     print: (text) => {
@@ -89,7 +100,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
       return log;
     },
   }).catch((error: unknown) => {
-    process.stderr.write(`${program.name}: ${describeError(error)}\n`);
+    noteError(`${program.name}: ${describeError(error)}\n`);
     return exitCodeOf(error);
   });
   await Promise.all(logs.map((log) => log.flush()));
@@ -115,10 +126,10 @@ export function programOf(command: Command, version: string): ProgramDefinition 
 
 /** Runs one command line and returns its exit code. */
 export async function runCommandLine(program: ProgramDefinition, io: ProgramIo): Promise<number> {
-  const { argv, env, note, print } = io;
+  const { argv, env, noteError = io.note, print } = io;
   const dispatch = findCommand(program, argv);
   if (dispatch.kind === 'text') {
-    (dispatch.exitCode === exitCodes.ok ? print : note)(dispatch.text);
+    (dispatch.exitCode === exitCodes.ok ? print : noteError)(dispatch.text);
     return dispatch.exitCode;
   }
   const listed = await dispatch.listed.load();
@@ -132,7 +143,7 @@ export async function runCommandLine(program: ProgramDefinition, io: ProgramIo):
     return exitCodes.ok;
   }
   if (line.kind === 'refused') {
-    note(describeProblems(name, line.problems));
+    noteError(describeProblems(name, line.problems));
     return exitCodes.badConfiguration;
   }
   return await runCommand(command, name, program.version, line, io);
@@ -145,8 +156,10 @@ async function runCommand(
   name: string,
   version: string,
   { options, operands, warnings }: ParsedCommandLine,
-  { note, onSecondSignal = () => undefined, openLog, print, signal, uncaught }: ProgramIo,
+  io: ProgramIo,
 ): Promise<number> {
+  const { note, noteError = note, onSecondSignal = () => undefined } = io;
+  const { openLog, print, signal, uncaught, unit } = io;
   const { service } = command;
   const shutdownTimeoutMs = command.shutdownTimeoutMs?.(options) ?? processLimits.shutdownTimeoutMs;
   const destination = service && openLog?.(service.log);
@@ -159,8 +172,15 @@ async function runCommand(
     else logger.warn(warning);
   }
   const scope = new ProcessScope({ logger, shutdownTimeoutMs });
+  const warnOfUnit = (error: unknown): void => {
+    logger.warn({ reason: describeError(error) }, 'systemd was not notified');
+  };
+  const ready = (): void => {
+    unit?.ready().catch(warnOfUnit);
+  };
   const stop = (): void => {
     logger.info(String(signal.reason));
+    unit?.stopsWithin(shutdownTimeoutMs).catch(warnOfUnit);
     scope.stop(String(signal.reason));
   };
   if (signal.aborted) stop();
@@ -181,6 +201,7 @@ async function runCommand(
         logger,
         signal: scope.signal,
         own,
+        ready,
         onSecondSignal,
       };
       exitCode = (await command.run(context)) ?? exitCodes.ok;
@@ -191,11 +212,14 @@ async function runCommand(
   for (const error of failures) {
     const text = describeError(error);
     logger.error(needsStack(error) ? { err: error } : {}, text);
-    note(`${name}: ${text}\n`);
+    noteError(`${name}: ${text}\n`);
   }
   if (failures.length > 0) exitCode = exitCodeOf(failures[0]);
   logger.info({ exitCode, reason: describeError(scope.signal.reason) }, 'ended');
-  return exitCode;
+  const reported = unit?.exitCodeFor(exitCode) ?? exitCode;
+  if (reported !== exitCode)
+    logger.warn({ exitCode }, 'ending with 1, so that systemd restarts it');
+  return reported;
 }
 
 /** Whether the error may be a fault of the program. Only then the log needs its stack. */

@@ -7,12 +7,13 @@
 import { write, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { processLimits } from '../limits.ts';
+import { isJournal, levelOf, withPriority } from './journal.ts';
 
 /** An open log. */
 export interface LogDestination {
   readonly isTerminal?: boolean;
-  /** Takes one line with its line break. */
-  write(line: string): void;
+  /** Takes one line with its line break. A line that is not JSON comes with its level. */
+  write(line: string, level?: string): void;
   /** Waits until all lines are written, but no longer than `logFlushTimeoutMs`. */
   flush(): Promise<void>;
 }
@@ -36,6 +37,7 @@ const reports = {
 class LogSink implements LogDestination {
   readonly isTerminal: boolean;
   readonly #descriptor: number;
+  readonly #isJournal: boolean;
   #lines: string[] = [];
   /** Bytes of the waiting lines, and of the chunk that is being written. */
   #pendingBytes = 0;
@@ -48,10 +50,12 @@ class LogSink implements LogDestination {
   constructor(descriptor: number) {
     this.#descriptor = descriptor;
     this.isTerminal = isatty(descriptor);
+    this.#isJournal = isJournal(descriptor);
   }
 
-  write(line: string): void {
+  write(text: string, level?: string): void {
     if (this.#isAbandoned) return;
+    const line = this.#marked(text, level);
     const bytes = Buffer.byteLength(line);
     if (this.#pendingBytes + bytes > processLimits.logBufferBytesMax) {
       this.#droppedLines.slow++;
@@ -84,6 +88,10 @@ class LogSink implements LogDestination {
       // The reader is gone or its pipe is full.
     }
     this.#lines = [];
+  }
+
+  #marked(line: string, level?: string): string {
+    return this.#isJournal ? withPriority(line, level ?? levelOf(line)) : line;
   }
 
   /**
@@ -130,7 +138,7 @@ class LogSink implements LogDestination {
       if (droppedLines === 0) continue;
       const time = new Date().toISOString();
       const line = { level: 'warn', time, pid: process.pid, droppedLines, msg: reports[cause] };
-      const rest = await this.#writeChunk(Buffer.from(`${JSON.stringify(line)}\n`));
+      const rest = await this.#writeChunk(Buffer.from(this.#marked(`${JSON.stringify(line)}\n`)));
       if (rest.length === 0) this.#droppedLines[cause] -= droppedLines;
     }
   }

@@ -1,5 +1,6 @@
 /** Readable log lines, which services write on a terminal. Elsewhere, and in containers, they write JSON. */
 import { styleText } from 'node:util';
+import { levelOf } from './journal.ts';
 import type { LogDestination } from './log-sink.ts';
 import { visibleJson, visibleText } from '../visible-text.ts';
 
@@ -19,7 +20,7 @@ export function isReadable(format: LogFormat, { isTerminal = false }: LogDestina
 export function readableLog(to: LogDestination): LogDestination {
   return {
     write: (line) => {
-      to.write(readableLine(line, to.isTerminal === true));
+      to.write(readableLine(line, to.isTerminal === true), levelOf(line));
     },
     flush: () => to.flush(),
   };

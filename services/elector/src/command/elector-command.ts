@@ -130,6 +130,7 @@ export async function serveElector(
     },
   });
   await serveDns(context, registry, elector.member);
+  context.ready();
   return elector;
 }
 

@@ -34,7 +34,7 @@ for await (const chunk of process.stdin.setEncoding('utf8')) {
   if (will.group?.leads === true) endWait = endInTime(will.group);
 }
 if (will !== undefined && (await isDead(will.pid))) {
-  const hasEnded = await isEnded(will.group);
+  const hasEnded = await isEnded(will);
   await unmark(will.group);
   if (hasEnded) await revokeLeases(will);
 }
@@ -49,10 +49,11 @@ function endInTime(group: LeasedGroup): () => void {
 }
 
 /** Ends the command, which has until the leader's deadline to do so in good order. False: it cannot be ended. */
-async function isEnded(group: LeasedGroup | undefined): Promise<boolean> {
+async function isEnded({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
-  session.terminate();
+  // In Herald's unit systemd sends SIGTERM when the leader dies, and many programs take a second one for "end now".
+  if (process.env['HERALD_SYSTEMD'] !== String(pid)) session.terminate();
   while (overdueMs(group.deadline) < 0 && session.isAlive()) await pause(pollMs);
   return isKilled(session);
 }

@@ -144,6 +144,7 @@ export const nodeCommand = defineCommand({
       },
     });
     await serveDns(context, registry, node.member);
+    context.ready();
     await aborted(signal);
   },
 });

@@ -4,8 +4,8 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
-import { ownBuild, programOf } from './earlier-build.ts';
-import { deployFolder, runTool, whyMissing } from './tools.ts';
+import { ownBuild, programOf } from '../earlier-build.ts';
+import { deployFolder, runTool, whyMissing } from '../tools.ts';
 
 /** Of 100, which is no protection at all. */
 const exposureMax = '20';
