@@ -50,7 +50,7 @@ electors:
   # The default covers a planned change, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
   # env. Set it if these come from valueFrom.
   terminationGracePeriodSeconds: null
-  # No limit for the CPU: an elector that has to wait for it can lose its lease.
+  # No limit for the CPU: an elector that has to wait for it can lose its lease. Request 5m more for each proxy of leaderService.
   resources:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 256Mi }
@@ -74,7 +74,8 @@ leaderService:
   # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
   # pod's share of all calls fails for most of a minute.
   replicas: null
-  # How often each proxy asks each elector. Allow 2 ms for each proxy: 500 for 250 machines.
+  # How often each proxy asks each elector. Above 50 proxies allow 2 ms for each: 500 for 250 machines. Callers may then wait
+  # that much longer in a change.
   checkIntervalMs: 100
   # For each proxy; further callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which fits the memory below.
   maxConnections: null
@@ -84,7 +85,8 @@ leaderService:
   resources:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 256Mi }
-  # The machines of your callers. Callers elsewhere go through another machine's proxy.
+  # The machines of your callers. Callers elsewhere use any proxy. Before Kubernetes 1.34, all callers do if you set this or
+  # tolerations.
   nodeSelector: {}
   # If there are none, the DaemonSet tolerates every taint, because callers may run anywhere.
   tolerations: []

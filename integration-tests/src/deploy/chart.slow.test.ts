@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
 import { trustedKeysMax } from '@herald/wire';
-import { deployFolder, runTool, whyMissing } from './tools.ts';
+import { chart } from './chart.ts';
+import { runTool, whyMissing } from './tools.ts';
 
-const chart = join(deployFolder, 'helm/herald');
 const etcd = { endpoints: ['https://etcd:2379'] };
 const containers = [{ name: 'payments', image: 'payments:1.0' }];
 
@@ -18,6 +18,12 @@ const installations = {
     certificates: { issuer: 'herald' },
     electors: { port: 8080, containers },
     nodes: { tolerations: [{ operator: 'Exists' }] },
+  },
+  'shared keys, and a Deployment of proxies in HTTP mode': {
+    etcd,
+    certificates: { sharedByElectors: true },
+    electors: { port: 8080, containers, operatorKeys: true, serviceAccountName: 'payments' },
+    leaderService: { mode: 'http', replicas: 2, podAnnotations: { team: 'payments' } },
   },
   'a program that leads, and nodes of another release': {
     etcd: { ...etcd, secret: 'herald-etcd' },
@@ -74,7 +80,10 @@ test('the chart is what Helm, Kubernetes and HAProxy expect', async (t) => {
     /name the client URLs of your etcd/,
   );
   await assert.rejects(runTool('helm', ['lint', chart, '--set', 'elector.replicas=5']), /elector/);
-  for (const wrong of ['electors.election=pay ments', 'electors.port=70000', 'join={10.0.0.1}']) {
+  for (const wrong of [
+    ...['electors.election=pay ments', 'electors.port=70000', 'join={10.0.0.1}'],
+    ...['leaderService.mode=grpc', 'leaderService.checkIntervalMs=1', 'nodes.podAnnotations.a=1'],
+  ]) {
     const values = ['--set', `etcd.endpoints={${etcd.endpoints.join()}}`, '--set', wrong];
     const [path = ''] = wrong.split('=');
     await assert.rejects(runTool('helm', ['template', chart, ...values]), {
