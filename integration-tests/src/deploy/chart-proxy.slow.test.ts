@@ -8,6 +8,7 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import type { TestContext } from 'node:test';
 import {
   eventually,
   ownNetwork,
@@ -53,15 +54,13 @@ async function startProxy(mode: string, replicas = 1): Promise<Program> {
   return proxy;
 }
 
-async function serve(port: number, listener: RequestListener): Promise<AsyncDisposable> {
+async function serve(t: TestContext, port: number, listener: RequestListener): Promise<void> {
   const server = createServer(listener).listen(port, electorHost);
   await once(server, 'listening');
-  return {
-    [Symbol.asyncDispose]: async () => {
-      server.close().closeAllConnections();
-      await once(server, 'close');
-    },
-  };
+  t.after(async () => {
+    server.close().closeAllConnections();
+    await once(server, 'close');
+  });
 }
 
 /** Of this network, since it was made. */
@@ -77,12 +76,12 @@ async function usageOf({ pid }: Program) {
 
 describe("the chart's proxy", { skip }, () => {
   for (const mode of ['tcp', 'http']) {
-    test(`${mode}: it is ready from the first leader on, and serves after its stop signal`, async () => {
+    test(`${mode}: it is ready from the first leader on, and serves after its stop signal`, async (t) => {
       await using proxy = await startProxy(mode);
       await eventually('a failed check', () => proxy.stdout.includes('is DOWN'));
       let status = 503;
-      await using _checks = await serve(checkPort, (_, answer) => answer.writeHead(status).end());
-      await using _service = await serve(servicePort, (_, answer) => answer.end());
+      await serve(t, checkPort, (_, answer) => answer.writeHead(status).end());
+      await serve(t, servicePort, (_, answer) => answer.end());
       assert.equal(await readiness(), 503);
       status = 200;
       await untilReady();
@@ -99,7 +98,7 @@ describe("the chart's proxy", { skip }, () => {
     });
 
     test(`${mode}: it stays within its memory however many callers send`, async (t) => {
-      await using _checks = await serve(checkPort, (_, answer) => answer.end());
+      await serve(t, checkPort, (_, answer) => answer.end());
       await using proxy = await startProxy(mode);
       await untilReady();
       const release = await render({ electors: { port: servicePort }, leaderService: { mode } });
@@ -139,7 +138,7 @@ describe("the chart's proxy", { skip }, () => {
     ]);
     const leads = async () => (await statusOf(`http://${electorHost}:${checkPort}/leader`)) === 200;
     await eventually('a leader', leads);
-    await using _proxy = await startProxy('http', 50);
+    await using proxy = await startProxy('http', 50);
     const afterChecks = async (count: number) => {
       const end = (await acceptedConnections()) + count;
       await eventually(`${count} checks`, async () => (await acceptedConnections()) >= end);
@@ -148,6 +147,6 @@ describe("the chart's proxy", { skip }, () => {
     const [warm, last] = [await afterChecks(3_000), await afterChecks(3_000)];
     const checkMs = ((last.cpuSeconds - warm.cpuSeconds) * 1_000) / (last.checks - warm.checks);
     t.diagnostic(`${checkMs.toFixed(2)} ms of CPU for each check, ${Math.round(last.rssMiB)} MiB`);
-    assert.ok(await leads());
+    assert.ok(proxy.isRunning && (await leads()));
   });
 });
