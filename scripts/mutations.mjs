@@ -188,7 +188,7 @@ export const mutations = [
       [
         'P1.10',
         'the lease is given back while the command runs',
-        'await isEnded(will.group)',
+        'await isEnded(will)',
         'true',
       ],
       [

@@ -18,8 +18,10 @@ const needingOneElection = ['leader', 'watch', 'convergence', 'trace', 'step-dow
 async function read(name: string, env: Environment, ...flags: string[]) {
   const command = asking.find((each) => each.name === name);
   assert.ok(command);
-  const run: typeof command.run = ({ options, print }) =>
-    Promise.resolve(print(`${JSON.stringify(options['election'] ?? null)}\n`));
+  const run: typeof command.run = ({ options, print }) => {
+    print(`${JSON.stringify(options['election'] ?? null)}\n`);
+    return Promise.resolve();
+  };
   const listed = { name, summary: '', load: () => Promise.resolve({ ...command, run }) };
   const argv = [...name.split(' '), ...flags];
   const { stderr, stdout } = await runHere({ ...program, commands: [listed] }, argv, env);
@@ -28,7 +30,7 @@ async function read(name: string, env: Environment, ...flags: string[]) {
 
 function unitVariables(role: string): Environment {
   const file = new URL(`../../../deploy/systemd/${role}.env`, import.meta.url);
-  return parseEnv(readFileSync(file, 'utf8').replaceAll('#HERALD_', 'HERALD_')) as Environment;
+  return parseEnv(readFileSync(file, 'utf8').replaceAll('#HERALD_', 'HERALD_'));
 }
 
 test('every command that asks accepts the variables of a service without a warning', async () => {

@@ -1,0 +1,60 @@
+/** What an operator has in hand: the systemd section of docs/DEPLOY.md, and the files that its commands name. */
+import assert from 'node:assert/strict';
+import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { heraldProgram } from '@herald/testbed';
+import { ownBuild } from '../earlier-build.ts';
+import { deployFolder, runTool } from '../tools.ts';
+
+/** The last commit whose page has one folder of keys for both roles. */
+export const earlierCommit = '6b7fa89';
+
+export interface Section {
+  /** The first block of code that contains these words. */
+  block(words: string): string;
+  /** The first code within a sentence that contains them. */
+  phrase(words: string): string;
+}
+
+const git = (...words: string[]): Promise<string> =>
+  runTool('git', ['-C', ownBuild.folder, ...words]);
+
+/** @param commit Default: the files of this clone. */
+export async function readSection(commit?: string): Promise<Section> {
+  const path = 'docs/DEPLOY.md';
+  const page = await (commit === undefined
+    ? readFile(join(ownBuild.folder, path), 'utf8')
+    : git('show', `${commit}:${path}`));
+  const text = page.split(/^## /m).find((section) => section.startsWith('systemd\n')) ?? '';
+  const find = (pattern: RegExp, words: string): string => {
+    const found = text.match(pattern)?.find((code) => code.includes(words));
+    assert.ok(found, `${path} has no code with "${words}" in its section on systemd`);
+    return found;
+  };
+  return {
+    block: (words) => find(/(?<=^```\w+\n)[^`]+/gm, words),
+    phrase: (words) => find(/(?<=\s`)[^`\n]+(?=`)/g, words),
+  };
+}
+
+/** Puts the package and `deploy/` into `home`, and those of the earlier commit into `home/earlier`. */
+export async function writeOperatorFiles(home: string): Promise<void> {
+  await cp(join(deployFolder, 'systemd'), join(home, 'deploy/systemd'), { recursive: true });
+  const earlier = join(home, 'earlier');
+  await mkdir(earlier);
+  await git('archive', `--output=${earlier}/units.tar`, earlierCommit, 'deploy/systemd');
+  await runTool('tar', ['-xf', `${earlier}/units.tar`, '-C', earlier]);
+  await pack(home);
+  // The earlier units run this build, because building another takes longer than the whole test.
+  await runTool('ln', ['-s', '../keys', '../herald-0.1.0.tgz', earlier]);
+}
+
+/** The published package. The machines reach no registry, so it names no dependencies, and finds those of this clone. */
+async function pack(home: string): Promise<void> {
+  const folder = join(home, 'package');
+  await cp(dirname(dirname(heraldProgram())), folder, { recursive: true });
+  const path = join(folder, 'package.json');
+  const manifest = JSON.parse(await readFile(path, 'utf8')) as object;
+  await writeFile(path, JSON.stringify({ ...manifest, dependencies: {} }));
+  await runTool('tar', ['-czf', join(home, 'herald-0.1.0.tgz'), '-C', home, 'package']);
+}
