@@ -1,6 +1,6 @@
 /**
- * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. What a file is called
- * decides when it runs:
+ * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. `--except FILTER` leaves
+ * files out. What a file is called decides when it runs:
  *
  *   *.test.ts          with `npm test`. The files of a group share a process, and several groups run at a time
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
@@ -45,7 +45,11 @@ const GROUPS = [
 /** Ends a file that hangs. Each test has its own deadlines, far below. */
 const TIMEOUT_MS = 15 * 60_000;
 
-const options = { all: { type: 'boolean' }, slow: { type: 'boolean' } };
+const options = {
+  all: { type: 'boolean' },
+  slow: { type: 'boolean' },
+  except: { type: 'string', multiple: true, default: [] },
+};
 const { values, positionals: filters } = parseArgs({ options, allowPositionals: true });
 
 const isFast = !values.all && !values.slow;
@@ -59,7 +63,8 @@ const files = [...Array.from(folders, (folder) => join(folder, 'src')), 'scripts
   .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
   .filter((path) => /\.test\.(ts|mjs)$/.test(path))
   .filter((path) => values.all || path.includes('.slow.') === (values.slow ?? false))
-  .filter((path) => filters.length === 0 || filters.some((filter) => path.includes(filter)));
+  .filter((path) => filters.length === 0 || filters.some((filter) => path.includes(filter)))
+  .filter((path) => !values.except.some((filter) => path.includes(filter)));
 
 if (files.length === 0) {
   console.error(`test: no test file matches ${filters.join(' or ') || 'the names above'}`);

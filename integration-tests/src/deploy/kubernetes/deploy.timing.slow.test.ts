@@ -1,0 +1,249 @@
+/**
+ * The commands of docs/DEPLOY.md on a real cluster (`cluster.ts`), while a caller makes 20 calls a second to a guarded
+ * service. Failed calls are asserted. Durations are only reported, as rows for docs/RELIABILITY.md.
+ */
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { eventually, temporaryFolder } from '@herald/testbed';
+import { hasCommit } from '../earlier-build.ts';
+import { givenCluster, rolloutLimits, succeed } from './cluster.ts';
+import type { Cluster, Pod } from './cluster.ts';
+import { Page } from './page.ts';
+import { Release } from './release.ts';
+import type { Outcome } from './release.ts';
+
+const earlierChart = '6b7fa89';
+const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
+const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
+/** Made while a machine is cut off. Kubernetes has not noticed the loss by then, so it is no help. */
+const callsDuringLoss = 200;
+
+const cluster = givenCluster();
+const withoutCluster = 'NOT RUN, since HERALD_TEST_KUBECONFIG names no Kubernetes cluster';
+
+test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async (t) => {
+  assert.ok(cluster);
+  const page = await Page.read();
+  const [home, ...others] = await machinesOf(cluster);
+  const options = { cluster, page, machine: home, serviceImage: cluster.nodeImage };
+  await using release = await Release.install(options);
+  const { namespace, traffic } = release;
+  const step = stepsOf(t, release);
+  const noCallFails = async (event: () => Promise<unknown>): Promise<Outcome> => {
+    const outcome = await release.during(event);
+    assert.deepEqual(outcome.failed, []);
+    return outcome;
+  };
+  const leader = async (): Promise<Pod> => {
+    const name = await traffic.served();
+    const found = (await release.pods('elector')).find(({ metadata }) => metadata.name === name);
+    assert.ok(found);
+    return found;
+  };
+  const loseMachine = async (machine: string): Promise<void> => {
+    await cluster.cutOff(machine);
+    try {
+      await traffic.next(callsDuringLoss);
+    } finally {
+      await cluster.reconnect(machine);
+    }
+  };
+
+  await step('an installation serves calls, also with an image that runs as root', async () => {
+    await release.settle();
+    const user = 'kubectl exec herald-elector-0 --container payments -- node -p "process.getuid()"';
+    return noCallFails(async () => assert.equal(await release.run(user), '0'));
+  });
+
+  await step("status, leader, step-down and pause work in an elector's pod", async () => {
+    const outcome = await noCallFails(async () => {
+      const isWell = (): Promise<boolean> =>
+        release.herald('status').then(
+          () => true,
+          (error: unknown) => {
+            // Exit code 5 reports a problem, such as a member that has not joined yet.
+            if (String(error).includes('ended with 5:')) return false;
+            throw error;
+          },
+        );
+      await eventually('herald status to find no problem', isWell, rolloutLimits);
+      assert.match(await release.herald('leader'), new RegExp(await traffic.served()));
+      await release.run(page.block('step-down'));
+    });
+    assert.ok(outcome.gapsMs.length > 0, 'the leader has changed');
+    return outcome;
+  });
+
+  await step('a rolling update fails no call', () => noCallFails(() => release.run(rollElectors)));
+
+  await step("deleting the leader's pod fails no call", () =>
+    noCallFails(async () => namespace.kubectl('delete', 'pod', await traffic.served())),
+  );
+
+  await step('a restart of HAProxy fails no call', () =>
+    noCallFails(() => release.run('kubectl rollout restart daemonset/herald-leader')),
+  );
+
+  await step('new certificates are taken without a restart, and fail no call', async () => {
+    const members = async (): Promise<readonly Pod[]> => [
+      ...(await release.pods('elector')),
+      ...(await release.pods('node')),
+    ];
+    const before = await members();
+    const outcome = await noCallFails(() => renewCertificates(release, page, before));
+    assert.deepEqual((await members()).map(lifeOf), before.map(lifeOf));
+    return outcome;
+  });
+
+  await step('the loss of a machine without the leader fails no call on another', async () => {
+    const { nodeName } = (await leader()).spec;
+    const lost = others.find((machine) => machine !== nodeName);
+    const proxies = await release.pods('leader');
+    assert.ok(lost !== undefined && proxies.some(({ spec }) => spec.nodeName === lost));
+    return noCallFails(() => loseMachine(lost));
+  });
+
+  await step("the loss of the leader's machine fails only the calls in flight", async () => {
+    const away = (await release.pods('elector')).find(({ spec }) => spec.nodeName !== home);
+    assert.ok(away?.spec.nodeName !== undefined);
+    await release.moveLeader(away.metadata.name);
+    await release.settle();
+    const { nodeName } = away.spec;
+    const outcome = await release.during(() => loseMachine(nodeName));
+    assertAtMost(outcome, inFlightMax);
+    assert.ok(outcome.gapsMs.length > 0, 'the leader has changed');
+    return outcome;
+  });
+
+  await step('scaling to four electors fails no call', () =>
+    noCallFails(() => release.run(`${upgrade} --set electors.replicas=4`)),
+  );
+
+  await step('scaling back fails no call, although it removes the leader', () =>
+    noCallFails(async () => {
+      await release.moveLeader('herald-elector-3');
+      await release.run(upgrade);
+    }),
+  );
+
+  await step("a drain of the leader's machine fails no call", async () => {
+    const { nodeName = '' } = (await leader()).spec;
+    const flags = ['--ignore-daemonsets', '--delete-emptydir-data'];
+    try {
+      return await noCallFails(() => namespace.kubectl('drain', nodeName, ...flags));
+    } finally {
+      await namespace.kubectl('uncordon', nodeName);
+    }
+  });
+});
+
+test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (t) => {
+  assert.ok(cluster);
+  if (!(await hasCommit(earlierChart))) {
+    t.skip(`NOT RUN, since this clone lacks commit ${earlierChart}`);
+    return;
+  }
+  await using folder = await temporaryFolder('herald-earlier-chart');
+  const page = await Page.ofCommit(earlierChart, join(folder.path, earlierChart));
+  const [machine] = await machinesOf(cluster);
+  // That chart starts no image that runs as root.
+  const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
+  await using release = await Release.install({ cluster, page, machine, serviceImage });
+  const step = stepsOf(t, release);
+
+  await step(`an upgrade from the chart of ${earlierChart} fails few calls`, async () => {
+    await release.settle();
+    await release.checkOut(await Page.read());
+    const outcome = await release.during(async () => {
+      await release.run(upgrade);
+      await release.settle();
+      await release.run(upgrade);
+    });
+    assertAtMost(outcome, inFlightMax * outcome.gapsMs.length);
+    assert.deepEqual(await release.namespace.list('deployments'), []);
+    return outcome;
+  });
+
+  await step('a rolling update fails only the calls in flight', async () => {
+    const outcome = await release.during(() => release.run(rollElectors));
+    assertAtMost(outcome, inFlightMax * outcome.gapsMs.length);
+    return outcome;
+  });
+});
+
+const inFlightMax = 5;
+
+function assertAtMost({ failed }: Outcome, count: number): void {
+  const calls = failed.map((call) => JSON.stringify(call)).join('\n');
+  assert.ok(failed.length <= count, `${failed.length} calls failed, not ${count} at most:\n${calls}`);
+}
+
+/** Each step is a subtest that reports its figures, or else the state of the pods. */
+function stepsOf(t: TestContext, { namespace }: Release) {
+  return (title: string, step: () => Promise<Outcome>): Promise<void> =>
+    t.test(title, async (subtest) => {
+      try {
+        subtest.diagnostic(figuresOf(await step()));
+      } catch (error) {
+        subtest.diagnostic(await namespace.describe());
+        throw error;
+      }
+    });
+}
+
+function figuresOf({ calls, failed, gapsMs }: Outcome): string {
+  const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`;
+  return [
+    `${failed.length} of ${calls.length} calls failed (${failed.map((call) => call.outcome).join()})`,
+    `changes of leader: ${gapsMs.length}`,
+    `nobody led for ${seconds(gapsMs.reduce((sum, each) => sum + each, 0))}`,
+    `slowest call: ${seconds(Math.max(...calls.map(({ tookMs }) => tookMs)))}`,
+  ].join('; ');
+}
+
+/** Those that take pods. */
+async function machinesOf({ kubeconfig }: Cluster): Promise<readonly [string, ...string[]]> {
+  const columns = '--output=custom-columns=NAME:.metadata.name,TAINTS:.spec.taints';
+  const table = await succeed(['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', columns]);
+  const [first, ...more] = table.match(/^\S+(?= +<none>$)/gm) ?? [];
+  const problem = `HERALD_TEST_KUBECONFIG: the cluster needs three machines without taints\n${table}`;
+  assert.ok(first !== undefined && more.length >= 2, problem);
+  return [first, ...more];
+}
+
+/** Changes if a pod is replaced, or one of its containers restarts. */
+function lifeOf({ metadata, status }: Pod): unknown {
+  return [metadata.uid, status.containerStatuses?.map(({ restartCount }) => restartCount)];
+}
+
+/** Resolves when each of these members reports that it uses its new certificate. */
+async function renewCertificates(
+  release: Release,
+  page: Page,
+  members: readonly Pod[],
+): Promise<void> {
+  const { namespace } = release;
+  // `herald certs` keeps a certificate that is good for a long time yet.
+  await release.run(`rm keys/{elector,node}/cert.pem\n${page.block('herald certs')}`);
+  // A kubelet looks at Secrets about once a minute, and whenever the pod changes.
+  const nudge = (): Promise<string> =>
+    namespace.kubectl('annotate', 'pods', '--all', '--overwrite', `seen=${performance.now()}`);
+  for (const { metadata } of members) {
+    const role = metadata.labels['app.kubernetes.io/component'] ?? '';
+    const pem = await readFile(join(namespace.folder, 'keys', role, 'cert.pem'));
+    const expiry = Date.parse(new X509Certificate(pem).validTo) / 1_000;
+    const port = role === 'elector' ? 9400 : 9410;
+    const url = `/api/v1/namespaces/${namespace.name}/pods/${metadata.name}:${port}/proxy/metrics`;
+    const metric = new RegExp(`^herald_certificate_expiry_timestamp_seconds\\S* ${expiry}$`, 'm');
+    const isRenewed = async (): Promise<boolean> => {
+      if (metric.test(await namespace.kubectl('get', '--raw', url))) return true;
+      await nudge();
+      return false;
+    };
+    await eventually(`${metadata.name} to use its new certificate`, isRenewed, rolloutLimits);
+  }
+}

@@ -1,0 +1,190 @@
+/** A release of the chart in a namespace of its own, installed as a page says, with an etcd on this machine and callers. */
+import { copyFile, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { eventually, heraldProgram, startEtcd, temporaryFolder } from '@herald/testbed';
+import type { TlsFiles } from '@herald/testbed';
+import { isReady, Namespace, rolloutLimits } from './cluster.ts';
+import type { Cluster, Pod } from './cluster.ts';
+import type { Page } from './page.ts';
+import type { Call } from './pods/caller.ts';
+import { Terms } from './terms.ts';
+import { commandOf, Traffic } from './traffic.ts';
+
+export interface ReleaseOptions {
+  readonly cluster: Cluster;
+  readonly page: Page;
+  readonly serviceImage: string;
+  /** Where the callers are. */
+  readonly machine: string;
+}
+
+/** What callers and electors saw of an event. */
+export interface Outcome {
+  readonly calls: readonly Call[];
+  readonly failed: readonly Call[];
+  /** For each change of leader, how long nobody led. */
+  readonly gapsMs: readonly number[];
+}
+
+interface Workload {
+  readonly kind: 'StatefulSet' | 'DaemonSet' | 'Deployment';
+  readonly metadata: { readonly generation: number };
+  readonly spec: { readonly replicas?: number };
+  readonly status: Readonly<Record<string, number | undefined>>;
+}
+
+/** An event includes these calls after its end. */
+const trailingCalls = 40;
+
+/** The page's commands find `herald`, and Helm finds what differs from the page's example in a second file of values. */
+const preamble = `
+herald() { '${process.execPath}' '${heraldProgram()}' "$@"; }
+helm() { command helm "$@" --values site.json; }
+`;
+
+export class Release implements AsyncDisposable {
+  readonly namespace: Namespace;
+  readonly traffic: Traffic;
+  readonly #terms: Terms;
+  /** In the order in which they were made. */
+  readonly #parts: readonly AsyncDisposable[];
+
+  private constructor(namespace: Namespace, traffic: Traffic, parts: readonly AsyncDisposable[]) {
+    this.namespace = namespace;
+    this.traffic = traffic;
+    this.#terms = new Terms(namespace);
+    this.#parts = [...parts, traffic, this.#terms];
+  }
+
+  static async install(options: ReleaseOptions): Promise<Release> {
+    const { cluster, machine, page } = options;
+    const parts: AsyncDisposable[] = [];
+    const keep = <Part extends AsyncDisposable>(part: Part): Part => {
+      parts.push(part);
+      return part;
+    };
+    let namespace: Namespace | undefined;
+    try {
+      const { path: folder } = keep(await temporaryFolder('herald-kubernetes'));
+      namespace = keep(await Namespace.create(cluster, folder));
+      const tls = await etcdFiles(namespace, cluster.host);
+      const etcd = keep(await startEtcd({ host: cluster.host, tls }));
+      await writeFile(join(folder, 'values.yaml'), page.block('containers:'));
+      await writeFile(join(folder, 'site.json'), await siteValues(options, etcd.endpoint));
+      await symlink(page.deployFolder, join(folder, 'deploy'));
+      for (const words of ['herald certs', 'generic herald-etcd', 'helm install']) {
+        // Not every page waits for a leader before it asks for one.
+        await namespace.shell(preamble + page.block(words).replaceAll(/^kubectl exec .*$/gm, ''));
+      }
+      const traffic = await Traffic.start(namespace, cluster.nodeImage, machine);
+      return new Release(namespace, traffic, parts);
+    } catch (error) {
+      const state = await namespace?.describe();
+      await disposeOf(parts);
+      throw new Error(`the installation failed\n${state ?? ''}`, { cause: error });
+    }
+  }
+
+  /** Runs an operator's commands. */
+  run(script: string): Promise<string> {
+    return this.namespace.shell(preamble + script);
+  }
+
+  /** Runs `herald` in the pod of the first elector. */
+  herald(words: string): Promise<string> {
+    return this.run(`kubectl exec herald-elector-0 --container elector -- herald ${words}`);
+  }
+
+  /** From here on, `deploy` is that of this page's commit. */
+  async checkOut({ deployFolder }: Page): Promise<void> {
+    const link = join(this.namespace.folder, 'deploy');
+    await rm(link);
+    await symlink(deployFolder, link);
+  }
+
+  pods(component: 'elector' | 'node' | 'leader'): Promise<readonly Pod[]> {
+    return this.namespace.list('pods', `--selector=app.kubernetes.io/component=${component}`);
+  }
+
+  /** Makes this elector the leader. */
+  async moveLeader(to: string): Promise<void> {
+    if ((await this.traffic.served()) === to) return;
+    await this.herald(`step-down --election payments --keys /operator --to ${to}`);
+    await this.traffic.served((pod) => pod === to);
+  }
+
+  /** Waits until all pods are of the newest kind and ready, all others are gone, and calls are served. */
+  async settle(): Promise<void> {
+
+    const isSettled = async (): Promise<boolean> => {
+      const kinds = 'statefulsets,daemonsets,deployments,pods';
+      const all = await this.namespace.list<Workload | (Pod & { readonly kind: 'Pod' })>(kinds);
+      return all.every((each) => (each.kind === 'Pod' ? isReady(each) : isRolledOut(each)));
+    };
+    await eventually('all pods to be up to date and ready', isSettled, rolloutLimits);
+    await this.traffic.served();
+    await this.#terms.catchUp(await this.pods('elector'));
+  }
+
+  /** Lets an event happen to a release that has settled, and waits until it has settled again. */
+  async during(event: () => Promise<unknown>): Promise<Outcome> {
+    const [from, epoch] = [this.traffic.position, this.#terms.newestEpoch];
+    await event();
+    await this.settle();
+    const calls = await this.traffic.between(from, this.traffic.position + trailingCalls);
+    const failed = calls.filter(({ outcome }) => outcome !== 200);
+    return { calls, failed, gapsMs: this.#terms.gapsMsAfter(epoch) };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return disposeOf(this.#parts);
+  }
+}
+
+async function disposeOf([first, ...later]: readonly AsyncDisposable[]): Promise<void> {
+  if (first === undefined) return;
+  await using _last = first;
+  await disposeOf(later);
+}
+
+function isRolledOut({ kind, metadata, spec, status }: Workload): boolean {
+  const wanted = kind === 'DaemonSet' ? status['desiredNumberScheduled'] : spec.replicas;
+  const counts =
+    kind === 'DaemonSet'
+      ? ['updatedNumberScheduled', 'numberReady']
+      : ['replicas', 'updatedReplicas', 'readyReplicas'];
+  const isSeen = status['observedGeneration'] === metadata.generation;
+  return isSeen && counts.every((count) => status[count] === wanted);
+}
+
+/** Makes the certificates of an etcd that is none of Herald's business, and puts a client's where the page expects them. */
+async function etcdFiles(
+  namespace: Namespace,
+  host: string,
+): Promise<{ readonly server: TlsFiles; readonly client: TlsFiles }> {
+  const { folder } = namespace;
+  const out = join(folder, 'etcd-keys');
+  await mkdir(out);
+  await namespace.shell(`${preamble}herald certs --cluster etcd --etcd '${host}' --out '${out}'`);
+  const [ca, cert, key] = ['etcd-ca.pem', 'etcd.pem', 'etcd.key'] as const;
+  for (const file of [ca, cert, key]) await copyFile(join(out, 'elector', file), join(folder, file));
+  const own = (file: string): string => join(out, host, file);
+  return {
+    server: { ca: own('ca.pem'), cert: own('cert.pem'), key: own('cert.key') },
+    client: { ca: join(folder, ca), cert: join(folder, cert), key: join(folder, key) },
+  };
+}
+
+/** The page's images and its etcd are examples. */
+async function siteValues(
+  { cluster, serviceImage }: ReleaseOptions,
+  endpoint: string,
+): Promise<string> {
+  const service = { name: 'payments', image: serviceImage, command: await commandOf('service') };
+  return JSON.stringify({
+    image: cluster.image,
+    etcd: { endpoints: [endpoint] },
+    electors: { containers: [service] },
+    leaderService: { image: cluster.haproxyImage },
+  });
+}

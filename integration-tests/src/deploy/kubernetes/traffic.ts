@@ -1,0 +1,87 @@
+/** The callers of a release, in a pod of their own, and what became of each of their calls. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { eventually } from '@herald/testbed';
+import type { Program } from '@herald/testbed';
+import { isReady, rolloutLimits } from './cluster.ts';
+import type { Namespace, Pod } from './cluster.ts';
+import type { Call } from './pods/caller.ts';
+
+const limits = { timeoutMs: rolloutLimits.timeoutMs };
+
+/** The command of a container that runs a program of `pods/`. */
+export async function commandOf(program: 'caller' | 'service'): Promise<readonly string[]> {
+  const source = await readFile(new URL(`pods/${program}.js`, import.meta.url), 'utf8');
+  return ['node', '--input-type=module', '--eval', source];
+}
+
+export class Traffic implements AsyncDisposable {
+  /** By their numbers. A call that has not ended leaves a hole. */
+  readonly #calls: (Call | undefined)[] = [];
+  readonly #log: Program;
+
+  private constructor(namespace: Namespace, pod: string) {
+    this.#log = namespace.follow(pod, 'caller', (line) => {
+      if (!line.startsWith('{')) return;
+      const call = JSON.parse(line) as Call;
+      this.#calls[call.number] = call;
+    });
+  }
+
+  static async start(namespace: Namespace, image: string, machine: string): Promise<Traffic> {
+    const labels = { app: 'caller' };
+    const spec = {
+      nodeSelector: { 'kubernetes.io/hostname': machine },
+      containers: [{ name: 'caller', image, command: await commandOf('caller') }],
+    };
+    // A drain leaves the pod of a DaemonSet where it is.
+    const daemonSet = {
+      apiVersion: 'apps/v1',
+      kind: 'DaemonSet',
+      metadata: { name: 'caller' },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+    };
+    await writeFile(join(namespace.folder, 'caller.json'), JSON.stringify(daemonSet));
+    await namespace.kubectl('create', '--filename=caller.json');
+    const pod = await eventually(
+      "the caller's pod",
+      async () => (await namespace.list<Pod>('pods', '--selector=app=caller')).find(isReady),
+      rolloutLimits,
+    );
+    return new Traffic(namespace, pod.metadata.name);
+  }
+
+  /** The number after the highest of a call that has ended. */
+  get position(): number {
+    if (!this.#log.isRunning) throw new Error(this.#log.describeEnd());
+    return this.#calls.length;
+  }
+
+  /** Waits until a later call than all so far has been served, and resolves with the pod that did it. */
+  async served(by: (pod: string) => boolean = () => true): Promise<string> {
+    const from = this.position;
+    const probe = (): string | undefined =>
+      this.#calls
+        .slice(from, this.position)
+        .findLast((call) => call?.outcome === 200 && by(call.by ?? ''))?.by;
+    return eventually('a call to be served', probe, limits);
+  }
+
+  /** Waits until the calls with these numbers have ended. */
+  between(from: number, to: number): Promise<readonly Call[]> {
+    const probe = (): readonly Call[] | false => {
+      const ended = this.#calls.slice(from, Math.min(to, this.position)).filter((call) => !!call);
+      return ended.length === to - from && ended;
+    };
+    return eventually(`calls ${from} to ${to} to end`, probe, limits);
+  }
+
+  /** Waits until so many more calls have ended. */
+  next(count: number): Promise<readonly Call[]> {
+    return this.between(this.position, this.position + count);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#log.kill();
+  }
+}
