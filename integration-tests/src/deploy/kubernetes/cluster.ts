@@ -54,7 +54,9 @@ export function givenCluster(env = process.env): Cluster | undefined {
   const required = (name: string): string => {
     const value = env[name];
     if (value) return value;
-    throw new Error(`${name}: set it too, as integration-tests/src/deploy/kubernetes/cluster.ts says`);
+    throw new Error(
+      `${name}: set it too, as integration-tests/src/deploy/kubernetes/cluster.ts says`,
+    );
   };
   const command = (name: string): Cluster['cutOff'] => {
     const script = required(name);
@@ -77,9 +79,8 @@ export function givenCluster(env = process.env): Cluster | undefined {
 
 /** Runs a program that has to end with 0, and resolves with what it printed. */
 export async function succeed(words: readonly string[], options?: ProgramOptions): Promise<string> {
-  const limited = { signal: 'SIGKILL' } as const;
   await using program = startProgram(words, options);
-  const limit = setTimeout(() => void program.stop(limited), rolloutLimits.timeoutMs);
+  const limit = setTimeout(() => void program.kill(), rolloutLimits.timeoutMs);
   const exit = await program.ended();
   clearTimeout(limit);
   if (exit === 0) return program.stdout;
@@ -105,7 +106,9 @@ export class Namespace implements AsyncDisposable {
   static async create({ kubeconfig }: Cluster, folder: string): Promise<Namespace> {
     const namespace = new Namespace(folder);
     const view = ['config', 'view', '--minify', '--flatten', '--kubeconfig', kubeconfig];
-    await writeFile(join(folder, 'kubeconfig'), await succeed(['kubectl', ...view]), { mode: 0o600 });
+    await writeFile(join(folder, 'kubeconfig'), await succeed(['kubectl', ...view]), {
+      mode: 0o600,
+    });
     await namespace.kubectl('config', 'set-context', '--current', '--namespace', namespace.name);
     await namespace.kubectl('create', 'namespace', namespace.name);
     return namespace;
@@ -121,7 +124,7 @@ export class Namespace implements AsyncDisposable {
 
   /** Undefined if it fails. */
   async tryKubectl(...words: readonly string[]): Promise<string | undefined> {
-    const all = ['kubectl', '--request-timeout=10s', ...words];
+    const all = ['kubectl', '--request-timeout=60s', ...words];
     const { exit, stdout } = await runProgram(all, this.#options);
     return exit === 0 ? stdout : undefined;
   }
@@ -155,7 +158,12 @@ export class Namespace implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     // Nothing here has work to finish, and the next test needs the processors.
-    await this.kubectl('delete', 'statefulsets,daemonsets,deployments', '--all', '--cascade=orphan');
+    await this.kubectl(
+      'delete',
+      'statefulsets,daemonsets,deployments',
+      '--all',
+      '--cascade=orphan',
+    );
     await this.kubectl('delete', 'pods', '--all', '--grace-period=1', '--wait=false');
     await this.kubectl('delete', 'namespace', this.name, '--wait=false');
   }

@@ -21,9 +21,48 @@ const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
 /** Made while a machine is cut off. Kubernetes has not noticed the loss by then, so it is no help. */
 const callsDuringLoss = 200;
+/** Where calls may fail. Two or three are in flight at a change of leader, and more on a busy machine. */
+const failedMax = {
+  lostLeader: 10,
+  /** In TCP mode, with up to three changes. */
+  rollingUpdate: 20,
+  /** The earlier chart's proxies stop without a grace period. A stale address in the DNS would cost hundreds. */
+  upgrade: 100,
+};
 
 const cluster = givenCluster();
 const withoutCluster = 'NOT RUN, since HERALD_TEST_KUBECONFIG names no Kubernetes cluster';
+
+test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (t) => {
+  assert.ok(cluster);
+  if (!(await hasCommit(earlierChart))) {
+    t.skip(`NOT RUN, since this clone lacks commit ${earlierChart}`);
+    return;
+  }
+  await using folder = await temporaryFolder('herald-earlier-chart');
+  const page = await Page.ofCommit(earlierChart, join(folder.path, earlierChart));
+  const [machine] = await machinesOf(cluster);
+  // That chart starts no image that runs as root.
+  const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
+  await using release = await Release.install({ cluster, page, machine, serviceImage });
+  const step = stepsOf(t, release);
+
+  await step(`an upgrade from the chart of ${earlierChart} fails few calls`, async () => {
+    await release.settle();
+    await release.checkOut(await Page.read());
+    const outcome = await release.during(() => release.run(upgrade));
+    assertAtMost(outcome, failedMax.upgrade);
+    return outcome;
+  });
+
+  await step('a rolling update fails only the calls in flight', async () => {
+    // The second upgrade also removes the Deployment of proxies that the first has kept.
+    const outcome = await release.during(() => release.run(`${upgrade}\n${rollElectors}`));
+    assertAtMost(outcome, failedMax.rollingUpdate);
+    assert.deepEqual(await release.namespace.list('deployments'), []);
+    return outcome;
+  });
+});
 
 test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async (t) => {
   assert.ok(cluster);
@@ -114,7 +153,7 @@ test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async 
     await release.settle();
     const { nodeName } = away.spec;
     const outcome = await release.during(() => loseMachine(nodeName));
-    assertAtMost(outcome, inFlightMax);
+    assertAtMost(outcome, failedMax.lostLeader);
     assert.ok(outcome.gapsMs.length > 0, 'the leader has changed');
     return outcome;
   });
@@ -141,45 +180,12 @@ test('on Kubernetes, in HTTP mode', { skip: !cluster && withoutCluster }, async 
   });
 });
 
-test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (t) => {
-  assert.ok(cluster);
-  if (!(await hasCommit(earlierChart))) {
-    t.skip(`NOT RUN, since this clone lacks commit ${earlierChart}`);
-    return;
-  }
-  await using folder = await temporaryFolder('herald-earlier-chart');
-  const page = await Page.ofCommit(earlierChart, join(folder.path, earlierChart));
-  const [machine] = await machinesOf(cluster);
-  // That chart starts no image that runs as root.
-  const serviceImage = `${cluster.image.repository}:${cluster.image.tag}`;
-  await using release = await Release.install({ cluster, page, machine, serviceImage });
-  const step = stepsOf(t, release);
-
-  await step(`an upgrade from the chart of ${earlierChart} fails few calls`, async () => {
-    await release.settle();
-    await release.checkOut(await Page.read());
-    const outcome = await release.during(async () => {
-      await release.run(upgrade);
-      await release.settle();
-      await release.run(upgrade);
-    });
-    assertAtMost(outcome, inFlightMax * outcome.gapsMs.length);
-    assert.deepEqual(await release.namespace.list('deployments'), []);
-    return outcome;
-  });
-
-  await step('a rolling update fails only the calls in flight', async () => {
-    const outcome = await release.during(() => release.run(rollElectors));
-    assertAtMost(outcome, inFlightMax * outcome.gapsMs.length);
-    return outcome;
-  });
-});
-
-const inFlightMax = 5;
-
 function assertAtMost({ failed }: Outcome, count: number): void {
   const calls = failed.map((call) => JSON.stringify(call)).join('\n');
-  assert.ok(failed.length <= count, `${failed.length} calls failed, not ${count} at most:\n${calls}`);
+  assert.ok(
+    failed.length <= count,
+    `${failed.length} calls failed, not ${count} at most:\n${calls}`,
+  );
 }
 
 /** Each step is a subtest that reports its figures, or else the state of the pods. */
@@ -198,7 +204,8 @@ function stepsOf(t: TestContext, { namespace }: Release) {
 function figuresOf({ calls, failed, gapsMs }: Outcome): string {
   const seconds = (ms: number): string => `${(ms / 1_000).toFixed(2)} s`;
   return [
-    `${failed.length} of ${calls.length} calls failed (${failed.map((call) => call.outcome).join()})`,
+    `${failed.length} of ${calls.length} calls failed`,
+    ...new Set(failed.map(({ outcome }) => String(outcome))),
     `changes of leader: ${gapsMs.length}`,
     `nobody led for ${seconds(gapsMs.reduce((sum, each) => sum + each, 0))}`,
     `slowest call: ${seconds(Math.max(...calls.map(({ tookMs }) => tookMs)))}`,

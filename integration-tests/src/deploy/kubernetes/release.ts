@@ -108,14 +108,19 @@ export class Release implements AsyncDisposable {
 
   /** Makes this elector the leader. */
   async moveLeader(to: string): Promise<void> {
-    if ((await this.traffic.served()) === to) return;
-    await this.herald(`step-down --election payments --keys /operator --to ${to}`);
-    await this.traffic.served((pod) => pod === to);
+    const inPod = ['exec', to, '--container=elector', '--', 'herald'];
+    const stepDown = ['step-down', '--election=payments', '--keys=/operator', `--to=${to}`];
+    const leads = async (): Promise<boolean> => {
+      if ((await this.traffic.served()) === to) return true;
+      // It is refused until that elector is a standby, which takes a moment after its machine was cut off.
+      await this.namespace.tryKubectl(...inPod, ...stepDown);
+      return false;
+    };
+    await eventually(`${to} to lead`, leads, rolloutLimits);
   }
 
   /** Waits until all pods are of the newest kind and ready, all others are gone, and calls are served. */
   async settle(): Promise<void> {
-
     const isSettled = async (): Promise<boolean> => {
       const kinds = 'statefulsets,daemonsets,deployments,pods';
       const all = await this.namespace.list<Workload | (Pod & { readonly kind: 'Pod' })>(kinds);
@@ -167,7 +172,8 @@ async function etcdFiles(
   await mkdir(out);
   await namespace.shell(`${preamble}herald certs --cluster etcd --etcd '${host}' --out '${out}'`);
   const [ca, cert, key] = ['etcd-ca.pem', 'etcd.pem', 'etcd.key'] as const;
-  for (const file of [ca, cert, key]) await copyFile(join(out, 'elector', file), join(folder, file));
+  for (const file of [ca, cert, key])
+    await copyFile(join(out, 'elector', file), join(folder, file));
   const own = (file: string): string => join(out, host, file);
   return {
     server: { ca: own('ca.pem'), cert: own('cert.pem'), key: own('cert.key') },

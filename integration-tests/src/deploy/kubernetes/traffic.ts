@@ -58,12 +58,10 @@ export class Traffic implements AsyncDisposable {
   }
 
   /** Waits until a later call than all so far has been served, and resolves with the pod that did it. */
-  async served(by: (pod: string) => boolean = () => true): Promise<string> {
+  async served(): Promise<string> {
     const from = this.position;
     const probe = (): string | undefined =>
-      this.#calls
-        .slice(from, this.position)
-        .findLast((call) => call?.outcome === 200 && by(call.by ?? ''))?.by;
+      this.#calls.slice(from, this.position).findLast((call) => call?.outcome === 200)?.by;
     return eventually('a call to be served', probe, limits);
   }
 
