@@ -148,8 +148,11 @@ export class Release implements AsyncDisposable {
 
 async function disposeOf([first, ...later]: readonly AsyncDisposable[]): Promise<void> {
   if (first === undefined) return;
-  await using _last = first;
-  await disposeOf(later);
+  try {
+    await disposeOf(later);
+  } finally {
+    await first[Symbol.asyncDispose]();
+  }
 }
 
 function isRolledOut({ kind, metadata, spec, status }: Workload): boolean {
