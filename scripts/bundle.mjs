@@ -21,6 +21,11 @@ const entries = {
 /** Libraries of which only what is used is kept. All others may do something when they are loaded. */
 const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
 
+/** The bundler would only warn, and leave the import to fail at the user's. */
+function failIfUnresolved(level, log, handle) {
+  handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log);
+}
+
 /**
  * @param folder an assembled package; the bundle goes to `program/` in it
  * @param installed the libraries that are installed with the package
@@ -32,6 +37,7 @@ export async function bundleProgram(folder, installed) {
   const bundle = await rolldown({
     input: Object.fromEntries(files),
     platform: 'node',
+    onLog: failIfUnresolved,
     treeshake: {
       moduleSideEffects: (id) => !pure.test(id) && (!id.startsWith(folder) || isEntry(id)),
     },
@@ -89,6 +95,7 @@ export async function bundleLibrary(folder, entries, installed) {
       Object.entries(entries).map(([name, entry]) => [name, join(folder, entry.default)]),
     ),
     platform: 'node',
+    onLog: failIfUnresolved,
     external: (id) => isBuiltin(id) || isInstalled(id),
     plugins: [ownFiles, protoFiles, guardianCode],
   });

@@ -45,7 +45,11 @@ const packages = new Map(
   }),
 );
 
-/** Writes a package as it is published, and returns its folder in `out`. */
+/**
+ * Writes a package as it is published, and returns its folder in `out`.
+ *
+ * @param out a folder of this repository, from which the bundler finds `node_modules`
+ */
 export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
   const folder = resolve(out, basename(manifest.name));

@@ -66,7 +66,7 @@ describe('the package under a scope of its own', () => {
   const name = '@example/leader';
   let cwd;
   before(async () => {
-    const folder = await assemblePackage('packages/cli', join(scratch, 'scope'), name);
+    const folder = await assemblePackage('packages/cli', 'dist/scoped', name);
     cwd = await project('scoped', '--install-links', folder);
   });
 

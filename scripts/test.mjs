@@ -42,8 +42,8 @@ const GROUPS = [
   ['packages/client', 'packages/wire'],
 ];
 
-/** Ends a file that hangs. Each test has its own deadlines, far below. */
-const TIMEOUT_MS = 15 * 60_000;
+/** Ends a file that hangs. Each test has its own deadlines. Slow files install and compile, which a busy machine stretches. */
+const TIMEOUT_MS = { fast: 15 * 60_000, slow: 30 * 60_000 };
 
 const options = {
   all: { type: 'boolean' },
@@ -134,7 +134,8 @@ async function* results() {
   for (const { entries, concurrency } of rounds) {
     if (entries.length === 0) continue;
     const { signal } = interruption;
-    for await (const event of run({ files: entries, concurrency, timeout: TIMEOUT_MS, signal })) {
+    const timeout = isFast ? TIMEOUT_MS.fast : TIMEOUT_MS.slow;
+    for await (const event of run({ files: entries, concurrency, timeout, signal })) {
       if (event.type === 'test:fail') process.exitCode = 1;
       const { name, skip } = event.data;
       if (event.type === 'test:pass' && typeof skip === 'string') skipped.push(`${skip}: ${name}`);

@@ -22,7 +22,7 @@ after(() => etcd[Symbol.asyncDispose]());
 
 function start(options: Partial<ElectorOptions>): Promise<Elector> {
   const place = { etcd: etcd.endpoint, listen: '127.0.0.1:0', handleSignals: false };
-  return createElector({ elections: ['payments'], ...place, ...options });
+  return createElector({ elections: ['payments'], ttlSeconds: 60, ...place, ...options });
 }
 
 async function seriesOf(registry: Registry, name: string): Promise<readonly string[]> {
