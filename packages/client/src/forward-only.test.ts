@@ -113,7 +113,7 @@ async function run(seed: number, withWatch: boolean, script: readonly Step[]): P
     newest = version;
   };
   const calls: Promise<void>[] = [];
-  const call = async (step: Extract<Step, { kind: 'call' }>): Promise<void> => {
+  const call = async ({ kind: _, ...step }: Extract<Step, { kind: 'call' }>): Promise<void> => {
     const startedAtMs = f.clock.nowMs();
     try {
       const leader = await f.client.getLeader(step);

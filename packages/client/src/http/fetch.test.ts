@@ -32,9 +32,9 @@ async function setUp(t: TestContext, handle: Handler, options: Partial<ClientOve
   const tier = createTestTier({ election: 'payments' });
   const client = tier.createClient({ timeoutMs: 60_000, ...options });
   t.after(() => client.close());
-  tier.elect(first);
+  tier.elect({ address: first.address });
   const failOver = (): void => {
-    tier.elect(second);
+    tier.elect({ address: second.address });
   };
   return { client, fetch: client.fetch, tier, first, second, seen, requests, failOver };
 }
@@ -160,7 +160,7 @@ test('P5.5: a POST whose connection is still being made continues, and is not se
   };
   assert.equal(await (await fetch('/', { ...post, dispatcher })).text(), 'order');
   connect?.();
-  tier.elect(first);
+  tier.elect({ address: first.address });
   while (!seen.includes('first GET /later')) await fetch('/later');
   assert.ok(!seen.includes('first POST /'));
 });

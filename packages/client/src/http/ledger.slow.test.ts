@@ -59,7 +59,7 @@ for (const [way, send] of Object.entries(ways)) {
       leader = undefined;
       elections = elections.then(async () => {
         leader = await start();
-        tier.elect(leader);
+        tier.elect({ address: leader.address });
       });
     };
 
