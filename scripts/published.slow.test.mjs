@@ -1,15 +1,11 @@
 /** The two packages as a user gets them: packed, installed from their tarballs, and used as the documents say. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { after, before, describe, it } from 'node:test';
-import { startEtcd } from '@herald/testbed';
+import { before, describe, it } from 'node:test';
 import { compile, documents, execute, isRun, runPage } from './documents.mjs';
+import { project, runsJob, scratch } from './installing.mjs';
 import { assemblePackage } from './pack.mjs';
-
-const scratch = mkdtempSync(join(tmpdir(), 'herald-published-'));
-after(() => rmSync(scratch, { recursive: true, force: true }));
 
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -21,15 +17,6 @@ before(async () => {
   const [program, client] = files.map((name) => resolve('dist-packages', name));
   tarballs = { program, client };
 });
-
-/** A project in an empty folder, with these installed. */
-async function project(name, ...installed) {
-  const cwd = join(scratch, name);
-  mkdirSync(cwd);
-  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ name, type: 'module' }));
-  await execute('npm', ['install', '--prefer-offline', '--no-audit', ...installed], { cwd });
-  return cwd;
-}
 
 describe('a tarball that is installed alone', () => {
   it('has all that the client loads, as ES module and as CommonJS, and depends on gRPC only', async () => {
@@ -83,72 +70,6 @@ describe('the package under a scope of its own', () => {
     const lastWill = homepage ? `${homepage}/operations.html` : 'docs/OPERATIONS.md';
     assert.ok(page.includes(`${lastWill}#last-will`));
     assert.doesNotMatch(page, /\]\(\.|from 'herald/);
-  });
-});
-
-/** `herald run` wins an election, and tells its command so. */
-async function runsJob(program) {
-  const etcd = await startEtcd();
-  const options = ['--insecure', '--listen', '127.0.0.1:0', '--id', 'a', '--no-wait'];
-  const command = ['--', 'sh', '-c', 'echo "epoch $HERALD_EPOCH"'];
-  const words = ['run', '--etcd', etcd.endpoint, '--election', 'nightly', ...options, ...command];
-  try {
-    assert.match((await execute(program, words)).stdout, /^epoch \d+$/m);
-  } finally {
-    await etcd[Symbol.asyncDispose]();
-  }
-}
-
-describe('this repository, as npm installs it from git', () => {
-  let repository;
-  before(async () => {
-    repository = join(scratch, 'herald.git');
-    await execute('git', ['clone', '--quiet', '--bare', '.', repository]);
-  });
-
-  async function hasProgramAndLibraries(cwd) {
-    const imports = ['herald', 'herald/client', 'herald/client/testing'];
-    const code = imports.map((name) => `import '${name}';`).join('');
-    await execute(process.execPath, ['--input-type=module', '-e', code], { cwd });
-    await runsJob(join(cwd, 'node_modules/.bin/herald'));
-  }
-
-  it('is the program and both libraries in a project', async () => {
-    await hasProgramAndLibraries(await project('from-git', `git+file://${repository}`));
-  });
-
-  it('is the same from the folder of a clone that was never built', async () => {
-    const clone = join(scratch, 'clone');
-    await execute('git', ['clone', '--quiet', repository, clone]);
-    await hasProgramAndLibraries(await project('from-folder', `file:${clone}`));
-  });
-
-  it('names the flag that npm 11 needs for a global installation', async () => {
-    const npm = join(await project('npm-11', 'npm@11.19.1'), 'node_modules/npm/bin/npm-cli.js');
-    const options = ['--global', '--prefix', join(scratch, 'global-with-links')];
-    const words = [npm, 'install', ...options, `git+file://${repository}`];
-    await assert.rejects(execute(process.execPath, words), /this npm needs --install-links/);
-  });
-
-  // npm 11 hands `--global` on to the installation in which it builds the package, which would link to the clone.
-  it('is a program of the system with --install-links', async () => {
-    const prefix = join(scratch, 'global-without-links');
-    const options = ['--global', '--install-links', '--prefix', prefix];
-    await execute('npm', ['install', ...options, `git+file://${repository}`]);
-    await runsJob(join(prefix, 'bin/herald'));
-  });
-
-  it('is a program of the system with npm 12', async () => {
-    const node = `node-${process.platform}-${process.arch}`;
-    const home = await project('npm-12', `${node}@24`, 'npm@12');
-    const [bin, npm] = [`${node}/bin`, 'npm/bin/npm-cli.js'].map((path) => {
-      return join(home, 'node_modules', path);
-    });
-    const prefix = join(scratch, 'global-from-git');
-    const options = ['--global', '--allow-git=root', '--prefix', prefix];
-    const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
-    await execute('node', [npm, 'install', ...options, `git+file://${repository}`], { env });
-    await runsJob(join(prefix, 'bin/herald'));
   });
 });
 
