@@ -18,12 +18,14 @@ import {
   formatClusterPath,
   readProposal,
 } from '../campaign/candidate.ts';
+import { processClock } from '../clock.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../candidacy.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
-import { formatTime, hasBegun, Schedule } from '../jobs/index.ts';
+import { findBegunRun, formatTime, Schedule } from '../jobs/index.ts';
+import type { Run } from '../jobs/index.ts';
 import { Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
 import { takeSettings } from '../settings.ts';
@@ -35,6 +37,7 @@ import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 import { LoneGossip } from './lone-gossip.ts';
+import { describeSkip, startOf } from './once-start.ts';
 
 /** Electors of earlier builds dial the leader's elector. By the rules of DNS this name has no address. */
 const nowhere = parseAddress('herald-once.invalid:1');
@@ -71,7 +74,8 @@ export const onceCommand = defineCommand({
   name: 'once',
   description:
     'Runs a command for the latest due time of its schedule, unless another machine has begun that run. For a crontab that is ' +
-    'the same on all machines. Ends with the exit code of the command, or silently with 0 if it runs elsewhere.',
+    'the same on all machines. Ends with the exit code of the command, or with 0 if it runs elsewhere: silently, if that run ' +
+    'began within five minutes of this start.',
   options: onceOptions,
   operands: '<election> -- <command…>',
   examples: ["0 3 * * * herald once nightly --schedule '0 3 * * *' -- ./nightly.sh"],
@@ -79,7 +83,7 @@ export const onceCommand = defineCommand({
   shutdownTimeoutMs: shutdownTimeoutMsOf,
   check: (options) => [...checkJob(options.schedule, options.timezone), ...etcdProblems(options)],
   run: async (context) => {
-    const startedMs = new Date().getTime();
+    const calledMs = processClock.dayMs();
     const { logger, note, operands, options, signal } = context;
     const [name = '', ...command] = operands;
     if (command.length === 0) {
@@ -98,11 +102,24 @@ export const onceCommand = defineCommand({
       standby: undefined,
     });
     passSignalsOn(runner, signal);
+    const startedMs = startOf(schedule, calledMs);
+    const onSkip = (last: Run | undefined): void => {
+      const text = describeSkip(schedule, last, { calledMs, nowMs: processClock.dayMs() });
+      if (text !== undefined) note(`herald once: ${election} was not run: ${text}\n`);
+    };
     try {
       const settings = settingsOf(context, election);
-      const { electorAddress, isBegun } = await lookAtEtcd(settings, election, schedule, startedMs);
+      if (startedMs > calledMs) {
+        logger.info({ due: new Date(startedMs) }, 'waiting for the next run');
+        await processClock.sleep(startedMs - calledMs, signal);
+        signal.throwIfAborted();
+      }
+      const { begun, electorAddress } = await lookAtEtcd(settings, election, schedule, startedMs);
       // Most of these processes need not stand for election.
-      if (isBegun) return exitCodes.ok;
+      if (begun !== undefined) {
+        onSkip(begun);
+        return exitCodes.ok;
+      }
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
       const gossip = new LoneGossip(settings.cluster, settings.id);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
@@ -116,6 +133,7 @@ export const onceCommand = defineCommand({
         includeInLastWill: (group) => runtime.lastWill?.include(group),
       };
       await candidacy.runOnce({
+        onSkip,
         schedule,
         signal,
         startedMs,
@@ -175,8 +193,8 @@ function settingsOf(
 const candidatesAskedMax = 32;
 
 interface FirstLook {
-  /** Whether another machine has begun the run. */
-  readonly isBegun: boolean;
+  /** The run, if another machine has begun it. */
+  readonly begun: Run | undefined;
   /** Of another elector in this election; if there is none, an address that nobody has. */
   readonly electorAddress: Address;
 }
@@ -191,15 +209,15 @@ async function lookAtEtcd(
   using etcd = new Etcd({ endpoints, access, callTimeoutMs, random: Math.random });
   const clusterPath = formatClusterPath(prefix, cluster);
   const path = candidatesPrefix(clusterPath, election);
-  let found: FirstLook = { isBegun: false, electorAddress: nowhere };
+  let found: FirstLook = { begun: undefined, electorAddress: nowhere };
   const look = async (): Promise<void> => {
-    const isBegun = await hasBegun({ clusterPath, election, etcd }, schedule, startedMs);
+    const begun = await findBegunRun({ clusterPath, election, etcd }, schedule, startedMs);
     const read = await etcd.readKeys(markKey(clusterPath), [path]);
     const heads = directlyBelow(path, read.keys).slice(0, candidatesAskedMax);
     const keys = await etcd.readValues(heads, read);
     const others = keys.map(({ leaseId, value }) => readProposal(value, leaseId).leader);
     const other = others.find((each) => each.electorAddress !== undefined);
-    found = { isBegun, electorAddress: other?.electorAddress ?? nowhere };
+    found = { begun, electorAddress: other?.electorAddress ?? nowhere };
   };
   await waitForEtcd(look, { endpoints, logger, random: Math.random, signal, waitMs });
   return found;

@@ -8,6 +8,6 @@ export type { DueRun, JobProgress } from './job.ts';
 export { forgetRuns, readJobInfo } from './job-info.ts';
 export { formatTime, jobKey, readJob } from './record.ts';
 export type { Run } from './record.ts';
-export { hasBegun } from './run-once.ts';
+export { findBegunRun } from './run-once.ts';
 export type { OnceOptions } from './run-once.ts';
 export { Schedule } from './schedule.ts';

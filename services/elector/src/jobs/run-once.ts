@@ -10,16 +10,18 @@ import { EtcdJobStore, readHeldJob } from './etcd-job-store.ts';
 import { Job, futureRunError } from './job.ts';
 import type { DueRun, EndedRun, JobState } from './job.ts';
 import type { JobContext } from './job-context.ts';
-import type { JobRecord } from './record.ts';
+import type { JobRecord, Run } from './record.ts';
 import type { Schedule } from './schedule.ts';
 
 export interface OnceOptions {
   readonly schedule: Schedule;
-  /** When the process was started. */
+  /** When the process was started, or the due time that it has waited for. */
   readonly startedMs: number;
   readonly work: (run: DueRun) => Promise<unknown>;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
   readonly onEnd: (run: EndedRun) => void;
+  /** Called if there is nothing to run here, with the last run of the job. */
+  readonly onSkip: (last: Run | undefined) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
   /** How long to wait for its turn. */
@@ -28,17 +30,17 @@ export interface OnceOptions {
 }
 
 /**
- * Whether another machine has begun the due time of a process that was started then.
+ * The last run, if another machine has begun the due time of a process that was started then.
  *
  * @throws ElectorError; `JOB_REFUSED`
  */
-export async function hasBegun(
+export async function findBegunRun(
   { clusterPath, election, etcd }: Pick<JobContext, 'clusterPath' | 'election' | 'etcd'>,
   schedule: Schedule,
   startedMs: number,
-): Promise<boolean> {
+): Promise<Run | undefined> {
   const { record } = await readHeldJob(etcd, clusterPath, election);
-  return isBegun(election, record, schedule, startedMs);
+  return isBegun(election, record, schedule, startedMs) ? record?.runs.at(-1) : undefined;
 }
 
 function isBegun(
@@ -63,7 +65,7 @@ export async function runOnce(
   state: JobState,
   options: OnceOptions,
 ): Promise<void> {
-  const { onEnd, schedule, signal, startedMs, waitMs, work } = options;
+  const { onEnd, onSkip, schedule, signal, startedMs, waitMs, work } = options;
   const { clock, election, id, logger, random } = context;
   const store = new EtcdJobStore(context);
   /** Leaderships of this process. */
@@ -101,16 +103,21 @@ export async function runOnce(
     while (!signal.aborted) {
       term = await turnOf(context, signal);
       try {
+        let isCaughtUp = false;
         if (term !== undefined) {
           own.add(term.ticket.epoch);
-          const nextMs = await job.catchUp(term);
+          isCaughtUp = (await job.catchUp(term)) !== undefined;
           if (here.isCutOff) throw cutOffError();
-          if (nextMs !== undefined) return;
+          if (isCaughtUp && here.isDone) return;
         }
         const { record } = await store.read();
-        if (isBegun(election, record, schedule, startedMs)) {
-          const last = record?.runs.at(-1);
-          if (!own.has(last?.epoch ?? 0n) || last?.result !== undefined) return;
+        const last = record?.runs.at(-1);
+        if (isCaughtUp || isBegun(election, record, schedule, startedMs)) {
+          const isOpenHere = last !== undefined && own.has(last.epoch) && last.result === undefined;
+          if (!isOpenHere) {
+            if (!here.isDone) onSkip(last);
+            return;
+          }
           if (!here.isDone) throw cutOffError();
         }
         trouble = '';

@@ -7,11 +7,13 @@ import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { etcdctl, eventually, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
-import { jobKey, readJob } from '../jobs/record.ts';
+import { formatJob, jobKey, readJob } from '../jobs/record.ts';
 import type { Run } from '../jobs/record.ts';
 
 const yearly = '0 0 1 1 *';
 const due = `${new Date().getUTCFullYear()}-01-01T00:00:00Z`;
+/** Was due a moment ago, and is not due again within the test. */
+const justDue = (): string => `${new Date().getUTCMinutes()} * * * *`;
 /** Ends when there is a file called so, with what that says. */
 const command = `echo "due $HERALD_DUE"; while ! [ -s "$0" ]; do sleep 0.1; done; exit "$(cat "$0")"`;
 
@@ -70,6 +72,31 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     );
   });
 
+  test('reports a start that no run belongs to, as when cron has another time zone', async () => {
+    const { file, once } = newJob('zone');
+    await writeFile(file, '0');
+    await using first = once('a');
+    assert.equal(await first.ended(), 0);
+    const key = jobKey('herald/zone', parseElectionName('nightly'));
+    const record = readJob((await etcd.keys(key))[0]!.value)!;
+    const runs = record.runs.map((run) => ({ ...run, begunMs: run.begunMs - 3_600_000 }));
+    await etcdctl(etcd.endpoint, 'put', key, formatJob({ ...record, runs }));
+    await using next = once('b');
+    assert.deepEqual([await next.ended(), next.stdout], [0, '']);
+    assert.match(next.stderr, /^herald once: nightly was not run: .* on a\. .*--timezone/);
+  });
+
+  test('reports that it leads and has nothing to run, as after --forget', async () => {
+    const { once } = newJob('forgotten');
+    const key = jobKey('herald/forgotten', parseElectionName('nightly'));
+    const sinceMs = new Date().getTime();
+    const record = { schedule: yearly, timezone: 'UTC', lineage: 0, sinceMs, runs: [] };
+    await etcdctl(etcd.endpoint, 'put', key, formatJob(record));
+    await using a = once('a');
+    assert.deepEqual([await a.ended(), a.stdout], [0, '']);
+    assert.match(a.stderr, /^herald once: nightly was not run: .*--timezone/);
+  });
+
   test('does not wait for etcd if the record of its runs cannot be read', async () => {
     const { once } = newJob('later');
     const key = jobKey('herald/later', parseElectionName('nightly'));
@@ -85,7 +112,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     await begun(first);
     first.signal('SIGKILL');
     await writeFile(file, '0');
-    await using next = once('b', '* * * * *');
+    await using next = once('b', justDue());
     assert.equal(await next.ended(), 0);
     const report = `herald once: the run of nightly due ${due} on a was cut off`;
     assert.equal(next.stderr, report);
@@ -104,7 +131,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     await writeFile(file, '0');
     assert.equal(await first.ended(), 0);
     await resident.logged('leadership started');
-    await using next = once('b', '* * * * *', '--wait', '1s');
+    await using next = once('b', justDue(), '--wait', '1s');
     assert.equal(await next.ended(), 1);
     assert.equal(next.stderr, 'herald once: nightly: no turn within 1 s: resident leads nightly');
     assert.ok(!resident.lines.some(({ msg }) => msg === 'cannot join'));

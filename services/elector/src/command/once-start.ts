@@ -1,0 +1,40 @@
+/**
+ * Relates the moment at which cron starts `herald once` to its schedule. The two can disagree: cron has the time zone of the
+ * machine and its own five fields, and other schedulers start some seconds early.
+ */
+import { formatTime } from '../jobs/index.ts';
+import type { Run, Schedule } from '../jobs/index.ts';
+
+/** Half of the shortest interval, so a start always belongs to the nearer of two due times that are a minute apart. */
+const earlyMsMax = 30_000;
+/** Machines whose crontabs agree start within this time of each other. */
+const sameStartMs = 5 * 60_000;
+
+/** The moment whose latest due time is run: the next due time if the call is a little early, otherwise the call itself. */
+export function startOf(schedule: Schedule, calledMs: number): number {
+  const nextMs = schedule.next(calledMs);
+  return nextMs - calledMs <= earlyMsMax ? nextMs : calledMs;
+}
+
+/** Why a call ran nothing. Undefined if another machine ran the job for this call, which needs no mail. */
+export function describeSkip(
+  schedule: Schedule,
+  last: Run | undefined,
+  { calledMs, nowMs }: { readonly calledMs: number; readonly nowMs: number },
+): string | undefined {
+  // The run can begin much later than the call, if all machines had to wait for etcd.
+  const isNear = (ms: number): boolean => ms >= calledMs - sameStartMs && ms <= nowMs + sameStartMs;
+  if (last !== undefined && isNear(last.begunMs)) return undefined;
+  const { text, timezone } = schedule;
+  const nextMs = schedule.next(nowMs);
+  const next = nextMs === Infinity ? 'is not due again' : `is next due at ${formatTime(nextMs)}`;
+  const ran =
+    last === undefined
+      ? ''
+      : `, and its last run began at ${formatTime(last.begunMs)} on ${last.by}`;
+  const here = new Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return (
+    `'${text}' in ${timezone} ${next}${ran}. Check that --schedule has the five fields of the crontab line, ` +
+    `and that --timezone is the time zone of cron (this machine has ${here})`
+  );
+}
