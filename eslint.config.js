@@ -124,7 +124,17 @@ const noWallClock = {
 
 const useClock = "Take time and timers from the elector's clock (clock.ts).";
 
+const abortSignal = (name) =>
+  `MemberExpression[object.name="AbortSignal"][property.name="${name}"]`;
+
+const useTimeLimit =
+  'Use timeLimit of @herald/program/clock: on Node 20, AbortSignal.timeout may never fire inside AbortSignal.any.';
+
 const habits = [
+  {
+    selector: `Program:has(${abortSignal('any')}) ${abortSignal('timeout')}`,
+    message: useTimeLimit,
+  },
   {
     selector: 'ExportDefaultDeclaration',
     message: 'Named exports only: a thing has one name everywhere.',
@@ -202,6 +212,18 @@ export default defineConfig([
     files: ['**/src/**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts', '**/test-support/**'],
     rules: { 'import-x/no-extraneous-dependencies': ['error', { includeTypes: true }] },
+  },
+  {
+    // A signal is passed on, and another file may combine it. So code that is shipped has no such signal at all.
+    files: ['{packages,services}/*/src/**/*.ts'],
+    ignores: ['**/*.test.ts', '**/{test-support,testing}/**'],
+    rules: {
+      'no-restricted-syntax': [
+        'error',
+        ...habits,
+        { selector: abortSignal('timeout'), message: useTimeLimit },
+      ],
+    },
   },
   {
     files: ['packages/core/src/**/*.ts'],

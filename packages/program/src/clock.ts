@@ -1,9 +1,60 @@
 /**
  * The clock of Herald's processes is CLOCK_MONOTONIC, which all processes of a machine share. `performance.now()`
- * starts at zero in each process, so its readings cannot be compared.
+ * starts at zero in each process, so its readings cannot be compared. Time limits are here too.
  */
 
 /** Milliseconds of this machine's monotonic clock, comparable across its processes. */
 export function monotonicNowMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
+}
+
+/** A time limit. Disposing it clears its timer, and leaves its signal as it is. */
+export interface Timeout extends Disposable {
+  readonly signal: AbortSignal;
+}
+
+/** Calls `then` after the delay. Returns a function that cancels the call. */
+type StartTimer = (delayMs: number, then: () => void) => () => void;
+
+/**
+ * Aborts after the delay, or with `signal`. Use it instead of `AbortSignal.timeout`, which never fires on Node 20 if only
+ * `AbortSignal.any` refers to it when garbage is collected. Here the timer holds what it aborts.
+ */
+export function timeLimit(
+  delayMs: number,
+  signal?: AbortSignal,
+  startTimer: StartTimer = startProcessTimer,
+): Timeout {
+  const late = new AbortController();
+  const dispose = (): void => {
+    cancel();
+    signal?.removeEventListener('abort', follow);
+  };
+  const follow = (): void => {
+    dispose();
+    late.abort(signal?.reason);
+  };
+  const cancel = startTimer(delayMs, () => {
+    dispose();
+    late.abort(new DOMException(`timed out after ${delayMs} ms`, 'TimeoutError'));
+  });
+  if (signal?.aborted === true) follow();
+  else signal?.addEventListener('abort', follow);
+  return { signal: late.signal, [Symbol.dispose]: dispose };
+}
+
+/** `setTimeout` fires at once for a longer delay. */
+const timerMsMax = 2 ** 31 - 1;
+
+/** Like `setTimeout`, for a delay of any length. Returns a function that cancels the call. */
+export function startProcessTimer(delayMs: number, then: () => void): () => void {
+  let timer: NodeJS.Timeout;
+  const arm = (leftMs: number): void => {
+    timer =
+      leftMs > timerMsMax
+        ? setTimeout(arm, timerMsMax, leftMs - timerMsMax)
+        : setTimeout(then, leftMs);
+  };
+  arm(delayMs);
+  return () => clearTimeout(timer);
 }

@@ -2,6 +2,7 @@
  * Ends a process in order. The main function runs until it returns or is asked to stop. Then its resources are
  * closed, newest first. All of this has one deadline, whose error names what did not end.
  */
+import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
 import { monotonicNowMs } from './clock.ts';
 import { describeError, ProcessError } from './process-error.ts';
@@ -24,6 +25,8 @@ export class ProcessScope {
   constructor(options: ProcessScopeOptions) {
     this.#logger = options.logger;
     this.#shutdownTimeoutMs = options.shutdownTimeoutMs;
+    // Each time limit of a command listens to it, and `herald doctor` has one for each address.
+    setMaxListeners(0, this.signal);
   }
 
   /** Aborted when the process has to end. The reason is a `ProcessError` with code `STOPPED`. */

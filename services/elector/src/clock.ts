@@ -4,11 +4,8 @@
  */
 import { systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
-
-/** A time limit. Disposing it clears its timer, and leaves its signal as it is. */
-export interface Timeout extends Disposable {
-  readonly signal: AbortSignal;
-}
+import { startProcessTimer, timeLimit } from '@herald/program/clock';
+import type { Timeout } from '@herald/program/clock';
 
 /** How long this process may be kept from everything else. */
 const sliceMs = 5;
@@ -41,27 +38,9 @@ export abstract class Clock implements LeaseClock {
     });
   }
 
-  /**
-   * Aborts after the delay, or with `signal`. It holds its timer, unlike `AbortSignal.timeout`, which Node 20 collects inside
-   * of `AbortSignal.any`.
-   */
+  /** Aborts after the delay by this clock, or with `signal`. */
   timeout(delayMs: number, signal?: AbortSignal): Timeout {
-    const late = new AbortController();
-    const dispose = (): void => {
-      cancel();
-      signal?.removeEventListener('abort', follow);
-    };
-    const follow = (): void => {
-      dispose();
-      late.abort(signal?.reason);
-    };
-    const cancel = this.after(delayMs, () => {
-      dispose();
-      late.abort(new DOMException(`timed out after ${delayMs} ms`, 'TimeoutError'));
-    });
-    if (signal?.aborted === true) follow();
-    else signal?.addEventListener('abort', follow);
-    return { signal: late.signal, [Symbol.dispose]: dispose };
+    return timeLimit(delayMs, signal, (ms, then) => this.after(ms, then));
   }
 
   /** Does it for each, and lets others have their turn in between. */
@@ -75,9 +54,6 @@ export abstract class Clock implements LeaseClock {
     }
   }
 }
-
-/** `setTimeout` fires at once for a longer delay. */
-const timerMsMax = 2 ** 31 - 1;
 
 class ProcessClock extends Clock {
   nowMs(): number {
@@ -93,15 +69,7 @@ class ProcessClock extends Clock {
       const immediate = setImmediate(then);
       return () => clearImmediate(immediate);
     }
-    let timer: NodeJS.Timeout;
-    const arm = (leftMs: number): void => {
-      timer =
-        leftMs > timerMsMax
-          ? setTimeout(arm, timerMsMax, leftMs - timerMsMax)
-          : setTimeout(then, leftMs);
-    };
-    arm(delayMs);
-    return () => clearTimeout(timer);
+    return startProcessTimer(delayMs, then);
   }
 }
 

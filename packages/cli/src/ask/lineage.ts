@@ -9,6 +9,7 @@ import { assertNever, parseAddress } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { exitCodes, listOf, onOff, ProcessError, wholeNumber } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
+import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
 import { formatFacts, formatSpan, toLine } from '../output.ts';
 import {
@@ -77,7 +78,8 @@ export const raiseLineageCommand = (asking: Asking) =>
     examples: ['herald lineage raise --elector 10.0.0.7:7400 --keys keys/operator --yes'],
     run: async ({ note, options, print, signal: stopped }) => {
       const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
-      const signal = AbortSignal.any([stopped, AbortSignal.timeout(timeoutMs)]);
+      using limit = timeLimit(timeoutMs, stopped);
+      const { signal } = limit;
       const asked = options.elector ?? (await localElector(asking, options));
       const endpoints = [asked, ...options.join];
       const lists = await Promise.all(

@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Transport } from '@herald/client';
 import { parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
+import { timeLimit } from '@herald/program/clock';
 import { electorPorts } from '@herald/program/embedding';
 
 const host = '127.0.0.1';
@@ -17,8 +18,9 @@ const patienceMs = 2_000;
 export async function openElectorPorts(): Promise<readonly string[]> {
   const ifOpen = async (port: number): Promise<string[]> => {
     const socket = connect({ host, port });
+    using limit = timeLimit(patienceMs);
     try {
-      await once(socket, 'connect', { signal: AbortSignal.timeout(patienceMs) });
+      await once(socket, 'connect', { signal: limit.signal });
       return [`${host}:${port}`];
     } catch {
       return [];

@@ -12,6 +12,7 @@ import {
   listOf,
 } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
+import { timeLimit } from '@herald/program/clock';
 import { KeyFiles, WireError } from '@herald/wire';
 import {
   askCommand,
@@ -132,8 +133,10 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
   const inFiles = checkFiles(keyPathsOf(options), Date.now());
   const material = connection?.tls?.material;
   if (material === undefined) return inFiles;
-  const deadline = AbortSignal.any([signal, AbortSignal.timeout(options.timeoutMs)]);
-  const ofPeers = options.join.map((address) => checkPeerCertificate(address, material, deadline));
+  using limit = timeLimit(options.timeoutMs, signal);
+  const ofPeers = options.join.map((address) =>
+    checkPeerCertificate(address, material, limit.signal),
+  );
   return [...inFiles, ...(await Promise.all(ofPeers)).flat()];
 }
 
@@ -191,19 +194,14 @@ async function checkCluster(
 }
 
 async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
-  if (options.etcd.length === 0) {
-    return checkLocalEtcd(
-      localEtcd,
-      AbortSignal.any([signal, AbortSignal.timeout(options.timeoutMs)]),
-    );
-  }
+  using limit = timeLimit(options.timeoutMs, signal);
+  if (options.etcd.length === 0) return await checkLocalEtcd(localEtcd, limit.signal);
   const usesTls = options.etcd.some((url) => url.startsWith('https:'));
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = usesTls ? keyPathsOf(options) : {};
   try {
     using files = new KeyFiles({ etcd: { ca, cert, key } });
     const { etcd: tls } = files;
-    const deadline = AbortSignal.any([signal, AbortSignal.timeout(options.timeoutMs)]);
-    return await checkEtcd(options.etcd, tls, deadline);
+    return await checkEtcd(options.etcd, tls, limit.signal);
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     return [refusedKeys(options, error, 'fix this first: without it etcd cannot be asked')];
@@ -212,7 +210,8 @@ async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
 
 function ports({ connection, options, signal }: Patient): Promise<readonly Finding[]> {
   const isMember = async (address: string): Promise<boolean> => {
-    const call = { signal: AbortSignal.any([signal, AbortSignal.timeout(options.timeoutMs)]) };
+    using limit = timeLimit(options.timeoutMs, signal);
+    const call = { signal: limit.signal };
     const asked = connection?.transport.members(parseAddress(address), call);
     return (await asked?.then(Boolean, () => false)) ?? false;
   };

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { counted, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
-import { monotonicNowMs } from '@herald/program/clock';
+import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import type { Connection } from '../ask/asking.ts';
 import { formatSpan } from '../output.ts';
 import { finding } from './finding.ts';
@@ -34,10 +34,10 @@ const anyElection = parseElectionName('any');
 
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
   const { signal, timeoutMs, transport } = questions;
-  const deadline = AbortSignal.timeout(timeoutMs);
+  using limit = timeLimit(timeoutMs, signal);
   try {
     const startedAtMs = monotonicNowMs();
-    const call = { signal: AbortSignal.any([signal, deadline]) };
+    const call = { signal: limit.signal };
     const { cluster, members } = await transport.members(address, call);
     const tookMs = monotonicNowMs() - startedAtMs;
     const own = members.find(({ self }) => self)?.contact.nodeId ?? 'a member';
@@ -46,7 +46,7 @@ export async function checkMember(address: Address, questions: Questions): Promi
   } catch (error) {
     signal.throwIfAborted();
     const reason = messageOf(error);
-    const found = deadline.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
+    const found = limit.signal.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
     const remedy = remedies.find(([pattern]) => pattern.test(found))?.[1];
     return [finding('member', address, found, remedy ?? 'check the log of that member')];
   }
@@ -106,7 +106,8 @@ async function readClock(
   const readings: ClockReading[] = [];
   while (readings.length < readingsEach) {
     const sentAtMs = monotonicNowMs();
-    const call = { signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) };
+    using limit = timeLimit(timeoutMs, signal);
+    const call = { signal: limit.signal };
     const request = { election: anyElection, minVersion: undefined };
     const { sentAtMs: remoteMs } = await transport.lookup(address, request, call);
     const roundTripMs = monotonicNowMs() - sentAtMs;

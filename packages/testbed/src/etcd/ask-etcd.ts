@@ -5,6 +5,7 @@ import { request as requestHttp } from 'node:http';
 import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
+import { timeLimit } from '../time-limit.ts';
 
 /** One that is well answers within milliseconds, if the machine lets it. */
 const answerTimeoutMs = 20_000;
@@ -123,12 +124,12 @@ export async function ask(
     key: readFileSync(tls.key),
   };
   const send = url.protocol === 'https:' ? requestHttps : requestHttp;
-  const signal = AbortSignal.timeout(timeoutMs);
+  using limit = timeLimit(timeoutMs);
   // A connection that stays open would be counted among those of etcd's clients.
   const request = send(url, {
     method: body === undefined ? 'GET' : 'POST',
     agent: false,
-    signal,
+    signal: limit.signal,
     ...pem,
     ...(headers && { headers }),
   });

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run } from '../program/run.ts';
+import { timeLimit } from '../time-limit.ts';
 
 /** For a package, an archive or an image on a slow line. */
 export const downloadTimeoutMs = 10 * 60_000;
@@ -98,9 +99,9 @@ export function releaseArchive(
 }
 
 async function get(url: string, signal: AbortSignal | undefined): Promise<Buffer> {
-  const signals = [AbortSignal.timeout(downloadTimeoutMs), ...(signal ? [signal] : [])];
+  using limit = timeLimit(downloadTimeoutMs, signal);
   try {
-    const response = await fetch(url, { signal: AbortSignal.any(signals) });
+    const response = await fetch(url, { signal: limit.signal });
     const body = Buffer.from(await response.arrayBuffer());
     if (!response.ok) throw new Error(`status ${response.status}`);
     return body;

@@ -6,6 +6,7 @@ import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
+import { timeLimit } from '../time-limit.ts';
 import { Program } from './program.ts';
 import type { ProgramOptions } from './program.ts';
 
@@ -70,7 +71,8 @@ export class Worker<Offered extends Functions<Offered>> extends Program {
     ...args: Parameters<Offered[Name]>
   ): Promise<Awaited<ReturnType<Offered[Name]>>> {
     const id = ++this.#lastId;
-    const signal = AbortSignal.any([this.#ended.signal, AbortSignal.timeout(patienceMs)]);
+    using limit = timeLimit(patienceMs, this.#ended.signal);
+    const { signal } = limit;
     const replied = once(this.#replies, String(id), { signal }) as Promise<[WorkerResponse]>;
     this.send({ id, name, args } satisfies WorkerRequest);
     const [reply] = await replied.catch((cause: unknown) => {
