@@ -139,7 +139,13 @@ export const onceCommand = defineCommand({
         startedMs,
         waitMs,
         finishTimeoutMs: options.finishTimeoutMs,
-        work: (run) => runner.runDue(elector, run),
+        work: (run) => {
+          // Only this machine warns, so that a due time causes one mail.
+          for (const { option, text } of schedule.warnings()) {
+            note(`herald once: --${option}: ${text}\n`);
+          }
+          return runner.runDue(elector, run);
+        },
         // No other process would report it. Cron mails what a command writes.
         onEnd: ({ by, dueMs, result }) => {
           if (result !== 'cut-off') return;

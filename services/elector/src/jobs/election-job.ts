@@ -68,6 +68,8 @@ export class ElectionJob {
       const text = result === 'cut-off' ? 'run was cut off' : 'run ended';
       logger[level]({ due: new Date(dueMs), attempt, by, result, detail }, text);
     };
+    const schedule = parseSchedule(when, timezone);
+    for (const { option, text } of schedule.warnings()) this.#context.warn(option, text);
     const job = new Job(
       {
         election,
@@ -77,7 +79,7 @@ export class ElectionJob {
         random,
         state: this.#state,
         retry,
-        schedule: parseSchedule(when, timezone),
+        schedule,
         store: new EtcdJobStore(this.#context),
         clock,
         finishMs,

@@ -1,4 +1,4 @@
-import type { NodeId, Random } from '@herald/core';
+import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Term } from '../campaign/term.ts';
@@ -15,4 +15,5 @@ export interface JobContext extends EtcdJobStoreOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly warn: Warn;
 }

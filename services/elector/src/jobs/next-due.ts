@@ -12,8 +12,10 @@ export function nextDueMs(record: JobRecord, known?: DueTimes): number | undefin
   const { runs, schedule, sinceMs, timezone } = record;
   const doneMs = Math.max(sinceMs - 1, runs.at(-1)?.dueMs ?? -Infinity);
   const isKnown = known?.text === schedule && known.timezone === timezone;
+  // Earlier builds took BST, and ran the job by the time of Bangladesh.
+  const zone = timezone.toUpperCase() === 'BST' ? 'Asia/Dhaka' : timezone;
   try {
-    const dueMs = (isKnown ? known : new Schedule(schedule, timezone)).next(doneMs);
+    const dueMs = (isKnown ? known : new Schedule(schedule, zone)).next(doneMs);
     return dueMs === Infinity ? undefined : dueMs;
   } catch {
     return undefined; // of a build that takes other schedules

@@ -1,6 +1,7 @@
 /** Due times that are easily got wrong, and schedules that are refused. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { nextDueMs } from './next-due.ts';
 import { Schedule } from './schedule.ts';
 
 /** What is tried, schedule, time zone, when it is asked, and the next due times; all in 2027, and in UTC. */
@@ -16,6 +17,11 @@ a nickname                                      | @daily        | Europe/Berlin 
 the last day of a month                         | 0 3 L * *     | UTC              | 01-30T12:00 | 01-31T03:00 02-28T03:00
 the 31st                                        | 0 3 31 * *    | UTC              | 01-31T04:00 | 03-31T03:00 05-31T03:00
 the 13th, or a Friday                           | 0 0 13 * 5    | UTC              | 01-01T12:00 | 01-08T00:00 01-13T00:00
+a day that begins with a star, and a Monday     | 0 0 */1 * 1   | UTC              | 01-01T12:00 | 01-04T00:00 01-11T00:00
+the first week, and a weekday with a star       | 0 3 1-7 * */7 | UTC              | 01-01T12:00 | 01-03T03:00 02-07T03:00
+a weekend, which cron never fires               | 0 0 * * sat-sun | UTC            | 01-01T12:00 | 01-02T00:00 01-03T00:00 01-09T00:00
+a range with a step is not skipped in spring    | 30 2-6/4 * * * | Europe/Berlin   | 03-27T12:00 | 03-28T01:00 03-28T04:30
+nor repeated in autumn                          | 30 2-6/4 * * * | Europe/Berlin   | 10-30T12:00 | 10-31T00:30 10-31T05:30
 `;
 
 const at = (text: string): number => Date.parse(`2027-${text}:00Z`);
@@ -43,6 +49,8 @@ test('a schedule that says something else than it seems to is refused', () => {
     ['0 3 * *', undefined, /^must be five fields, as in a crontab: minute hour/],
     ['0 0 3 * * *', undefined, /^must be five fields/],
     ['2027-01-01T03:00:00', undefined, /^must be five fields/],
+    ['0 3:00 * * *', undefined, /^must be five fields.*no field has a colon/],
+    ['0 3 * * *', 'bst', /^its time zone must be a name such as Europe\/London, got BST/],
     ['@reboot', undefined, /^must be five fields.*@reboot is not supported/],
     ['99 3 * * *', undefined, /^must be five fields.*\(Invalid value for minute: 99\)$/],
     ['0 0 31 2 *', undefined, /^must name a day that exists$/],
@@ -52,4 +60,27 @@ test('a schedule that says something else than it seems to is refused', () => {
     assert.throws(() => new Schedule(text, timezone), { message });
   }
   assert.equal(new Schedule(' 0  3 * * *\t').text, '0 3 * * *');
+});
+
+test('a star in a day field is warned of where it changes the days, with both ways to write it', () => {
+  const warningsOf = (text: string): string[] =>
+    new Schedule(text).warnings().map(({ text }) => text);
+  assert.match(
+    warningsOf('0 3 */2 * 1').join(),
+    /Write '0 3 \*\/2 \* \+1' for both, or '0 3 1-31\/2 \* 1' for either$/,
+  );
+  assert.equal(warningsOf('0 3 1 * */1').length, 1);
+  const same = ['0 3 */2 * +1', '0 3 1-31/2 * 1', '0 3 */2 * *', '0 3 */1 * 0-6', '@daily'];
+  assert.deepEqual(same.flatMap(warningsOf), []);
+});
+
+test('an abbreviation of a time zone is warned of', () => {
+  const isWarned = (zone: string): boolean => new Schedule('@daily', zone).warnings().length > 0;
+  const zones = ['EST', 'ist', 'CET', 'UTC', 'GMT', 'Europe/Berlin'];
+  assert.deepEqual(zones.filter(isWarned), ['EST', 'ist', 'CET']);
+});
+
+test('a record that an earlier build wrote with BST keeps its next due time', () => {
+  const record = { schedule: '0 12 * * *', timezone: 'BST', lineage: 0, runs: [] };
+  assert.equal(nextDueMs({ ...record, sinceMs: at('07-01T00:00') }), at('07-01T06:00'));
 });

@@ -1,9 +1,11 @@
 /**
  * When a job is due: five fields, as in a crontab, and a time zone. Pure: the same question has the same answer on every
  * machine, whenever it is asked. The reckoning is croner's, which alone among its like knows of nights in which a clock is
- * changed: a time of day that comes twice is due once, and one that is skipped is due right after the gap.
+ * changed: a time of day that comes twice is due once, and one that is skipped is due right after the gap. Where croner reads
+ * a line differently from Debian's cron, cron's reading counts.
  */
 import { Cron } from 'croner';
+import type { CronOptions } from 'croner';
 
 /** All machines agree on it, and it has no such nights. */
 const defaultTimezone = 'UTC';
@@ -18,6 +20,11 @@ export interface DueTimes {
   next(nowMs: number): number;
 }
 
+export interface ScheduleWarning {
+  readonly option: 'schedule' | 'timezone';
+  readonly text: string;
+}
+
 export class Schedule implements DueTimes {
   readonly text: string;
   readonly timezone: string;
@@ -29,11 +36,13 @@ export class Schedule implements DueTimes {
   constructor(text: string, timezone = defaultTimezone) {
     const fields = text.trim().split(/\s+/);
     const isNickname = fields.length === 1 && /^@[a-z]+$/i.test(text.trim());
-    // The library also takes dates, and reads them as jobs that are due once.
     if (fields.length !== 5 && !isNickname) throw new Error(rule);
+    // The library reads any text with a colon as the date of a job that is due once.
+    if (text.includes(':')) throw new Error(`${rule} for 3:00 (no field has a colon)`);
+    checkTimezone(timezone);
     this.text = fields.join(' ');
     this.timezone = timezone;
-    this.#cron = parse(this.text, timezone);
+    this.#cron = parse(fields, timezone);
     if (this.#cron.nextRun(new Date(0)) === null) throw new Error('must name a day that exists');
   }
 
@@ -50,6 +59,16 @@ export class Schedule implements DueTimes {
     const { latestMs, nextMs } = this.#look(nowMs);
     const { text, timezone } = this;
     return { text, timezone, latest: () => latestMs, next: () => nextMs };
+  }
+
+  /** What its writer may have meant differently. */
+  warnings(): readonly ScheduleWarning[] {
+    const days = describeStarredDays(this.text.split(' '));
+    const zone = describeAbbreviation(this.timezone);
+    return [
+      ...(days === undefined ? [] : [{ option: 'schedule', text: days } as const]),
+      ...(zone === undefined ? [] : [{ option: 'timezone', text: zone } as const]),
+    ];
   }
 
   #look(nowMs: number): { readonly latestMs: number; readonly nextMs: number } {
@@ -70,16 +89,80 @@ export class Schedule implements DueTimes {
 const rule =
   'must be five fields, as in a crontab: minute hour day month weekday, such as 0 3 * * *';
 
-function parse(text: string, timezone: string): Cron {
+/** The name that the table of time zones has for it. */
+function zoneNameOf(timezone: string): string {
   try {
-    new Intl.DateTimeFormat('en', { timeZone: timezone });
+    return new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions().timeZone;
   } catch {
     throw new Error(`its time zone must be a name such as Europe/Berlin, got ${timezone}`);
   }
+}
+
+function checkTimezone(timezone: string): void {
+  if (timezone.toUpperCase() === 'BST') {
+    throw new Error(
+      'its time zone must be a name such as Europe/London, got BST, which would be read as Bangladesh (Asia/Dhaka)',
+    );
+  }
+  if (timezone !== defaultTimezone) zoneNameOf(timezone);
+}
+
+/** EST has no summer time, AST is Alaska, and IST is India also for the Irish. */
+function describeAbbreviation(timezone: string): string | undefined {
+  if (!/^(?!UTC|UCT|GMT)[A-Z]{3}$/i.test(timezone)) return undefined;
+  return (
+    `${timezone} is an abbreviation, and is read as ${zoneNameOf(timezone)}. Abbreviations are ambiguous, and some ` +
+    'have no summer time: write the name of the zone, such as America/New_York'
+  );
+}
+
+/** Cron fires if either day field matches. But if one begins with a star, even with a step after it, both must match. */
+function needsBothDays([, , day = '', , weekday = '']: readonly string[]): boolean {
+  return day.startsWith('*') || weekday.startsWith('*');
+}
+
+/** Two readings of the day fields that agree on so many days in a row are the same. */
+const daysCompared = 62;
+
+/** Herald 0.2 let either field match, unless one was a star alone. */
+function describeStarredDays(fields: readonly string[]): string | undefined {
+  const [minute = '', hour = '', day = '', month = '', weekday = ''] = fields;
+  if (!needsBothDays(fields) || day === '*' || weekday === '*') return undefined;
+  const daysOf = (domAndDow: boolean): string =>
+    read(['0', '0', day, month, weekday], { domAndDow, utcOffset: 0 })
+      .nextRuns(daysCompared, new Date(0))
+      .join();
+  if (daysOf(true) === daysOf(false)) return undefined;
+  const lineOf = (days: string, weekdays: string): string =>
+    `'${minute} ${hour} ${days} ${month} ${weekdays}'`;
+  const either = lineOf(day.replace(/^\*/, '1-31'), weekday.replace(/^\*/, '0-6'));
+  return (
+    `'${fields.join(' ')}' is due only if both day fields match, as in cron, because one begins with a star. Earlier ` +
+    `versions ran it if either matched. Write ${lineOf(day, `+${weekday}`)} for both, or ${either} for either`
+  );
+}
+
+function parse(fields: readonly string[], timezone: string): Cron {
   // Without a table of time zones it takes a tenth of the time.
   const zone = timezone === defaultTimezone ? { utcOffset: 0 } : { timezone };
+  const options = { ...zone, domAndDow: needsBothDays(fields) };
+  const cron = read(fields, options);
+  // For cron, `1-5/2` names fixed times as `1,3,5` does, and a change of the clock neither skips nor repeats them.
+  const listed = fields.map((field, index) => (index < 2 ? listSteps(field) : field));
+  return listed.join() === fields.join() ? cron : read(listed, options);
+}
+
+/** @param field Is valid, so its numbers are small and no step is 0. */
+function listSteps(field: string): string {
+  return field.replaceAll(/(\d+)-(\d+)\/(\d+)/g, (_, from: string, to: string, step: string) => {
+    const length = Math.floor((Number(to) - Number(from)) / Number(step)) + 1;
+    return Array.from({ length }, (_, index) => Number(from) + index * Number(step)).join();
+  });
+}
+
+function read(fields: readonly string[], options: CronOptions): Cron {
   try {
-    return new Cron(text, { ...zone, mode: '5-part', fixedTimeRule: 'no-wildcard' });
+    return new Cron(fields.join(' '), { ...options, mode: '5-part', fixedTimeRule: 'no-wildcard' });
   } catch (error) {
     const reason = error instanceof Error ? error.message.replace(/^CronPattern: /, '') : '';
     throw new Error(`${rule} (${reason})`, { cause: error });

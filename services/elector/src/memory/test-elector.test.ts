@@ -183,3 +183,15 @@ test('an unknown option is named in a warning', (t) => {
   createTestElector({ elections: ['a'], standby: ['b'] } as never);
   assert.match(String(mock.calls[0]?.arguments[0]), /"standby" is unknown.* mean standbys\?/);
 });
+
+test('a schedule that may mean something else is named in a warning', async (t) => {
+  const { mock } = t.mock.method(process, 'emitWarning', () => undefined);
+  const { elector } = createTestElector({ elections: ['a'] });
+  elector.election('a').schedule('0 3 */2 * 1', () => {}, { timezone: 'EST' });
+  const texts = mock.calls.map((call) => String(call.arguments[0]));
+  assert.match(
+    texts.join('\n'),
+    /^schedule: .* both day fields .*\ntimezone: EST is an abbreviation/,
+  );
+  await elector.close();
+});

@@ -97,6 +97,16 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.match(a.stderr, /^herald once: nightly was not run: .*--timezone/);
   });
 
+  test('warns of an abbreviated time zone, on the machine that runs it', async () => {
+    const { file, once } = newJob('abbreviated');
+    await writeFile(file, '0');
+    await using a = once('a', yearly, '--timezone', 'EST');
+    assert.equal(await a.ended(), 0);
+    assert.match(a.stderr, /^herald once: --timezone: EST is an abbreviation/);
+    await using b = once('b', yearly, '--timezone', 'EST');
+    assert.deepEqual([await b.ended(), b.stderr], [0, '']);
+  });
+
   test('does not wait for etcd if the record of its runs cannot be read', async () => {
     const { once } = newJob('later');
     const key = jobKey('herald/later', parseElectionName('nightly'));
