@@ -33,6 +33,7 @@ export function mutate({ rule, name, file, from, to }) {
 const simulation = ['rules', 'leases', 'calls', 'electors-scenario'].map(
   (name) => `simulation/${name}`,
 );
+const orders = ['simulation/orders', 'simulation/electors-scenario'];
 const handOvers = ['simulation/planned-change', 'simulation/electors-scenario'];
 
 export const mutations = [
@@ -185,12 +186,7 @@ export const mutations = [
         'return process.ppid !== pid;',
         'return true;',
       ],
-      [
-        'P1.10',
-        'the lease is given back while the command runs',
-        'await isEnded(will)',
-        'true',
-      ],
+      ['P1.10', 'the lease is given back while the command runs', 'await isEnded(will)', 'true'],
       [
         'P1.10',
         'the command of a stopped process is not killed',
@@ -420,9 +416,37 @@ export const mutations = [
         'last.attempt >= attemptsMax',
         'last.attempt > attemptsMax',
       ],
-      ['P11.4', 'a leader begins its own run again', 'isBegun ? {', 'false ? {'],
+      ['P11.4', 'a leader begins its own run again', 'return isBegun', 'return false'],
       ['P11.1', "a leader begins another leader's claim", 'last.epoch === token.epoch', 'true'],
     ],
+  ),
+  editsOf('jobs/decide-run.ts', orders, [
+    ['P11.5', 'a due time is claimed during a hold', '!isOnHold && dueMs', 'dueMs'],
+    ['P11.5', 'a run is retried during a hold', 'isOnHold || ', ''],
+    ['P11.5', 'due times of a hold are made up for', 'orders.release?.atMs ?? ', ''],
+    ['P11.6', 'a carried out order stays', '{ ...orders, run: undefined }', 'orders'],
+    [
+      'P11.6',
+      'a run is claimed beside a manual run',
+      'manual.result === undefined',
+      'manual.result === undefined && manual.epoch === token.epoch',
+    ],
+    [
+      'P11.6',
+      'a manual run is claimed beside a scheduled run',
+      'last.result === undefined',
+      'last.result === undefined && !orders.run',
+    ],
+  ]),
+  editsOf('jobs/orders.ts', orders, [
+    ['P11.5', 'a hold keeps an ordered run', 'hold: order, run: undefined', 'hold: order'],
+    ['P11.6', 'an order outlasts its lineage', 'lineage, run: undefined,', 'lineage,'],
+    ['P11.6', 'a manual run has the due time of a scheduled one', 'second % 60 === 0', 'false'],
+  ]),
+  editsOf(
+    'jobs/give-order.ts',
+    ['jobs/jobs'],
+    [['P11.6', 'an older elector is not noticed', '  refuseOlder(asked, electors);', '']],
   ),
   editsOf(
     'jobs/etcd-job-store.ts',
@@ -437,7 +461,13 @@ export const mutations = [
       [
         'P11.1',
         'a claim does not require the record that was read',
-        '{ key: this.#key, modRevision: readAt },',
+        '{ key: recordKey, modRevision: held.revision },',
+        '',
+      ],
+      [
+        'P11.5',
+        'a claim does not require the orders that were read',
+        '{ key: orderKey, modRevision: held.ordersRevision },',
         '',
       ],
       [
@@ -521,8 +551,8 @@ export const mutations = [
       'if (!term.open.isLeader()) {',
       'if (false) {',
     ],
-    ['P11.1', 'a claim that only a read has shown is begun', 'held === found &&', 'false &&'],
-    ['P11.1', 'a record that went back is believed', 'if (!isOld || ', 'if (true || '],
+    ['P11.1', 'a claim that only a read has shown is begun', 'if (held === found)', 'if (false)'],
+    ['P11.1', 'a record that went back is believed', 'if (!isOld)', 'if (true)'],
     [
       'P11.2',
       'neither check of the deadline follows the claim',

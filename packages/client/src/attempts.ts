@@ -42,7 +42,8 @@ export interface Attempt {
   readonly endpoint: string;
   readonly what:
     | ('lookup' | 'confirm' | 'members' | 'convergence' | 'work')
-    | ('status' | 'step-down' | 'pause' | 'resume' | 'raise-lineage' | 'job' | 'forget-runs');
+    | ('status' | 'step-down' | 'pause' | 'resume' | 'raise-lineage' | 'job' | 'forget-runs')
+    | ('jobs' | 'order-job');
   /** How long the attempt took, in milliseconds. */
   readonly durationMs: number;
   /** How the attempt ended. */

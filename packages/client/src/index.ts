@@ -36,6 +36,7 @@ export type { ClientErrorCode } from './errors.ts';
 export type { Attempt, AttemptOutcome } from './attempts.ts';
 export type {
   JobOptions,
+  JobOrderOptions,
   Operator,
   RaiseLineageOptions,
   StatusOptions,

@@ -16,6 +16,7 @@ import {
 import type { Address, WholeNumber, OptionCheck } from '@herald/core';
 import type {
   JobInfo,
+  JobList,
   RaiseLineageResponse,
   RecordCheck,
   StatusResponse,
@@ -72,6 +73,11 @@ export interface JobOptions extends CallOptions {
   readonly election: string;
 }
 
+export interface JobOrderOptions extends JobOptions {
+  /** `run` orders one run, `hold` lets no run begin, and `release` ends a hold. */
+  readonly order: 'run' | 'hold' | 'release';
+}
+
 export interface Operator extends AsyncDisposable {
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
@@ -95,6 +101,10 @@ export interface Operator extends AsyncDisposable {
   job(options: JobOptions): Promise<JobInfo>;
   /** Forgets the runs of a job: from now on its due times count. */
   forgetRuns(options: JobOptions): Promise<JobInfo>;
+  /** All jobs of the cluster, each with its last run. */
+  jobs(options?: CallOptions): Promise<JobList>;
+  /** Orders a run of a job, holds it or releases it. Refused while an elector of an earlier build is a candidate. */
+  orderJob(options: JobOrderOptions): Promise<JobInfo>;
 }
 
 const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
@@ -115,6 +125,12 @@ const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
   }),
   job: optionCheck<JobOptions>('job', { ...callNames, election: true }),
   'forget-runs': optionCheck<JobOptions>('forgetRuns', { ...callNames, election: true }),
+  jobs: optionCheck<CallOptions>('jobs', callNames),
+  'order-job': optionCheck<JobOrderOptions>('orderJob', {
+    ...callNames,
+    election: true,
+    order: true,
+  }),
 };
 
 /** `createOperator` without a default transport. */
@@ -132,15 +148,38 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     );
   const askAboutJob = (what: 'getJob' | 'forgetRuns', call: JobOptions): Promise<JobInfo> => {
     const election = parseElection(call.election);
-    return askOnce(question, what === 'getJob' ? 'job' : 'forget-runs', call, (sent) => {
-      const answer = transport[what]?.(elector, { election }, sent);
-      if (answer !== undefined) return answer;
-      throw new HeraldClientError('REJECTED', 'this transport cannot ask about jobs');
-    });
+    return askOnce(
+      question,
+      what === 'getJob' ? 'job' : 'forget-runs',
+      call,
+      (sent) => transport[what]?.(elector, { election }, sent) ?? refuseJobs(),
+    );
   };
   return {
     job: async (call) => askAboutJob('getJob', call),
     forgetRuns: async (call) => askAboutJob('forgetRuns', call),
+    jobs: (call = {}) =>
+      askOnce(
+        question,
+        'jobs',
+        call,
+        (sent) => transport.listJobs?.(elector, sent) ?? refuseJobs(),
+      ),
+    orderJob: async (call) => {
+      const request = { election: parseElection(call.election), order: call.order };
+      if (!['run', 'hold', 'release'].includes(request.order)) {
+        throw new HeraldClientError(
+          'INVALID_ARGUMENT',
+          'order: must be "run", "hold" or "release"',
+        );
+      }
+      return askOnce(
+        question,
+        'order-job',
+        call,
+        (sent) => transport.orderJob?.(elector, request, sent) ?? refuseJobs(),
+      );
+    },
     status: async (call = {}) => {
       const election = ifGiven(call.election, 'election', parseElection);
       return askOnce(question, 'status', call, async (sent) =>
@@ -174,6 +213,10 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     },
     [Symbol.asyncDispose]: () => transport[Symbol.asyncDispose](),
   };
+}
+
+function refuseJobs(): never {
+  throw new HeraldClientError('REJECTED', 'this transport cannot ask about jobs');
 }
 
 async function askOnce<Answer>(

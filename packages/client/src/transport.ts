@@ -10,6 +10,8 @@ import type {
   ConvergenceRequest,
   GetLeaderRequest,
   JobInfo,
+  JobList,
+  JobOrderRequest,
   JobRequest,
   LeaderAnswer,
   MemberList,
@@ -71,4 +73,6 @@ export interface OperatorTransport extends AsyncDisposable {
   /** A transport without them cannot ask about jobs. */
   getJob?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
   forgetRuns?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
+  listJobs?(elector: Address, call: TransportCall): Promise<JobList>;
+  orderJob?(elector: Address, request: JobOrderRequest, call: TransportCall): Promise<JobInfo>;
 }

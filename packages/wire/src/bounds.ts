@@ -14,8 +14,10 @@ export const wireBounds = {
   leaderAnswerBytesMax,
   /** What is found of a history: two texts for people, a name, an id and numbers. */
   raiseAnswerBytesMax: 2 * limits.detailBytesMax + 1024,
-  /** 20 runs × (a text for people, a name and numbers: 0.7 kB), and a schedule. */
-  jobBytesMax: limits.jobRunsMax * (limits.detailBytesMax + 256) + 1024,
+  /** 20 runs × (a text for people, two names and numbers: 0.9 kB), a schedule and two orders. */
+  jobBytesMax: limits.jobRunsMax * (limits.detailBytesMax + 384) + 2048,
+  /** Jobs in one list. At 2.6 kB each, they fit `answerBytesMax`. */
+  jobsMax: 5_000,
   /** Members in one list: the largest fleet that is planned for. */
   membersMax: limits.membersMax,
   /**

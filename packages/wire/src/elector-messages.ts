@@ -1,5 +1,6 @@
 /** What clients, leaders' servers and operators ask an elector, and its answers (`elector.proto`). */
 import { limits } from '@herald/core';
+import { wireBounds } from './bounds.ts';
 import {
   asIs,
   bool,
@@ -53,34 +54,72 @@ const optionalTime = converted<number | undefined, number>(
 export const jobRequest = message({ election: electionName });
 export type JobRequest = ValueOf<typeof jobRequest>;
 
-const jobRun = message({
-  /** When it was due. Times are in milliseconds since 1970. */
-  dueMs: counter,
-  /** 1, and more where a run that was cut off was begun again. */
-  attempt: uint32,
-  /** Who ran it. */
-  electorId: nodeId,
-  /** By the clock of its machine. */
-  begunMs: counter,
-  /** `undefined` while it goes on, and when nobody knows. */
-  endedMs: optionalTime,
-  /** `cut-off`: its elector died, or ceased to lead. */
-  result: choice(['running', 'ok', 'failed', 'cut-off']),
-  /** For people, e.g. why it failed; may be empty. */
-  detail,
+export const jobOrderRequest = message({
+  election: electionName,
+  order: choice(['run', 'hold', 'release']),
 });
+export type JobOrderRequest = ValueOf<typeof jobOrderRequest>;
+
+const jobOrder = message({
+  /** The operator. */
+  by: line(limits.nameBytesMax),
+  /** In milliseconds since 1970. */
+  atMs: counter,
+});
+
+const jobRun = sparse(
+  message({
+    /** When it was due. Times are in milliseconds since 1970. */
+    dueMs: counter,
+    /** 1, and more where a run that was cut off was begun again. */
+    attempt: uint32,
+    /** Who ran it. */
+    electorId: nodeId,
+    /** By the clock of its machine. */
+    begunMs: counter,
+    /** `undefined` while it goes on, and when nobody knows. */
+    endedMs: optionalTime,
+    /** `cut-off`: its elector died, or ceased to lead. */
+    result: choice(['running', 'ok', 'failed', 'cut-off']),
+    /** For people, e.g. why it failed; may be empty. */
+    detail,
+    /** The operator, if it is a manual run. */
+    orderedBy: optional(line(limits.nameBytesMax), ''),
+  }),
+);
 export type JobRun = ValueOf<typeof jobRun>;
 
-export const job = message({
-  /** Five fields, as in a crontab; empty: nobody has run a job in this election. */
-  schedule: line(limits.detailBytesMax),
-  timezone: line(limits.nameBytesMax),
-  /** The first due time that was not begun yet, in milliseconds since 1970; `undefined`: none is known. */
-  nextDueMs: optionalTime,
-  /** The newest last. */
-  runs: listOf(jobRun, limits.jobRunsMax),
-});
+export const job = sparse(
+  message({
+    /** Five fields, as in a crontab; empty: nobody has run a job in this election. */
+    schedule: line(limits.detailBytesMax),
+    timezone: line(limits.nameBytesMax),
+    /** The first due time that was not begun yet, in milliseconds since 1970; `undefined`: none is known, or the job is held. */
+    nextDueMs: optionalTime,
+    /** The newest last. */
+    runs: listOf(jobRun, limits.jobRunsMax),
+    /** Present while the job is held. */
+    hold: optional(jobOrder),
+    /** Present while a manual run is ordered and has not begun. */
+    orderedRun: optional(jobOrder),
+  }),
+);
 export type JobInfo = ValueOf<typeof job>;
+
+const listedJob = message({
+  election: electionName,
+  /** Holds its last run at most. */
+  job,
+  /** Why its record cannot be read, for people; empty when it can. */
+  trouble: detail,
+});
+export type ListedJob = ValueOf<typeof listedJob>;
+
+export const listJobsRequest = message({});
+export type ListJobsRequest = ValueOf<typeof listJobsRequest>;
+
+export const jobList = message({ jobs: listOf(listedJob, wireBounds.jobsMax) });
+export type JobList = ValueOf<typeof jobList>;
 
 const handOver = message({
   /**

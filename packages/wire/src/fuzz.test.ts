@@ -91,6 +91,8 @@ const subjects = [
   ...method(elector.raiseLineage, electors.raiseRequest, electors.raiseResponse),
   ...method(elector.getJob, electors.jobRequest, electors.job),
   ...method(elector.forgetRuns, electors.jobRequest, electors.job),
+  ...method(elector.listJobs, fc.constant({}), electors.jobList),
+  ...method(elector.orderJob, electors.jobOrderRequest, electors.job),
 ];
 
 /** Edits that keep most of a valid message, so that what is wrong lies deep inside. */

@@ -4,7 +4,13 @@ import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@hera
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
 import { ElectionJob } from './jobs/index.ts';
-import type { DueRun, JobProgress, OnceOptions, ScheduleOptions } from './jobs/index.ts';
+import type {
+  DueRun,
+  JobProgress,
+  OnceOptions,
+  OrderWatch,
+  ScheduleOptions,
+} from './jobs/index.ts';
 import { TroubleLog } from './trouble.ts';
 import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
 import { candidateKey, checkProfile } from './campaign/candidate.ts';
@@ -60,6 +66,8 @@ export interface CandidacyOptions extends CampaignOptions {
   /** How long a planned change waits for work in progress. */
   readonly stopTimeoutMs: number;
   readonly warn: Warn;
+  /** @internal */
+  readonly orderWatch?: OrderWatch;
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
 }

@@ -135,6 +135,8 @@ export const pace = {
   dayClockStepMs: 10_000,
   /** How long after a due time other electors look whether the leader has begun it. Costs each of them one read. */
   jobGraceMs: 30_000,
+  /** How often an elector with jobs reads whether an operator has given an order. One read covers all its jobs. */
+  ordersLookMs: 2_000,
   /** How often `herald once` checks whether another machine has begun its run, while it waits for its turn. */
   onceLookMs: 1_000,
   /** How long a candidate waits for the state folder: an elector leads even if its disk hangs. */

@@ -3,7 +3,7 @@
  * no more than this, and `elector.ts` adds the member.
  */
 import type { Address, ElectionName } from '@herald/core';
-import type { JobInfo, RaiseLineageRequest } from '@herald/wire';
+import type { JobInfo, JobOrderRequest, ListedJob, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import { Candidacy, planned } from './candidacy.ts';
 import type { CandidacyOptions, Manner } from './candidacy.ts';
@@ -12,10 +12,11 @@ import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './clock.ts';
 import { defaults } from './config.ts';
+import { ElectorError } from './errors.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { History, raiseLineage } from './history/index.ts';
 import type { RaiseAnswer } from './history/index.ts';
-import { forgetRuns, readJobInfo } from './jobs/index.ts';
+import { forgetRuns, giveOrder, listJobs, OrderWatch, readJobInfo } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './meter.ts';
 import type { ElectorExtras, ElectorSettings } from './settings.ts';
@@ -80,6 +81,19 @@ export class ElectorRuntime implements AsyncDisposable {
   /** When the job of any election of the cluster is due, and its last runs. */
   job(election: ElectionName): Promise<JobInfo> {
     return readJobInfo({ ...this.#options, election });
+  }
+
+  /** See `listJobs`. */
+  jobs(): Promise<readonly ListedJob[]> {
+    return listJobs(this.#options);
+  }
+
+  /** See `giveOrder`. */
+  async orderJob({ election, order }: JobOrderRequest, by: string): Promise<JobInfo> {
+    const { clock, history } = this.#options;
+    // The next lineage would drop an order to run.
+    if (history.refusal !== undefined) throw new ElectorError('JOB_REFUSED', history.refusal);
+    return giveOrder({ ...this.#options, election }, order, { by, atMs: clock.dayMs() });
   }
 
   /** See `forgetRuns`. */
@@ -229,6 +243,7 @@ export async function startRuntime(
     leaseObserver: extras.leaseObserver ?? lastWill,
     logger,
     meter,
+    orderWatch: new OrderWatch({ clock, clusterPath, etcd, logger }),
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
     random,

@@ -1,7 +1,26 @@
-/** How a run of a job ended, for people. */
+/** How a run of a job ended and when the next one is due, for people. */
 import { assertNever } from '@herald/core';
-import type { JobRun } from '@herald/wire';
+import type { JobInfo, JobRun } from '@herald/wire';
+import { formatSpan, formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
+
+/** As long after its time as the alert `HeraldJobOverdue`: a failover takes seconds. */
+const overdueMs = 300_000;
+
+/** A job that is held has no next due time. */
+export function isOverdue({ nextDueMs = Infinity }: JobInfo, nowMs: number): boolean {
+  return nowMs - nextDueMs >= overdueMs;
+}
+
+/** `2027-03-01T03:00:00Z`, the same with `, overdue by 5 days`, `held by alice since …`, `never`. */
+export function formatNext(job: JobInfo, nowMs: number, { tone }: Screen): string {
+  const { hold, nextDueMs } = job;
+  if (hold !== undefined)
+    return `held by ${hold.by} since ${formatTime(hold.atMs - (hold.atMs % 1_000))}`;
+  if (nextDueMs === undefined) return 'never';
+  if (!isOverdue(job, nowMs)) return formatTime(nextDueMs);
+  return tone(`${formatTime(nextDueMs)}, overdue by ${formatSpan(nowMs - nextDueMs)}`, 'bad');
+}
 
 /** `ok`, `failed: exit code 3`, `cut off`, `running`. */
 export function formatResult({ detail, result }: JobRun, { tone }: Screen): string {

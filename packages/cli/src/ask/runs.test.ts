@@ -69,6 +69,92 @@ describe('herald runs', () => {
     assert.deepEqual([unknown.exit, unknown.stdout], [4, 'nobody has run a job in weekly yet']);
   });
 
+  test('lists all jobs, and ends with 5 while one is overdue or failed and not held', async () => {
+    const there = ['--etcd', etcd.endpoint, '--cluster', 'listed'];
+    const json = async (...words: readonly string[]) => {
+      const { exit, stdout } = await ask(...words, ...there, '--json');
+      return {
+        exit,
+        ...(JSON.parse(stdout) as { overdue?: boolean; jobs?: Record<string, unknown>[] }),
+      };
+    };
+    const put = (key: string, value: string) => etcd.ctl('put', `herald/listed/${key}`, value);
+    const { runs, ...job } = JSON.parse(record) as { runs: object[] };
+    await put('.lineage', 'the mark');
+    await put(
+      '.jobs/missed',
+      JSON.stringify({ ...job, runs: runs.slice(0, 1) }).replaceAll('2027', '2020'),
+    );
+    const listed = await ask(...there);
+    assert.equal(listed.exit, 5);
+    assert.match(
+      listed.stdout,
+      /^missed +2020-01-02T03:00:00Z on db-1 +ok +2020-01-03T03:00:00Z, overdue by \d+ days +0 3 /m,
+    );
+    assert.equal((await json('missed')).overdue, true);
+
+    const held = await ask('missed', '--hold', ...there);
+    assert.match(held.stdout, /^missed is due at 0 3 \* \* \* UTC, held by \S+@\S+ since 20/m);
+    assert.match(held.stderr, /"herald once" of version 0.2 or earlier ignores a hold/);
+    const { exit, jobs = [] } = await json();
+    assert.deepEqual([exit, jobs.map(({ overdue }) => overdue)], [0, [false]]);
+
+    await put(
+      '.jobs/failing',
+      JSON.stringify({ ...job, runs: runs.slice(0, 2) }).replaceAll('2027', '2999'),
+    );
+    assert.equal((await json()).exit, 5);
+    await put('.jobs/damaged', '{"herald":2}');
+    const { stdout } = await ask(...there);
+    assert.match(
+      stdout,
+      /^damaged +unreadable\nfailing .* failed: exit code 3 .*\nmissed .*\n.*damaged holds no record/m,
+    );
+  });
+
+  test('an elector takes the orders, and logs who gave them', async () => {
+    await using elector = startHerald([
+      ...[
+        'run',
+        '--id',
+        'a',
+        '--listen',
+        '127.0.0.1:0',
+        '--log-level',
+        'info',
+        '--etcd',
+        etcd.endpoint,
+        '--cluster',
+        'ordered',
+      ],
+      ...['--election', 'yearly', '--schedule', '@yearly', '--', 'sh', '-c', 'exit 3'],
+    ]);
+    const join = ['--join', String((await elector.logged('elector ready'))['address'])];
+    await elector.logged('waiting for the next run');
+    assert.equal((await ask('yearly', '--now', ...join)).exit, 0);
+    const { by, order } = await elector.logged('order for a job taken from an operator');
+    assert.equal(order, 'run');
+    assert.match(String(by), /^127\.0\.0\.1/);
+    await elector.logged('run ended');
+    const listed = await ask(...join);
+    assert.equal(listed.exit, 5);
+    assert.match(listed.stdout, /^yearly .* on a +failed: exit code 3 /m);
+    assert.match(
+      (await ask('yearly', '--hold', ...join)).stdout,
+      /Z, ordered by 127.*\n.* held by 127/,
+    );
+    const refused = await ask('yearly', '--now', ...join);
+    assert.equal(refused.exit, 1);
+    assert.match(refused.stderr, /Release it first: herald runs yearly --release/);
+  });
+
+  test('an order needs one name, and comes alone', async () => {
+    const [nameless, both] = await Promise.all([ask('--hold'), ask('nightly', '--hold', '--now')]);
+    assert.deepEqual([nameless.exit, both.exit], [2, 2]);
+    assert.match(nameless.stderr, /name one election, as in "herald runs nightly --hold"/);
+    assert.match(both.stderr, /--now: cannot be combined with --hold/);
+  });
+
   test('--forget lets due times count from now on', async () => {
     const before = Date.now();
     const { exit, stdout } = await ask('nightly', '--etcd', etcd.endpoint, '--forget', '--json');

@@ -1,16 +1,16 @@
 /**
- * `herald runs`: the last runs of a job. Any elector of the cluster can say; where none runs, as with `herald once`, etcd
- * itself is asked.
+ * `herald runs`: lists jobs, shows the last runs of one, and gives an operator's orders. Any elector of the cluster can answer.
+ * Where none runs, as with `herald once`, etcd itself is asked.
  */
 import { createOperator, HeraldClientError } from '@herald/client';
 import { parseClusterName, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { readOrForgetRuns, etcdOptions, etcdProblems } from '@herald/elector/command';
+import { askEtcdAboutJobs, etcdOptions, etcdProblems } from '@herald/elector/command';
+import type { JobsInEtcd } from '@herald/elector/command';
 import { exitCodes, httpEndpoint, listOf, onOff, parsedBy, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
-import type { JobInfo } from '@herald/wire';
-import { formatSpan, formatTable, formatTime, toLine } from '../output.ts';
-import type { Screen } from '../output.ts';
+import type { JobInfo, ListedJob } from '@herald/wire';
+import { toLine } from '../output.ts';
 import {
   askCommand,
   connect,
@@ -22,12 +22,29 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { formatResult } from './job-result.ts';
+import { isOverdue } from './job-result.ts';
+import { formatJob, formatJobList } from './job-tables.ts';
 import { standingOf } from './members.ts';
 
 const endpointsMax = 16;
 
 const runsOptions = {
+  now: {
+    flag: '--now',
+    schema: onOff(),
+    description:
+      'Run the job once, after a run that is in progress. For a job in a crontab, use "herald once --now"',
+  },
+  hold: {
+    flag: '--hold',
+    schema: onOff(),
+    description: 'Begin no more runs of the job. A run in progress goes on',
+  },
+  release: {
+    flag: '--release',
+    schema: onOff(),
+    description: 'End a hold. Due times that have passed are not made up for',
+  },
   forget: {
     flag: '--forget',
     schema: onOff(),
@@ -58,51 +75,104 @@ const runsOptions = {
 
 type RunsContext = CommandContext<typeof runsOptions>;
 
+/** The flags that change something. */
+const changes = ['now', 'hold', 'release', 'forget'] as const;
+type Change = (typeof changes)[number];
+
 export const runsCommand = (asking: Asking) =>
   askCommand({
     name: 'runs',
     description:
-      'Shows the last 20 runs of a job: when it was due, where it ran, for how long, and how it ended. --forget needs the ' +
-      'certificate of an operator.',
+      'Shows the last 20 runs of a job: when it was due, where it ran, for how long, and how it ended. Without a name it ' +
+      'lists all jobs, and ends with 5 if one is overdue or has failed. Changes need the certificate of an operator.',
     options: runsOptions,
-    operands: '<election>',
+    operands: '[election]',
     examples: [
+      'herald runs --insecure',
       'herald runs nightly --insecure',
-      'herald runs nightly --keys keys/operator --forget',
+      'herald runs nightly --keys keys/operator --now',
     ],
     check: etcdProblems,
     run: async (context) => {
-      const { operands, options, print } = context;
+      const { note, operands, options, print } = context;
       const [name, ...more] = operands;
-      if (name === undefined || more.length > 0) {
+      const [change, other] = changes.filter((each) => options[each]);
+      if (change !== undefined && other !== undefined) {
         throw new ProcessError(
           'BAD_CONFIGURATION',
-          'name one election, as in "herald runs nightly"',
+          `--${change}: cannot be combined with --${other}`,
         );
       }
+      if (more.length > 0 || (name === undefined && change !== undefined)) {
+        const sample = `herald runs nightly${change === undefined ? '' : ` --${change}`}`;
+        throw new ProcessError('BAD_CONFIGURATION', `name one election, as in "${sample}"`);
+      }
+      if (name === undefined) return list(asking, context);
       const election = parseElectionName(name);
-      const job = await jobOf(election, asking, context);
-      if (options.json) print(toLine({ election, ...job }));
+      const job = await ask(asking, context, (jobs) => act(jobs, election, change));
+      const nowMs = new Date().getTime();
+      if (options.json) print(toLine({ election, ...job, overdue: isOverdue(job, nowMs) }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);
-      else print(formatJob(election, job, asking.screen));
-      return job.schedule === '' ? exitCodes.noLeader : exitCodes.ok;
+      else print(formatJob(election, job, nowMs, asking.screen));
+      if (job.schedule === '') return exitCodes.noLeader;
+      if (change === 'hold') note('note: "herald once" of version 0.2 or earlier ignores a hold\n');
+      return exitCodes.ok;
     },
   });
 
-async function jobOf(
-  election: ElectionName,
+async function list(asking: Asking, context: RunsContext): Promise<number> {
+  const { options, print } = context;
+  const listed = await ask(asking, context, (jobs) => jobs.jobs());
+  const nowMs = new Date().getTime();
+  const isWell = !listed.some((each) => isUnwell(each, nowMs));
+  const jobs = listed.map(({ election, job, trouble }) => ({
+    election,
+    ...job,
+    overdue: isOverdue(job, nowMs),
+    trouble,
+  }));
+  print(options.json ? toLine({ isWell, jobs }) : formatJobList(listed, nowMs, asking.screen));
+  return isWell ? exitCodes.ok : exitCodes.unwell;
+}
+
+/** A job that is held may be retired, so its last result does not count. */
+function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
+  const { result } = job.runs.at(-1) ?? {};
+  const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
+  return trouble !== '' || hasFailed || isOverdue(job, nowMs);
+}
+
+async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): Promise<JobInfo> {
+  if (change === undefined) return jobs.job(election);
+  if (change === 'forget') return jobs.forgetRuns(election);
+  if (change !== 'now') return jobs.orderJob({ election, order: change });
+  // An elector that is away has to fail here, because only a question can be repeated elsewhere.
+  await jobs.job(election);
+  return jobs.orderJob({ election, order: 'run' }).catch((error: unknown) => {
+    if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
+    const message = `${describeClientError(error)}; the run may have been ordered, so check "herald runs ${election}" first`;
+    throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause: error });
+  });
+}
+
+type Question<Answer> = (jobs: JobsInEtcd) => Promise<Answer>;
+
+async function ask<Answer>(
   asking: Asking,
   context: RunsContext,
-): Promise<JobInfo> {
-  const { etcd } = context.options;
-  if (etcd.length > 0) return askEtcd(election, context, etcd);
+  question: Question<Answer>,
+): Promise<Answer> {
+  const { options } = context;
+  if (options.etcd.length > 0) return askEtcdAboutJobs(options, question);
   try {
-    return await askElectors(election, asking, context);
+    return await askElectors(asking, context, question);
   } catch (error) {
     // One that answered and said no is not asked again by another way.
     const isAway = error instanceof HeraldClientError && !isRefusal(error);
     if (!isAway || context.signal.aborted) throw error;
-    return askEtcd(election, context, etcdOptions.etcd.default).catch((cause: unknown) => {
+    const etcd = etcdOptions.etcd.default;
+    return askEtcdAboutJobs({ ...options, etcd }, question).catch((cause: unknown) => {
+      if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
       const message = `${describeClientError(error)}; nor is there an etcd: name it with --etcd`;
       throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
     });
@@ -110,26 +180,34 @@ async function jobOf(
 }
 
 /** The first one that answers. */
-async function askElectors(
-  election: ElectionName,
+async function askElectors<Answer>(
   asking: Asking,
   { options, signal }: RunsContext,
-): Promise<JobInfo> {
-  const { forget, timeoutMs } = options;
+  question: Question<Answer>,
+): Promise<Answer> {
+  const call = { signal, timeoutMs: options.timeoutMs };
   const connection = connect(asking, options);
   await using client = await openClient(asking, options, connection);
-  const { members } = await client.listMembers({ signal, timeoutMs });
-  const electors = members.filter(
-    (member) => member.contact.role === 'elector' && standingOf(member) === 'live',
-  );
+  const { members } = await client.listMembers(call);
+  const electors = members
+    .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
+    // The newest build first, because an earlier one shows neither holds nor manual runs.
+    .sort((a, b) =>
+      (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }),
+    );
   let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
   for (const { contact } of electors) {
     // Over the connections of the client, so that it is not disposed of here.
     const operator = createOperator({ elector: contact.address, ...connection });
-    const question = { election, signal, timeoutMs };
     try {
-      return await (forget ? operator.forgetRuns(question) : operator.job(question));
+      return await question({
+        jobs: async () => (await operator.jobs(call)).jobs,
+        job: (election) => operator.job({ election, ...call }),
+        forgetRuns: (election) => operator.forgetRuns({ election, ...call }),
+        orderJob: (request) => operator.orderJob({ ...request, ...call }),
+      });
     } catch (error) {
+      if (error instanceof ProcessError) throw error;
       last = HeraldClientError.from(error);
       if (isRefusal(last)) throw last;
     }
@@ -137,32 +215,7 @@ async function askElectors(
   throw last;
 }
 
-/** An elector of an earlier build knows nothing of jobs, which is no refusal. */
+/** An elector of an earlier build does not know the call, which is no refusal. */
 function isRefusal({ code, message }: HeraldClientError): boolean {
   return code === 'REJECTED' && !message.includes('UNIMPLEMENTED');
-}
-
-function askEtcd(
-  election: ElectionName,
-  context: RunsContext,
-  etcd: readonly string[],
-): Promise<JobInfo> {
-  return readOrForgetRuns({ ...context.options, etcd }, election, context.options);
-}
-
-function formatJob(
-  election: ElectionName,
-  { nextDueMs, runs, schedule, timezone }: JobInfo,
-  screen: Screen,
-): string {
-  const next = nextDueMs === undefined ? 'never' : formatTime(nextDueMs);
-  const rows = runs.map((run) => [
-    `${formatTime(run.dueMs)}${run.attempt > 1 ? `, attempt ${run.attempt}` : ''}`,
-    run.electorId,
-    formatSpan(Math.max(0, run.begunMs - run.dueMs)),
-    run.endedMs === undefined ? '' : formatSpan(Math.max(0, run.endedMs - run.begunMs)),
-    formatResult(run, screen),
-  ]);
-  const table = formatTable(['DUE', 'RAN ON', 'LATE BY', 'TOOK', 'RESULT'], rows, screen);
-  return `${runs.length === 0 ? '' : table}${election} is due at ${schedule} ${timezone}, next: ${next}\n`;
 }

@@ -232,6 +232,9 @@ export function electionState(
 
 /** Whoever has seen the latest run knows best when the next one is due. */
 function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
+  const { job: ofLeader } = statuses.find(({ state }) => state === 'leading') ?? {};
+  // A standby that has not learned of the hold would report the job as overdue.
+  if (ofLeader?.hold !== undefined) return ofLeader;
   return statuses
     .flatMap(({ job }) => job ?? [])
     .reduce<JobInfo | undefined>((latest, job) => {

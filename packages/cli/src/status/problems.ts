@@ -3,6 +3,7 @@
  * cluster said of itself.
  */
 import { counted } from '@herald/core';
+import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { formatSpan, listNames } from '../output.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
@@ -175,14 +176,11 @@ function historyLost(state: ClusterState): readonly Problem[] {
   ];
 }
 
-/** As long after its time as the alert `HeraldJobOverdue`: a failover takes seconds. */
-const overdueMs = 300_000;
-
 function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Problem[] {
   return elections.flatMap(({ election, job }) => {
-    const dueMs = job?.nextDueMs ?? Infinity;
-    if (nowMs - dueMs < overdueMs) return [];
-    const last = job?.runs.at(-1);
+    if (job === undefined || !isOverdue(job, nowMs)) return [];
+    const { nextDueMs: dueMs = nowMs } = job;
+    const last = job.runs.at(-1);
     const isRunning = last?.result === 'running';
     return {
       problem: `the job of ${election} was due ${formatSpan(nowMs - dueMs)} ago, and has not begun`,

@@ -12,7 +12,7 @@ import {
   timeout,
 } from '../ask/asking.ts';
 import type { Asking } from '../ask/asking.ts';
-import { formatResult } from '../ask/job-result.ts';
+import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
 import { formatSpan, formatTable, formatTime, listNames, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
@@ -51,7 +51,18 @@ export const statusCommand = (asking: Asking) =>
 
 export function statusLine(state: ClusterState): string {
   const problems = problemsOf(state);
-  return toLine({ isWell: problems.length === 0, ...state, problems, notes: notesOf(state) });
+  const nowMs = new Date().getTime();
+  const elections = state.elections.map(({ job, ...each }) => ({
+    ...each,
+    job: job && { ...job, overdue: isOverdue(job, nowMs) },
+  }));
+  return toLine({
+    isWell: problems.length === 0,
+    ...state,
+    elections,
+    problems,
+    notes: notesOf(state),
+  });
 }
 
 /** @param verdict Whether what is wrong stands at the end, where a prompt follows, or first. */
@@ -96,7 +107,7 @@ function formatJobs(elections: readonly ElectionState[], screen: Screen): string
     if (job === undefined) return [];
     const last = job.runs.at(-1);
     const ran = last && `${formatTime(last.dueMs)} on ${last.electorId}`;
-    const next = job.nextDueMs === undefined ? 'never' : formatTime(job.nextDueMs);
+    const next = formatNext(job, new Date().getTime(), screen);
     return [[election, ran ?? 'none', last === undefined ? '' : formatResult(last, screen), next]];
   });
   return rows.length === 0 ? '' : formatTable(['JOB', 'LAST RUN', 'RESULT', 'NEXT'], rows, screen);

@@ -63,6 +63,10 @@ export function createGrpcTransportOver(security: Credentials): Transport & Oper
       askOnce(electors, elector, call, (stub, done) => stub.getJob(request, done)),
     forgetRuns: (elector, request, call) =>
       askOnce(electors, elector, call, (stub, done) => stub.forgetRuns(request, done)),
+    listJobs: (elector, call) =>
+      askOnce(electors, elector, call, (stub, done) => stub.listJobs({}, done)),
+    orderJob: (elector, request, call) =>
+      askOnce(electors, elector, call, (stub, done) => stub.orderJob(request, done)),
     [Symbol.asyncDispose]: () => {
       nodes.close();
       electors.close();

@@ -34,7 +34,10 @@ export const statusRequest = plain({
 export const jobRequest = plain({ election: electionName });
 
 const time = fc.integer({ min: 1, max: 2 ** 48 });
+const operator = fc.constantFrom('alice', '10.0.0.7:4711', 'root@db-1');
+const jobOrder = plain({ by: operator, atMs: time });
 const jobRun = plain({
+  orderedBy: optional(operator),
   dueMs: time,
   attempt: uint32,
   electorId: nodeId,
@@ -49,6 +52,20 @@ export const job = plain({
   timezone: printable(limits.nameBytesMax),
   nextDueMs: optional(time),
   runs: fc.array(jobRun, { maxLength: 3 }),
+  hold: optional(jobOrder),
+  orderedRun: optional(jobOrder),
+});
+
+export const jobList = plain({
+  jobs: fc.array(
+    plain({ election: electionName, job, trouble: printable(limits.detailBytesMax) }),
+    { maxLength: 2 },
+  ),
+});
+
+export const jobOrderRequest = plain({
+  election: electionName,
+  order: fc.constantFrom('run', 'hold', 'release'),
 });
 
 const electionStatus = plain({

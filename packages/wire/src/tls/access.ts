@@ -22,6 +22,8 @@ const rolesByPath = new Map<string, readonly PeerRole[]>([
   [electorService.setPaused.path, operators],
   [electorService.getJob.path, peerRoles],
   [electorService.forgetRuns.path, operators],
+  [electorService.listJobs.path, peerRoles],
+  [electorService.orderJob.path, operators],
 ]);
 
 /** Health and reflection: balancers and tools ask them, and they tell no secret. */

@@ -30,8 +30,20 @@ test('the value is JSON that people can read', () => {
   assert.equal(
     formatProposal(profile),
     '{"herald":1,"id":"a","address":"10.0.0.1:9000","electorAddress":"10.0.0.1:7400",' +
-      '"metadata":{"zone":"x"},"ttlSeconds":3,"priority":7}',
+      '"metadata":{"zone":"x"},"ttlSeconds":3,"priority":7,"takesOrders":true}',
   );
+});
+
+test('a profile that only just fits is still read as ours', () => {
+  const metadata = { a: 'x'.repeat(1_000), b: 'x'.repeat(1_000), c: 'x'.repeat(1_000), d: '' };
+  const left = 3_584 - formatProposal({ ...profile, metadata }).length;
+  const read = (length: number) =>
+    readProposal(
+      formatProposal({ ...profile, metadata: { ...metadata, d: 'x'.repeat(length) } }),
+      1n,
+    );
+  assert.equal(read(left).takesOrders, true);
+  assert.deepEqual([read(left + 1).kind, read(left + 1).takesOrders], ['herald', false]);
 });
 
 test('where a candidate is no member, nobody looks for its elector', () => {

@@ -69,6 +69,8 @@ export interface Proposal {
   /** How long its lease lives without a renewal; undefined if the candidate is not Herald's. */
   readonly ttlSeconds: number | undefined;
   readonly priority: number;
+  /** Whether its build obeys an operator's orders for a job (`jobs/orders.ts`). */
+  readonly takesOrders: boolean;
 }
 
 /** Raised when a field changes its meaning; fields may be added without. */
@@ -76,7 +78,7 @@ const valueFormat = 1;
 
 export function formatProposal(profile: Profile): string {
   const { id, address, electorAddress, isMember, metadata, ttlSeconds, priority } = profile;
-  return JSON.stringify({
+  const fields = {
     herald: valueFormat,
     id,
     address,
@@ -85,7 +87,11 @@ export function formatProposal(profile: Profile): string {
     metadata,
     ttlSeconds,
     priority,
-  });
+  };
+  const value = JSON.stringify({ ...fields, takesOrders: true });
+  // A profile that only just fits stays valid, and counts as that of an earlier build.
+  const fits = Buffer.byteLength(value) <= electorLimits.candidateValueBytesMax;
+  return fits ? value : JSON.stringify(fields);
 }
 
 /**
@@ -137,6 +143,7 @@ function readOurs(value: string): Proposal | undefined {
       leader,
       ttlSeconds,
       priority: wholeNumberIn(priority, 0, electorLimits.priorityMax),
+      takesOrders: fields['takesOrders'] === true,
     };
   } catch {
     // Whatever is wrong with it, it is a candidate all the same, and not one of ours.
@@ -172,5 +179,6 @@ function readForeign(value: string, leaseId: bigint): Proposal {
     },
     ttlSeconds: undefined,
     priority: defaults.priority,
+    takesOrders: false,
   };
 }

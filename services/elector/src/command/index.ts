@@ -1,7 +1,8 @@
 /** The commands of this package, their limits, and how they check the service beside them. */
 export { electorLimits } from '../config.ts';
 export { electorCommand } from './elector-command.ts';
-export { readOrForgetRuns } from './job-from-etcd.ts';
+export { askEtcdAboutJobs } from './job-from-etcd.ts';
+export type { JobsInEtcd } from './job-from-etcd.ts';
 export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';

@@ -1,22 +1,30 @@
-/** Asks etcd itself about a job: for `herald runs`, where no elector runs. */
+/** Asks etcd itself about jobs: for `herald runs`, where no elector runs. */
 import type { ClusterName, ElectionName } from '@herald/core';
 import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError } from '@herald/program';
-import type { JobInfo } from '@herald/wire';
+import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import { formatClusterPath } from '../campaign/candidate.ts';
 import { processClock } from '../clock.ts';
 import { defaults } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { forgetRuns, readJobInfo } from '../jobs/index.ts';
+import { forgetRuns, giveOrder, listJobs, readJobInfo } from '../jobs/index.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
+import { operatorName } from './operator-name.ts';
 
-export async function readOrForgetRuns(
+/** What `herald runs` can ask. */
+export interface JobsInEtcd {
+  jobs(): Promise<readonly ListedJob[]>;
+  job(election: ElectionName): Promise<JobInfo>;
+  forgetRuns(election: ElectionName): Promise<JobInfo>;
+  orderJob(request: JobOrderRequest): Promise<JobInfo>;
+}
+
+export async function askEtcdAboutJobs<Answer>(
   options: EtcdCommandOptions & { readonly cluster: ClusterName | undefined },
-  election: ElectionName,
-  { forget }: { readonly forget: boolean },
-): Promise<JobInfo> {
+  ask: (etcd: JobsInEtcd) => Promise<Answer>,
+): Promise<Answer> {
   using keys = openEtcdKeys(options);
   const { cluster } = identityOf({ ...options, id: undefined }, keys.tls?.identity, 0);
   const { etcdCallTimeoutMs: callTimeoutMs } = defaults;
@@ -27,9 +35,16 @@ export async function readOrForgetRuns(
     callTimeoutMs,
     random: Math.random,
   });
-  const asked = { clusterPath: formatClusterPath(options.prefix, cluster), election, etcd };
+  const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
+  const by = operatorName(keys.tls?.identity?.name);
   try {
-    return await (forget ? forgetRuns(asked, processClock.dayMs()) : readJobInfo(asked));
+    return await ask({
+      jobs: () => listJobs(asked),
+      job: (election) => readJobInfo({ ...asked, election }),
+      forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
+      orderJob: ({ election, order }) =>
+        giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),
+    });
   } catch (error) {
     if (!isElectorError(error)) throw error;
     const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_TIMEOUT');

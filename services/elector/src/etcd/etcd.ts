@@ -284,6 +284,13 @@ export class Etcd implements Disposable {
     return responses[0]?.response_range.kvs.map(toKey)[0];
   }
 
+  /** The same for several keys, at one revision. At most 100. */
+  async getAll(keys: readonly string[]): Promise<readonly (EtcdKey | undefined)[]> {
+    const reads = keys.map((key) => ({ request_range: { key: toBytes(key) } }));
+    const { responses } = await this.#transact(`reading ${keys[0] ?? ''}`, [], reads);
+    return responses.map((each) => each.response_range.kvs.map(toKey)[0]);
+  }
+
   /**
    * Puts a key for good, if all conditions hold.
    *

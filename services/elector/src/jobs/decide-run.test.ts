@@ -53,7 +53,11 @@ describe('what a leader does about its job', () => {
 
   test('what this leadership has claimed begins once, whether the answer arrived or not', () => {
     const own = run(day + three, { by: a, epoch: 20n });
-    assert.deepEqual(decideRun(record(own), me, 2 * day), { do: 'begin', run: own });
+    assert.deepEqual(decideRun(record(own), me, 2 * day), {
+      do: 'begin',
+      run: own,
+      claim: { record: record(own) },
+    });
     const begun = { ...me, begun: own };
     assert.deepEqual(decideRun(record(own), begun, 2 * day), { do: 'wait', untilMs: Infinity });
   });

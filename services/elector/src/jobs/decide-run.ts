@@ -7,15 +7,21 @@
  * | this process knows how it ended             |                                | write that down                 |
  * | was claimed by a leadership that is over    |                                | it was cut off: write that down |
  * |                                             | with `retry`, up to 3 attempts | claim it again                  |
- * | ended; or there is none                     | a later due time has come      | claim the latest one            |
+ * | ended; or there is none                     | an operator has ordered a run  | claim that                      |
+ * |                                             | a later due time has come      | claim the latest one            |
  * |                                             | none has                       | wait for the next one           |
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
+ *
+ * Nothing is claimed while the job is held, and no due time from before its release. A manual run is never claimed again.
  *
  * What counts is the due time of the last run, and not when it ended: what became due during a run would be lost. Due times
  * of different schedules can be compared, so that a change of schedule doubles nothing either.
  */
 import { limits } from '@herald/core';
 import type { FencingToken, NodeId } from '@herald/core';
+import type { JobChange } from './job-store.ts';
+import { noOrders, ordersIn } from './orders.ts';
+import type { Order, Orders } from './orders.ts';
 import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
@@ -33,6 +39,8 @@ export interface JobLeader {
   readonly id: NodeId;
   readonly token: FencingToken;
   readonly schedule: DueTimes;
+  /** What it runs: due times and ordered runs, only due times, or only the run of its own order. Default: `all`. */
+  readonly duty?: 'all' | 'schedule' | Order | undefined;
   /** Whether it begins again what was cut off. */
   readonly retry: boolean;
   /** Where there is no record of this schedule, due times before this are not made up for. */
@@ -44,47 +52,80 @@ export interface JobLeader {
 }
 
 export type RunStep =
-  | { readonly do: 'write'; readonly record: JobRecord }
+  | ({ readonly do: 'write' } & JobChange)
   /** Write this, which holds a new run. */
-  | { readonly do: 'claim'; readonly record: JobRecord }
-  | { readonly do: 'begin'; readonly run: Run }
+  | ({ readonly do: 'claim' } & JobChange)
+  | { readonly do: 'begin'; readonly run: Run; readonly claim: JobChange }
   | { readonly do: 'wait'; readonly untilMs: number }
   | { readonly do: 'refuse'; readonly last: Run };
 
 /** @param found What etcd holds; undefined: nothing. */
-export function decideRun(found: JobRecord | undefined, self: JobLeader, nowMs: number): RunStep {
-  const { schedule, token } = self;
+export function decideRun(
+  found: JobRecord | undefined,
+  self: JobLeader,
+  nowMs: number,
+  given: Orders = noOrders,
+): RunStep {
+  const { duty = 'all', retry, schedule, token } = self;
   // etcd was restored since: what ran after the backup is in no record.
   const held = found === undefined || found.lineage < token.lineage ? undefined : found;
-  const last = held?.runs.at(-1);
-  if (held !== undefined && last !== undefined && last.result === undefined) {
-    return closeOrBegin(held, last, self, nowMs);
+  const orders = ordersIn(token.lineage, given);
+  const isOnHold = orders.hold !== undefined;
+  const [last, manual] = [held?.runs.at(-1), orders.runs.at(-1)];
+  if (manual !== undefined && manual.result === undefined) {
+    const change = (end: EndFields): JobChange => ({ orders: withEnd(orders, end) });
+    return endOrBegin(manual, self, change) ?? { do: 'write', ...change({ result: 'cut-off' }) };
   }
-  const record = recordFor(held, self);
+  if (held !== undefined && last !== undefined && last.result === undefined) {
+    const step = endOrBegin(last, self, (end) => ({ record: withEnd(held, end) }));
+    if (step !== undefined) return step;
+    const record = withEnd(held, { result: 'cut-off' });
+    if (isOnHold || !retry || last.attempt >= attemptsMax) return { do: 'write', record };
+    const { dueMs, attempt } = last;
+    return { do: 'claim', record: withRun(record, self, { dueMs, attempt: attempt + 1 }, nowMs) };
+  }
+  const order = duty === 'all' ? orders.run : duty === 'schedule' ? undefined : duty;
+  if (order !== undefined && order.atMs > (manual?.dueMs ?? -Infinity) && !isOnHold) {
+    // Only a job with a record is listed.
+    if (held === undefined) return { do: 'write', record: recordFor(held, self) };
+    const run = { dueMs: order.atMs, attempt: 1, orderedBy: order.by };
+    return { do: 'claim', orders: withRun({ ...orders, run: undefined }, self, run, nowMs) };
+  }
   const [dueMs, nextMs] = [schedule.latest(nowMs), schedule.next(nowMs)];
+  if (typeof duty === 'object') return { do: 'wait', untilMs: nextMs };
+  const record = recordFor(held, self);
   if (last !== undefined && last.dueMs > nextMs) return { do: 'refuse', last };
-  if (dueMs >= record.sinceMs && dueMs > (last?.dueMs ?? -Infinity)) {
+  const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
+  if (isFree && dueMs >= record.sinceMs && dueMs > (last?.dueMs ?? -Infinity)) {
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: 1 }, nowMs) };
   }
   return record === held ? { do: 'wait', untilMs: nextMs } : { do: 'write', record };
 }
 
-/** The last run goes on, or its end was not recorded. */
-function closeOrBegin(held: JobRecord, last: Run, self: JobLeader, nowMs: number): RunStep {
-  const { begun, end, retry, token } = self;
-  if (begun !== undefined && isSameRun(begun, last) && end !== undefined) {
+type EndFields = Pick<Run, 'detail' | 'endedMs' | 'result'>;
+
+/**
+ * For a run that goes on, or whose end was not recorded.
+ *
+ * @returns undefined if it was cut off
+ */
+function endOrBegin(
+  last: Run,
+  { begun, end, token }: JobLeader,
+  change: (end: EndFields) => JobChange,
+): RunStep | undefined {
+  const isBegun = begun !== undefined && isSameRun(begun, last);
+  if (isBegun && end !== undefined) {
     const { atMs: endedMs, detail, result } = end;
-    return { do: 'write', record: withEnd(held, { detail, endedMs, result }) };
+    return { do: 'write', ...change({ detail, endedMs, result }) };
   }
   if (last.epoch === token.epoch) {
     // One that was cut off while its leadership still held is left to the next leader, which may begin it again.
-    const isBegun = begun !== undefined && isSameRun(begun, last);
-    return isBegun ? { do: 'wait', untilMs: Infinity } : { do: 'begin', run: last };
+    return isBegun
+      ? { do: 'wait', untilMs: Infinity }
+      : { do: 'begin', run: last, claim: change({}) };
   }
-  const record = withEnd(held, { result: 'cut-off' });
-  if (!retry || last.attempt >= attemptsMax) return { do: 'write', record };
-  const { dueMs, attempt } = last;
-  return { do: 'claim', record: withRun(record, self, { dueMs, attempt: attempt + 1 }, nowMs) };
+  return undefined;
 }
 
 /** The same record where it is of this schedule; else a new one that goes on from it. */
@@ -103,19 +144,19 @@ function recordFor(
   };
 }
 
-function withRun(
-  record: JobRecord,
+function withRun<Kept extends JobRecord | Orders>(
+  record: Kept,
   { id: by, token: { epoch } }: JobLeader,
-  due: Pick<Run, 'dueMs' | 'attempt'>,
+  due: Pick<Run, 'dueMs' | 'attempt' | 'orderedBy'>,
   begunMs: number,
-): JobRecord {
+): Kept {
   return {
     ...record,
     runs: [...record.runs, { ...due, by, epoch, begunMs }].slice(-limits.jobRunsMax),
   };
 }
 
-function withEnd(record: JobRecord, end: Pick<Run, 'detail' | 'endedMs' | 'result'>): JobRecord {
+function withEnd<Kept extends JobRecord | Orders>(record: Kept, end: EndFields): Kept {
   const { runs } = record;
   return { ...record, runs: runs.map((run) => (run === runs.at(-1) ? { ...run, ...end } : run)) };
 }

@@ -96,6 +96,7 @@ export class ElectionJob {
       if (this.#job === job) this.#job = undefined;
     };
     void job.watch(over.signal);
+    this.#context.orderWatch?.follow(election, (revision) => job.noteOrders(revision), over.signal);
     void this.#schedules.take(keepLeading);
   }
 

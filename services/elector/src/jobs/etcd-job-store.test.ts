@@ -48,11 +48,11 @@ describe('the record of a job', { concurrency: true }, () => {
   test('P11: of two leaders that claim at the same revision, one has it', async () => {
     const { a, b } = await twoLeaders('both');
     for (let count = 0; count < 20; count++) {
-      const [{ revision }, { revision: same }] = [await a.store.read(), await b.store.read()];
-      assert.equal(revision, same);
+      const [held, same] = [await a.store.read(), await b.store.read()];
+      assert.deepEqual(held, same);
       const claims = await Promise.allSettled([
-        a.store.write(record, revision, a.token),
-        b.store.write(record, revision, b.token),
+        a.store.write({ record }, held, a.token),
+        b.store.write({ record }, held, b.token),
       ]);
       assert.deepEqual(claims.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
       const refused = claims.find((claim) => claim.status === 'rejected');
@@ -62,20 +62,30 @@ describe('the record of a job', { concurrency: true }, () => {
 
   test('P11: a leader whose key is gone claims nothing, and none does in another history of etcd', async () => {
     const { a, b, history } = await twoLeaders('late');
-    const { revision } = await a.store.read();
+    const held = await a.store.read();
     await etcd.remove(a.own.key, a.own);
-    await assert.rejects(a.store.write(record, revision, a.token), { code: 'FENCED' });
-    const changedAt = await b.store.write(record, revision, b.token);
-    assert.deepEqual(await b.store.read(), { record, revision: changedAt });
+    await assert.rejects(a.store.write({ record }, held, a.token), { code: 'FENCED' });
+    const changed = await b.store.write({ record }, held, b.token);
+    assert.deepEqual(await b.store.read(), changed);
+    assert.deepEqual(changed.record, record);
     await etcd.putMark(history.markKey, history.accepted.markRevision, 'another mark');
-    await assert.rejects(b.store.write(record, changedAt, b.token), { code: 'FENCED' });
+    await assert.rejects(b.store.write({ record }, changed, b.token), { code: 'FENCED' });
   });
 
   test('P11.1: a leader of an earlier lineage claims nothing, although a key has its epoch', async () => {
     const { a, history } = await twoLeaders('raised');
     history.accepted.lineage = 1;
-    await assert.rejects(a.store.write(record, 0n, a.token), { code: 'FENCED' });
-    await a.store.write(record, 0n, { ...a.token, lineage: 1 });
+    const held = await a.store.read();
+    await assert.rejects(a.store.write({ record }, held, a.token), { code: 'FENCED' });
+    await a.store.write({ record }, held, { ...a.token, lineage: 1 });
+  });
+
+  test('P11.5: a claim fails if an order was given since the read', async () => {
+    const { a } = await twoLeaders('ordered');
+    const held = await a.store.read();
+    await etcd.putIf({ key: 'ordered/.jobs/.orders/nightly', value: '{"herald":2}' }, []);
+    await assert.rejects(a.store.write({ record }, held, a.token), { code: 'FENCED' });
+    await assert.rejects(a.store.read(), { code: 'JOB_REFUSED' }, 'it may be a hold');
   });
 
   test('what cannot be read is not taken for none', async () => {

@@ -1,20 +1,21 @@
 /**
  * The record of a job's runs in etcd. It is written only while three things stand: the key that the writer leads with, the
- * record as it was read, and the mark of the history that its elector goes by. So no two leaders claim the same run, and
- * none writes into an etcd that was exchanged.
+ * record and the orders as they were read, and the mark of the history that its elector goes by. So no two leaders claim the
+ * same run, none claims a run of a job that is held, and none writes into an etcd that was exchanged.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
+import type { HeldJob, JobChange, JobStore } from './job-store.ts';
+import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
-import type { HeldJob, JobRecord, JobStore } from './record.ts';
 
 export interface EtcdJobStoreOptions {
   /** What all keys of the cluster lie under. */
   readonly clusterPath: string;
   readonly election: ElectionName;
-  readonly etcd: Pick<Etcd, 'get' | 'putIf'>;
+  readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
   readonly history: Pick<History, 'accepted' | 'markKey'>;
   /** All candidates that are known of. */
   readonly line: () => readonly Pick<EtcdKey, 'createRevision' | 'key'>[];
@@ -22,28 +23,46 @@ export interface EtcdJobStoreOptions {
 
 /** @throws ElectorError; `JOB_REFUSED` when there is something that is no record */
 export async function readHeldJob(
-  etcd: Pick<Etcd, 'get'>,
+  etcd: Pick<Etcd, 'getAll'>,
   clusterPath: string,
   election: ElectionName,
 ): Promise<HeldJob> {
-  const found = await etcd.get(jobKey(clusterPath, election));
-  if (found === undefined) return { record: undefined, revision: 0n };
-  const record = readJob(found.value);
-  if (record !== undefined) return { record, revision: found.modRevision };
+  return toHeldJob(election, await etcd.getAll(keysOfJob(clusterPath, election)));
+}
+
+export function keysOfJob(clusterPath: string, election: ElectionName): readonly [string, string] {
+  return [jobKey(clusterPath, election), ordersKey(clusterPath, election)];
+}
+
+/**
+ * @param found What etcd holds under `keysOfJob`.
+ * @throws ElectorError `JOB_REFUSED`
+ */
+export function toHeldJob(
+  election: ElectionName,
+  found: readonly (EtcdKey | undefined)[],
+): HeldJob {
+  const [record, orders] = found;
   // To take it for none would begin again what others have begun.
-  const message =
-    `${found.key} holds no record of runs that this build can read. Upgrade it if others write a later format; else: ` +
-    `herald runs ${election} --forget`;
-  throw new ElectorError('JOB_REFUSED', message);
+  const refuse = ({ key }: EtcdKey): never => {
+    const message =
+      `${key} holds no record of runs that this build can read. Upgrade it if others write a later format; else: ` +
+      `herald runs ${election} --forget`;
+    throw new ElectorError('JOB_REFUSED', message);
+  };
+  return {
+    record: record && (readJob(record.value) ?? refuse(record)),
+    revision: record?.modRevision ?? 0n,
+    orders: orders === undefined ? noOrders : (readOrders(orders.value) ?? refuse(orders)),
+    ordersRevision: orders?.modRevision ?? 0n,
+  };
 }
 
 export class EtcdJobStore implements JobStore {
   readonly #options: EtcdJobStoreOptions;
-  readonly #key: string;
 
   constructor(options: EtcdJobStoreOptions) {
     this.#options = options;
-    this.#key = jobKey(options.clusterPath, options.election);
   }
 
   read(): Promise<HeldJob> {
@@ -52,22 +71,32 @@ export class EtcdJobStore implements JobStore {
   }
 
   async write(
-    record: JobRecord,
-    readAt: bigint,
+    change: JobChange,
+    held: HeldJob,
     { epoch, lineage }: FencingToken,
-  ): Promise<bigint> {
-    const { etcd, history, line } = this.#options;
+  ): Promise<HeldJob> {
+    const { clusterPath, election, etcd, history, line } = this.#options;
+    const [recordKey, orderKey] = keysOfJob(clusterPath, election);
+    const put =
+      'record' in change
+        ? { key: recordKey, value: formatJob(change.record) }
+        : { key: orderKey, value: formatOrders(change.orders) };
     const leader = line().find(({ createRevision }) => createRevision === epoch);
     const { accepted, markKey } = history;
     if (leader !== undefined && accepted?.lineage === lineage) {
-      const revision = await etcd.putIf({ key: this.#key, value: formatJob(record) }, [
+      const revision = await etcd.putIf(put, [
         { key: leader.key, createRevision: epoch },
-        { key: this.#key, modRevision: readAt },
+        { key: recordKey, modRevision: held.revision },
+        { key: orderKey, modRevision: held.ordersRevision },
         { key: markKey, modRevision: accepted.markRevision },
       ]);
-      if (revision !== undefined) return revision;
+      if (revision !== undefined) {
+        return 'record' in change
+          ? { ...held, record: change.record, revision }
+          : { ...held, orders: change.orders, ordersRevision: revision };
+      }
     }
-    const message = `${this.#key} was not written: it, the leader or etcd's history was changed meanwhile`;
+    const message = `${put.key} was not written: it, the job's orders, the leader or etcd's history was changed meanwhile`;
     throw new ElectorError('FENCED', message);
   }
 }

@@ -5,7 +5,12 @@
 export { ElectionJob } from './election-job.ts';
 export type { ScheduleOptions } from './election-job.ts';
 export type { DueRun, JobProgress } from './job.ts';
-export { forgetRuns, readJobInfo } from './job-info.ts';
+export { forgetRuns, giveOrder } from './give-order.ts';
+export { listJobs, readJobInfo } from './job-info.ts';
+export type { AskedJob } from './job-info.ts';
+export { OrderWatch } from './order-watch.ts';
+export { ordersKey, readOrders } from './orders.ts';
+export type { Orders } from './orders.ts';
 export { formatTime, jobKey, readJob } from './record.ts';
 export type { Run } from './record.ts';
 export { findBegunRun } from './run-once.ts';

@@ -5,6 +5,7 @@ import type { Term } from '../campaign/term.ts';
 import type { Clock } from '../clock.ts';
 import type { History } from '../history/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
+import type { OrderWatch } from './order-watch.ts';
 
 /** What a job needs of its candidacy. */
 export interface JobContext extends EtcdJobStoreOptions {
@@ -12,6 +13,8 @@ export interface JobContext extends EtcdJobStoreOptions {
   readonly id: NodeId;
   readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
   readonly line: () => readonly CandidateKey[];
+  /** Undefined where no operator can give an order. */
+  readonly orderWatch?: OrderWatch | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -1,77 +1,128 @@
-/**
- * What `herald runs` shows of a job, and how its runs are forgotten. It needs only etcd, so that every elector can do it, and
- * so can a command where none runs.
- */
+/** What `herald runs` shows of jobs. It needs only etcd, so that every elector can do it, and so can a command where none runs. */
+import { limits, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import type { JobInfo } from '@herald/wire';
+import { wireBounds } from '@herald/wire';
+import type { JobInfo, ListedJob } from '@herald/wire';
 import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
-import { ElectorError } from '../errors.ts';
+import { ElectorError, isElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import { markKey, readMark } from '../history/index.ts';
-import { readHeldJob } from './etcd-job-store.ts';
-import { formatJob, jobKey, readJob } from './record.ts';
-import type { JobRecord } from './record.ts';
-import type { DueTimes } from './schedule.ts';
+import { markKey } from '../history/index.ts';
+import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
+import type { HeldJob } from './job-store.ts';
 import { nextDueMs } from './next-due.ts';
+import { ordersIn } from './orders.ts';
+import type { Orders } from './orders.ts';
+import { jobsPrefix } from './record.ts';
+import type { JobRecord, Run } from './record.ts';
+import type { DueTimes } from './schedule.ts';
 
 export interface AskedJob {
   /** What all keys of the cluster lie under. */
   readonly clusterPath: string;
   readonly election: ElectionName;
-  readonly etcd: Pick<Etcd, 'get' | 'putIf' | 'readKeys'>;
+  readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
 }
 
-const noJob: JobInfo = { schedule: '', timezone: '', nextDueMs: undefined, runs: [] };
+export const noJob: JobInfo = {
+  schedule: '',
+  timezone: '',
+  nextDueMs: undefined,
+  runs: [],
+  hold: undefined,
+  orderedRun: undefined,
+};
+
+/** So many of the largest records and orders fit into one answer of etcd. */
+const jobsPerReadMax = 25;
 
 /** @throws ElectorError when etcd cannot be asked, or its record cannot be read */
-export async function readJobInfo({ clusterPath, election, etcd }: AskedJob): Promise<JobInfo> {
-  const { record } = await readHeldJob(etcd, clusterPath, election);
-  if (record === undefined) return noJob;
-  const prefix = candidatesPrefix(clusterPath, election);
+export async function readJobInfo(asked: AskedJob): Promise<JobInfo> {
+  return infoOf(asked, await readHeldJob(asked.etcd, asked.clusterPath, asked.election));
+}
+
+/**
+ * All jobs of the cluster by name, each with its last run. A record that cannot be read hides no other job.
+ *
+ * @throws ElectorError when etcd cannot be asked
+ */
+export async function listJobs(asked: Omit<AskedJob, 'election'>): Promise<readonly ListedJob[]> {
+  const { clusterPath, etcd } = asked;
+  const prefix = jobsPrefix(clusterPath);
   const { keys } = await etcd.readKeys(markKey(clusterPath), [prefix]);
-  const candidates = directlyBelow(prefix, keys);
-  return toJobInfo(record, (epoch) => candidates.some((key) => key.createRevision === epoch));
+  const elections = keys.flatMap(({ key }) => electionOf(key.slice(prefix.length))).sort();
+  if (elections.length > wireBounds.jobsMax) {
+    const message = `a list holds ${wireBounds.jobsMax} jobs, and the cluster has ${elections.length}: name one`;
+    throw new ElectorError('JOB_REFUSED', message);
+  }
+  const listed: ListedJob[] = [];
+  while (elections.length > 0) {
+    const some = elections.splice(0, jobsPerReadMax);
+    const found = await etcd.getAll(some.flatMap((each) => keysOfJob(clusterPath, each)));
+    for (const [index, election] of some.entries()) {
+      try {
+        const held = toHeldJob(election, found.slice(2 * index, 2 * index + 2));
+        const job = await infoOf({ ...asked, election }, held);
+        listed.push({ election, job: { ...job, runs: job.runs.slice(-1) }, trouble: '' });
+      } catch (error) {
+        if (!isElectorError(error, 'JOB_REFUSED')) throw error;
+        listed.push({ election, job: noJob, trouble: error.message });
+      }
+    }
+  }
+  return listed;
 }
 
 /** @param isAlive Whether a leadership goes on. A run that ended with one may not be recorded as such yet. */
 export function toJobInfo(
   record: JobRecord,
+  orders: Orders,
   isAlive: (epoch: bigint) => boolean,
   known?: DueTimes,
 ): JobInfo {
-  const { runs, schedule, timezone } = record;
+  const { schedule, timezone } = record;
+  const { hold, run: orderedRun, runs: manual } = ordersIn(record.lineage, orders);
+  const runs = manual.length === 0 ? record.runs : [...record.runs, ...manual].sort(byClaim);
   return {
     schedule,
     timezone,
-    nextDueMs: nextDueMs(record, known),
-    runs: runs.map(({ attempt, begunMs, by, detail = '', dueMs, endedMs, epoch, result }) => ({
-      attempt,
-      begunMs,
-      detail,
-      dueMs,
-      endedMs,
-      electorId: by,
-      result: result ?? (isAlive(epoch) ? 'running' : 'cut-off'),
+    nextDueMs: nextDueMs(record, orders, known),
+    runs: runs.slice(-limits.jobRunsMax).map((run) => ({
+      attempt: run.attempt,
+      begunMs: run.begunMs,
+      detail: run.detail ?? '',
+      dueMs: run.dueMs,
+      endedMs: run.endedMs,
+      electorId: run.by,
+      result: run.result ?? (isAlive(run.epoch) ? 'running' : 'cut-off'),
+      orderedBy: run.orderedBy,
     })),
+    hold,
+    orderedRun,
   };
 }
 
-/**
- * Forgets all runs, and lets the due times count that come from now on. So nothing is begun again that was.
- *
- * @throws ElectorError `FENCED` when the record was changed meanwhile
- */
-export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInfo> {
-  const { clusterPath, election, etcd } = asked;
-  const key = jobKey(clusterPath, election);
-  const [mark, held] = [await etcd.get(markKey(clusterPath)), await etcd.get(key)];
-  if (mark === undefined || held === undefined) return noJob;
-  // One that cannot be read has no schedule that we know: the next leader brings its own.
-  const { schedule = '', timezone = '' } = readJob(held.value) ?? {};
-  const lineage = readMark(mark.value)?.lineage ?? 0;
-  const record = { schedule, timezone, lineage, sinceMs: nowMs, runs: [] };
-  const asTheyWere = [mark, held].map((each) => ({ key: each.key, modRevision: each.modRevision }));
-  const revision = await etcd.putIf({ key, value: formatJob(record) }, asTheyWere);
-  if (revision !== undefined) return toJobInfo(record, () => false);
-  throw new ElectorError('FENCED', `the record of ${election} was changed meanwhile: try again`);
+async function infoOf(asked: AskedJob, { orders, record }: HeldJob): Promise<JobInfo> {
+  if (record === undefined) return noJob;
+  const isOpen = [...record.runs, ...orders.runs].some(({ result }) => result === undefined);
+  const epochs = isOpen ? await readEpochs(asked) : [];
+  return toJobInfo(record, orders, (epoch) => epochs.includes(epoch));
+}
+
+async function readEpochs({ clusterPath, election, etcd }: AskedJob): Promise<readonly bigint[]> {
+  const prefix = candidatesPrefix(clusterPath, election);
+  const { keys } = await etcd.readKeys(markKey(clusterPath), [prefix]);
+  return directlyBelow(prefix, keys).map(({ createRevision }) => createRevision);
+}
+
+/** Epochs come first, because the clocks of two leaders can differ. */
+function byClaim(a: Run, b: Run): number {
+  return Number(a.epoch - b.epoch) || a.begunMs - b.begunMs;
+}
+
+function electionOf(name: string): readonly ElectionName[] {
+  try {
+    return [parseElectionName(name)];
+  } catch {
+    return []; // orders, or a key of another user
+  }
 }

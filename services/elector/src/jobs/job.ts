@@ -20,14 +20,16 @@ import { untilAborted } from '../wait.ts';
 import { decideRun, isSameRun } from './decide-run.ts';
 import type { RunEnd, JobLeader } from './decide-run.ts';
 import { toJobInfo } from './job-info.ts';
+import type { HeldJob, JobChange, JobStore } from './job-store.ts';
 import { nextDueMs } from './next-due.ts';
+import { noOrders } from './orders.ts';
 import { formatTime } from './record.ts';
-import type { HeldJob, JobRecord, JobStore, Run, RunResult } from './record.ts';
+import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 /** One run, from its beginning to the end of the leadership that does it. */
 export interface DueRun extends Leadership {
-  /** When it was due: together with the job's name the key of all that it does. */
+  /** When it was due: together with the job's name the key of all that it does. For a manual run, when it was ordered. */
   readonly due: Date;
   /** 1, and up to 3 where a run that was cut off is begun again. */
   readonly attempt: number;
@@ -38,8 +40,8 @@ export interface JobState {
   /** See `JobLeader`. A schedule that forgot them would take the last run for one that is claimed and not begun. */
   begun: Run | undefined;
   end: JobLeader['end'];
-  /** The last write that etcd has confirmed. */
-  written: { readonly by: Leadership; readonly revision: bigint } | undefined;
+  /** What etcd held after the last write that it has confirmed. */
+  written: { readonly by: Leadership; readonly held: HeldJob } | undefined;
 }
 
 export interface JobParts {
@@ -47,6 +49,7 @@ export interface JobParts {
   readonly id: NodeId;
   readonly schedule: DueTimes;
   readonly retry: boolean;
+  readonly duty?: JobLeader['duty'];
   readonly store: JobStore;
   readonly clock: Clock;
   readonly state: JobState;
@@ -88,6 +91,12 @@ export class Job {
   readonly #trouble: TroubleLog;
   /** As it was read or written last. */
   #record: JobRecord | undefined;
+  /** The same, also during a run. */
+  #given: Pick<HeldJob, 'orders' | 'ordersRevision'> = { orders: noOrders, ordersRevision: 0n };
+  /** The revision of the orders that the leader's last decision rests on. */
+  #decidedAt = 0n;
+  /** Ends the leader's wait for the next due time. */
+  #wake = (): void => undefined;
   /** Runs that this leadership has seen without an end. */
   #open: readonly Run[] = [];
   #isLeading = false;
@@ -113,14 +122,13 @@ export class Job {
 
   /** The last run and the next one, as far as this elector knows. */
   info(isAlive: (epoch: bigint) => boolean): JobInfo {
-    const record = this.#known;
-    const last = { ...record, runs: record.runs.slice(-1) };
-    return toJobInfo(last, isAlive, this.#options.schedule);
+    const info = toJobInfo(this.#known, this.#given.orders, isAlive, this.#options.schedule);
+    return { ...info, runs: info.runs.slice(-1) };
   }
 
   get progress(): JobProgress {
     return {
-      nextDueMs: nextDueMs(this.#known, this.#options.schedule),
+      nextDueMs: nextDueMs(this.#known, this.#given.orders, this.#options.schedule),
       ended: this.#ended,
     };
   }
@@ -130,15 +138,21 @@ export class Job {
    * has silently stopped.
    */
   async watch(signal: AbortSignal): Promise<void> {
-    const { clock, random } = this.#options;
+    const { clock, random, schedule } = this.#options;
     // Many jobs of many electors start at the same time.
     await clock.sleep(random() * pace.jobGraceMs, signal);
     while (!signal.aborted) {
       if (!this.#isLeading) await this.#lookOn();
       const nowMs = clock.dayMs();
-      const dueMs = Math.max(this.progress.nextDueMs ?? nowMs, nowMs);
+      const dueMs = Math.max(this.progress.nextDueMs ?? schedule.next(nowMs), nowMs);
       await this.#untilDue(dueMs + pace.jobGraceMs, signal);
     }
+  }
+
+  /** Takes the revision that etcd shows for the job's orders, and reads them if they have changed. */
+  async noteOrders(revision: bigint): Promise<void> {
+    if (revision !== this.#decidedAt) this.#wake();
+    if (revision !== this.#given.ordersRevision) await this.#lookOn();
   }
 
   /** Begins what is due, one run after the other, until the leadership ends or `signal` aborts. */
@@ -158,7 +172,7 @@ export class Job {
         const untilMs = (await this.catchUp(term, signal)) ?? clock.dayMs() + pace.successorPollMs;
         backoff.reset();
         this.#trouble.clear();
-        await this.#untilDue(untilMs, over);
+        await this.#untilDueOrOrdered(untilMs, over);
       } catch (error) {
         if (!leadership.isLeader()) break;
         this.#trouble.report(error);
@@ -199,23 +213,25 @@ export class Job {
   async catchUp(term: Term, signal?: AbortSignal): Promise<number | undefined> {
     const { clock, election, logger } = this.#options;
     const leadership = term.held;
-    const found = await this.#read(leadership);
+    let found = await this.#read(leadership);
     let held = found;
     while (leadership.isLeader()) {
-      this.#update(held.record);
+      this.#update(held);
       const nowMs = clock.dayMs();
-      const step = decideRun(held.record, this.#self(leadership), nowMs);
+      const step = decideRun(held.record, this.#self(leadership), nowMs, held.orders);
       switch (step.do) {
         case 'begin':
           // A stale read can show a claim that a successor has closed. To write that claim again fails.
-          if (held === found && found.record !== undefined)
-            held = await this.#write(found.record, found, leadership);
+          if (held === found) held = await this.#write(step.claim, found, leadership);
           // This process may have been paused for any time since the run was claimed.
           if (!term.open.isLeader()) {
             this.rest();
             return undefined;
           }
           await this.#begin(step.run, term);
+          // An order that was given during the run would make the write of its result fail.
+          if (this.#given.ordersRevision !== held.ordersRevision && leadership.isLeader())
+            held = found = await this.#read(leadership);
           break;
         case 'claim':
           // The next leader finds it due, or this one does, if it leads on.
@@ -224,15 +240,15 @@ export class Job {
             return undefined;
           }
           this.#hold(term, 'run');
-          held = await this.#write(step.record, held, leadership);
+          held = await this.#write(step, held, leadership);
           break;
         case 'write':
-          held = await this.#write(step.record, held, leadership);
+          held = await this.#write(step, held, leadership);
           break;
         case 'wait':
           this.rest();
           this.#sinceMs = nowMs;
-          if (step.untilMs < Infinity) {
+          if (step.untilMs < Infinity && held.orders.hold === undefined) {
             logger.info({ due: new Date(step.untilMs) }, 'waiting for the next run');
           }
           return step.untilMs;
@@ -254,10 +270,34 @@ export class Job {
     }
   }
 
+  async #untilDueOrOrdered(dueMs: number, signal: AbortSignal): Promise<void> {
+    if (signal.aborted) return;
+    const woken = new AbortController();
+    const wake = (): void => {
+      woken.abort();
+    };
+    this.#wake = wake;
+    signal.addEventListener('abort', wake);
+    await this.#untilDue(dueMs, woken.signal);
+    signal.removeEventListener('abort', wake);
+  }
+
   async #lookOn(): Promise<void> {
     const held = await this.#options.store.read().catch(() => undefined);
-    // Who has come to lead meanwhile knows better.
-    if (held !== undefined && !this.#isLeading) this.#record = held.record;
+    if (held === undefined) return;
+    this.#keepOrders(held);
+    // A leader keeps its own record.
+    if (!this.#isLeading) this.#record = held.record;
+  }
+
+  /** Also logs what has changed, because no elector sees an order that an operator writes to etcd itself. */
+  #keepOrders({ orders, ordersRevision }: HeldJob): void {
+    const { logger } = this.#options;
+    const wasHeld = this.#given.orders.hold !== undefined;
+    const { hold, release } = orders;
+    if (hold !== undefined && !wasHeld) logger.info({ by: hold.by }, 'job is held');
+    if (hold === undefined && wasHeld) logger.info({ by: release?.by }, 'job was released');
+    this.#given = { orders, ordersRevision };
   }
 
   get #known(): JobRecord {
@@ -270,17 +310,20 @@ export class Job {
     const { election, state, store } = this.#options;
     const held = await store.read();
     const { written } = state;
-    const isOld = written?.by === leadership && held.revision < written.revision;
-    if (!isOld || held.record === undefined) return held;
+    // A key that was deleted has the revision 0.
+    const isOld = (['revision', 'ordersRevision'] as const).some(
+      (each) => written?.by === leadership && held[each] > 0n && held[each] < written.held[each],
+    );
+    if (!isOld) return held;
     const message = `etcd shows an earlier record of ${election}'s runs: the read is stale, or etcd was restored`;
     throw new ElectorError('FENCED', message);
   }
 
-  async #write(record: JobRecord, held: HeldJob, by: Leadership): Promise<HeldJob> {
+  async #write(change: JobChange, before: HeldJob, by: Leadership): Promise<HeldJob> {
     const { state, store } = this.#options;
-    const revision = await store.write(record, held.revision, by.token);
-    state.written = { by, revision };
-    return { record, revision };
+    const held = await store.write(change, before, by.token);
+    state.written = { by, held };
+    return held;
   }
 
   async #begin(run: Run, term: Term): Promise<void> {
@@ -289,7 +332,7 @@ export class Job {
     const due = new Date(dueMs);
     state.begun = run;
     state.end = undefined;
-    logger.info({ due, attempt, epoch: run.epoch }, 'run begins');
+    logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
     const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
       (): RunEnd => ({ result: 'ok', detail: '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
@@ -309,9 +352,10 @@ export class Job {
   }
 
   /** Keeps the record, and reports each run that has ended since the last one. */
-  #update(record: JobRecord | undefined): void {
+  #update(held: HeldJob): void {
     const { onEnd } = this.#options;
-    const runs = record?.runs ?? [];
+    const { orders, ordersRevision, record } = held;
+    const runs = [...(record?.runs ?? []), ...orders.runs];
     for (const { result, ...run } of runs) {
       const isNews = this.#open.some((each) => isSameRun(each, run));
       if (result === undefined || !isNews) continue;
@@ -319,12 +363,15 @@ export class Job {
       onEnd({ ...run, result });
     }
     this.#record = record;
+    this.#keepOrders(held);
+    this.#decidedAt = ordersRevision;
     this.#open = runs.filter(({ result }) => result === undefined);
   }
 
   #self({ token }: Leadership): JobLeader {
-    const { id, retry, schedule, state } = this.#options;
+    const { duty, id, retry, schedule, state } = this.#options;
     return {
+      duty,
       id,
       retry,
       schedule,

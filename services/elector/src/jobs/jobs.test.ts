@@ -170,6 +170,65 @@ describe('a job', { concurrency: 4 }, () => {
     await untilEnded(0);
   });
 
+  test('P11.6: a manual run follows a failed run, is fenced, and leaves the record of due times as it is', async () => {
+    const { join, untilEnded } = newJob('manual');
+    await using a = await join('a');
+    await eventually('it to run', () => a.runs.length > 0);
+    const { orderedRun } = await a.runtime.orderJob({ election, order: 'run' }, 'alice');
+    a.finish(new Error('no space'));
+    await untilEnded(1);
+    const record = () => etcd.keys(jobKey(`manual/${cluster}`, election));
+    const before = await record();
+    const run = await eventually('the manual run', () => a.runs[1]);
+    assert.deepEqual(run.token, a.candidacy.currentLeadership()?.token);
+    assert.equal(run.due.getTime(), orderedRun?.atMs);
+    a.finish();
+    await eventually('its result', () => a.candidacy.job?.runs[0]?.result === 'ok');
+    const { runs } = await a.runtime.job(election);
+    assert.deepEqual(
+      runs.map(({ orderedBy, result }) => [orderedBy, result]),
+      [
+        [undefined, 'failed'],
+        ['alice', 'ok'],
+      ],
+    );
+    assert.deepEqual(await record(), before);
+  });
+
+  test('orders are refused while an elector of an earlier build is a candidate, but not for its herald once', async () => {
+    const { join } = newJob('older');
+    await using a = await join('a');
+    await eventually('it to run', () => a.runs.length > 0);
+    a.finish();
+    const lease = /lease (\w+)/.exec(await etcd.ctl('lease', 'grant', '600'))?.[1] ?? '';
+    const proposal = {
+      herald: 1,
+      id: 'old',
+      address: '',
+      electorAddress: 'old:7400',
+      metadata: {},
+      ttlSeconds: 10,
+    };
+    const stand = (value: object) =>
+      etcd.ctl(
+        'put',
+        `older/${cluster}/${election}/${lease}`,
+        JSON.stringify(value),
+        `--lease=${lease}`,
+      );
+    await stand(proposal);
+    for (const order of ['run', 'hold', 'release'] as const) {
+      await assert.rejects(a.runtime.orderJob({ election, order }, 'alice'), {
+        code: 'JOB_REFUSED',
+        message: /^old is a candidate for payments, and its older build .* Upgrade it first$/,
+      });
+    }
+    await stand({ ...proposal, isMember: false });
+    const { hold } = await a.runtime.orderJob({ election, order: 'hold' }, 'alice');
+    assert.equal(hold?.by, 'alice');
+    assert.deepEqual((await a.runtime.forgetRuns(election)).hold, hold);
+  });
+
   test('one election has one schedule, until that is ended', async () => {
     const { join } = newJob('twice');
     await using a = await join('a', { ttlSeconds: 60 });

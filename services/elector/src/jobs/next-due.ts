@@ -1,16 +1,23 @@
 /** When a job is due next, from its record. */
+import { noOrders } from './orders.ts';
+import type { Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
 import { Schedule } from './schedule.ts';
 import type { DueTimes } from './schedule.ts';
 
 /**
- * The first due time that was not begun: in the past, if it is overdue. Undefined: there is none.
+ * The first due time that was not begun: in the past, if it is overdue. Undefined: there is none, or the job is held.
  *
  * @param known Of most records: to read a schedule takes a while.
  */
-export function nextDueMs(record: JobRecord, known?: DueTimes): number | undefined {
+export function nextDueMs(
+  record: JobRecord,
+  { hold, release }: Orders = noOrders,
+  known?: DueTimes,
+): number | undefined {
+  if (hold !== undefined) return undefined;
   const { runs, schedule, sinceMs, timezone } = record;
-  const doneMs = Math.max(sinceMs - 1, runs.at(-1)?.dueMs ?? -Infinity);
+  const doneMs = Math.max(sinceMs - 1, (release?.atMs ?? 0) - 1, runs.at(-1)?.dueMs ?? -Infinity);
   const isKnown = known?.text === schedule && known.timezone === timezone;
   // Earlier builds took BST, and ran the job by the time of Bangladesh.
   const zone = timezone.toUpperCase() === 'BST' ? 'Asia/Dhaka' : timezone;

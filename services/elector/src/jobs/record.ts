@@ -3,7 +3,7 @@
  * outlives every leader. Its value is JSON that people can read.
  */
 import { limits, parseNodeId } from '@herald/core';
-import type { ElectionName, FencingToken, NodeId } from '@herald/core';
+import type { ElectionName, NodeId } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../history/index.ts';
 import { readFields, textIn, timeIn, wholeNumberIn } from '../stored-json.ts';
@@ -27,6 +27,8 @@ export interface Run {
   readonly detail?: string | undefined;
   /** Undefined if it is not known. */
   readonly endedMs?: number | undefined;
+  /** The operator, if it is a manual run. Those are kept with the orders (`orders.ts`). */
+  readonly orderedBy?: string | undefined;
 }
 
 export interface JobRecord {
@@ -40,36 +42,20 @@ export interface JobRecord {
   readonly runs: readonly Run[];
 }
 
-/** What etcd holds of a job. */
-export interface HeldJob {
-  readonly record: JobRecord | undefined;
-  /** Of the last change; 0: there is nothing. */
-  readonly revision: bigint;
-}
-
-export interface JobStore {
-  /** @throws ElectorError; `JOB_REFUSED` when the record cannot be read */
-  read(): Promise<HeldJob>;
-  /**
-   * Puts the record in the place of the one that was read.
-   *
-   * @returns the revision of the change
-   * @throws ElectorError `FENCED`, and nothing was written, when another elector has written, or leads. After any other error
-   * it is not known whether it was written
-   */
-  write(record: JobRecord, readAt: bigint, leader: FencingToken): Promise<bigint>;
-}
-
 const detailBytesMax = 200;
 /** Raised when a field changes its meaning; fields may be added without. */
 const valueFormat = 1;
-const valueBytesMax = 64 * 1_024;
+export const valueBytesMax = 64 * 1_024;
 
 const results: readonly unknown[] = ['ok', 'failed', 'cut-off'] satisfies RunResult[];
 
 /** Beside the election's candidates, not among them: no election's name begins with a dot. */
+export function jobsPrefix(clusterPath: string): string {
+  return `${clusterPath}/.jobs/`;
+}
+
 export function jobKey(clusterPath: string, election: ElectionName): string {
-  return `${clusterPath}/.jobs/${election}`;
+  return `${jobsPrefix(clusterPath)}${election}`;
 }
 
 export function formatJob({ runs, sinceMs, ...record }: JobRecord): string {
@@ -77,19 +63,24 @@ export function formatJob({ runs, sinceMs, ...record }: JobRecord): string {
     herald: valueFormat,
     ...record,
     since: formatTime(sinceMs),
-    runs: runs
-      .slice(-limits.jobRunsMax)
-      .map(({ attempt, begunMs, by, detail, dueMs, endedMs, ...run }) => ({
-        due: formatTime(dueMs),
-        attempt,
-        by,
-        epoch: String(run.epoch),
-        begun: formatTime(begunMs),
-        result: run.result,
-        detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
-        ended: endedMs === undefined ? undefined : formatTime(endedMs),
-      })),
+    runs: formatRuns(runs),
   });
+}
+
+export function formatRuns(runs: readonly Run[]): readonly object[] {
+  return runs
+    .slice(-limits.jobRunsMax)
+    .map(({ attempt, begunMs, by, detail, dueMs, endedMs, ...run }) => ({
+      due: formatTime(dueMs),
+      attempt,
+      by,
+      epoch: String(run.epoch),
+      begun: formatTime(begunMs),
+      result: run.result,
+      detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
+      ended: endedMs === undefined ? undefined : formatTime(endedMs),
+      orderedBy: run.orderedBy,
+    }));
 }
 
 /** Undefined when the value is no record of a job, or one of a later format; never throws. */
@@ -111,8 +102,8 @@ export function readJob(value: string): JobRecord | undefined {
   }
 }
 
-function readRun(run: Readonly<Record<string, unknown>>): Run {
-  const { attempt, begun, by, detail, due, ended, epoch, result } = run;
+export function readRun(run: Readonly<Record<string, unknown>>): Run {
+  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, result } = run;
   if (result !== undefined && !results.includes(result)) throw new Error('must be a result');
   return {
     dueMs: timeIn(due),
@@ -123,10 +114,13 @@ function readRun(run: Readonly<Record<string, unknown>>): Run {
     ...(result !== undefined && { result: result as RunResult }),
     ...(detail !== undefined && { detail: printableText(textIn(detail), detailBytesMax) }),
     ...(ended !== undefined && { endedMs: timeIn(ended) }),
+    ...(orderedBy !== undefined && {
+      orderedBy: printableText(textIn(orderedBy), limits.nameBytesMax),
+    }),
   };
 }
 
-/** As a command finds it in `HERALD_DUE`: a due time is a whole minute, and as a key it has one form. */
+/** As a command finds it in `HERALD_DUE`: a due time is a whole second, and as a key it has one form. */
 export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');
 }

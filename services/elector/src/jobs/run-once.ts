@@ -81,6 +81,7 @@ export async function runOnce(
       onEnd,
       random,
       retry: false,
+      duty: 'schedule',
       finishMs: options.finishTimeoutMs,
       state,
       store,

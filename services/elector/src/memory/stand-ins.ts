@@ -45,20 +45,22 @@ export class MemoryKeys {
 
 /** The calls that campaigns, pauses and jobs make. */
 export function etcdOver(keys: MemoryKeys): Etcd {
-  const etcd: Pick<Etcd, 'change' | 'create' | 'get' | 'putIf' | 'remove'> & Disposable = {
-    get: (key) => Promise.resolve(keys.get(key)),
-    putIf: (entry) => Promise.resolve(keys.put(entry)),
-    change: (key, _, value) => Promise.resolve(keys.put({ key, value })),
-    create: (entry) => {
-      const revision = keys.put(entry);
-      return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
-    },
-    remove: (key) => {
-      keys.remove(key);
-      return Promise.resolve();
-    },
-    [Symbol.dispose]: () => undefined,
-  };
+  const etcd: Pick<Etcd, 'change' | 'create' | 'get' | 'getAll' | 'putIf' | 'remove'> & Disposable =
+    {
+      get: (key) => Promise.resolve(keys.get(key)),
+      getAll: (names) => Promise.resolve(names.map((key) => keys.get(key))),
+      putIf: (entry) => Promise.resolve(keys.put(entry)),
+      change: (key, _, value) => Promise.resolve(keys.put({ key, value })),
+      create: (entry) => {
+        const revision = keys.put(entry);
+        return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
+      },
+      remove: (key) => {
+        keys.remove(key);
+        return Promise.resolve();
+      },
+      [Symbol.dispose]: () => undefined,
+    };
   return etcd as Etcd;
 }
 

@@ -1,6 +1,7 @@
 /** The program around an elector: it has a job and loops that work, changes its metadata, and remembers what it asked for last. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
+import type { JobOrderRequest } from '@herald/wire';
 import type { Patience } from '../campaign/term.ts';
 import type { Candidacy } from '../candidacy.ts';
 import { defaults } from '../config.ts';
@@ -57,6 +58,12 @@ export class Application {
       this.loads.set(election, load);
       return candidacies.get(election)?.proclaim({ metadata: { load } });
     }, delayMs);
+  }
+
+  /** As an operator who asks this elector. */
+  order(order: JobOrderRequest['order'], delayMs = 0): void {
+    const { election } = this.#options;
+    this.machine.call((runtime) => runtime.orderJob({ election, order }, 'operator'), delayMs);
   }
 
   /** Makes a call that gives a leadership up with that patience. */

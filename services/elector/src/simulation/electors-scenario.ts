@@ -112,6 +112,7 @@ class Run {
     return {
       ...checks.figures,
       runs: jobChecks.runCount,
+      ...jobChecks.figures,
       leaderMs: this.#leaderMs,
       recoveryMs: this.#recoveryMs,
     };
@@ -201,9 +202,10 @@ class Run {
     }
   }
 
-  /** A resume may have failed. */
+  /** A resume or a release may have failed. */
   #resumeWhenNeeded(): void {
-    const { machines, time } = this.world;
+    const { jobChecks, machines, time } = this.world;
+    if (jobChecks.isHeld) pick(this.world, this.#applications).order('release');
     for (const machine of machines.filter(({ runtime }) => runtime?.isPaused)) {
       machine.call((runtime) => runtime.resume());
     }

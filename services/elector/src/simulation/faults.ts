@@ -142,6 +142,15 @@ const ofApplications = {
     }
   },
   reschedule: ({ application, forMs, world }) => application.reschedule(pick(world, [0, 1, forMs])),
+  runNow: ({ application, forMs }) => {
+    for (const delayMs of [0, forMs]) application.order('run', delayMs);
+  },
+  hold: ({ application, forMs, world }) => {
+    application.order('hold');
+    application.order('release', pick(world, [1, forMs]));
+  },
+  // The operator of the scenario releases it in the end.
+  longHold: ({ application }) => application.order('hold'),
   pause: ({ application, forMs, machine, world }) => {
     const manner = pickManner(world);
     application.giveUp(manner.patience, (runtime) => runtime.pause(undefined, manner));

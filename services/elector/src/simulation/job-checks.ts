@@ -1,8 +1,8 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import { formatTime, jobKey, readJob } from '../jobs/index.ts';
-import type { DueRun, Run } from '../jobs/index.ts';
+import { formatTime, jobKey, ordersKey, readJob, readOrders } from '../jobs/index.ts';
+import type { DueRun, Orders, Run } from '../jobs/index.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -19,18 +19,53 @@ export class JobChecks {
   readonly #claims = new Map<string, bigint>();
   readonly #runs = new Map<string, 'begun' | 'finished' | 'told'>();
   readonly #recorded = new Set<string>();
+  /** The one job, as etcd holds it now. */
+  readonly #read: () => {
+    readonly orders: Orders | undefined;
+    readonly record: ReturnType<typeof readJob>;
+  };
+  /** Names of the runs that operators have ordered. */
+  readonly #orderedRuns = new Set<string>();
+  readonly #holds = new Set<number>();
+  #manualCount = 0;
 
   constructor(
     { etcd, report }: Pick<Surroundings, 'etcd' | 'report'>,
     elections: readonly ElectionName[],
   ) {
     this.#report = report;
-    const keys = new Set(elections.map((each) => jobKey(clusterPath, each)));
+    const records = elections.map((each) => jobKey(clusterPath, each));
+    const orders = elections.map((each) => ordersKey(clusterPath, each));
+    // A restore reports no changes, so the model is asked each time.
+    const valueOf = (keys: readonly string[]): string => {
+      const success = keys.map((key) => ({ request_range: { key: Buffer.from(key) } }));
+      const { responses } = etcd.model.asRoot(() =>
+        etcd.model.txn({ compare: [], success, failure: [] }),
+      );
+      return String(responses.flatMap((each) => each.response_range.kvs)[0]?.value);
+    };
+    this.#read = () => ({ orders: readOrders(valueOf(orders)), record: readJob(valueOf(records)) });
     etcd.model.onChange(({ key, value }) => {
-      const record = keys.has(key.toString()) ? readJob(String(value)) : undefined;
+      const record = records.includes(key.toString()) ? readJob(String(value)) : undefined;
       const last = record?.runs.at(-1);
       if (record !== undefined && last !== undefined) this.#written(last, record.lineage);
+      const given = orders.includes(key.toString()) ? readOrders(String(value)) : undefined;
+      if (given !== undefined) this.#ordered(given);
     });
+  }
+
+  get isHeld(): boolean {
+    return this.#read().orders?.hold !== undefined;
+  }
+
+  /** Whether the job is held, or a run is ordered. */
+  get hasOrders(): boolean {
+    const { hold, run } = this.#read().orders ?? {};
+    return hold !== undefined || run !== undefined;
+  }
+
+  get figures(): Readonly<Record<string, number>> {
+    return { manualRuns: this.#manualCount, holds: this.#holds.size };
   }
 
   get runCount(): number {
@@ -42,9 +77,11 @@ export class JobChecks {
     const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
     if (this.#runs.has(name)) this.#break(`${id} began ${name} a second time`);
     if (this.#claims.get(name) !== token.epoch) this.#break(`${id} began ${name} without a claim`);
+    const isManual = this.#orderedRuns.has(name);
+    if (isManual) this.#manualCount++;
     if (attempt > attemptsMax) this.#break(`${id} began ${name}`);
     if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
-    if (attempt === 1 && due.getTime() > process.dayMs())
+    if (attempt === 1 && !isManual && due.getTime() > process.dayMs())
       this.#break(`${id} began ${name} before its time`);
     this.#runs.set(name, 'begun');
     return {
@@ -53,8 +90,31 @@ export class JobChecks {
     };
   }
 
+  #ordered({ hold, lineage, run, runs }: Orders): void {
+    if (hold !== undefined) this.#holds.add(hold.atMs);
+    if (run !== undefined) this.#orderedRuns.add(nameOf({ attempt: 1, dueMs: run.atMs }, lineage));
+    const last = runs.at(-1);
+    if (last === undefined) return;
+    const name = nameOf(last, lineage);
+    if (!this.#orderedRuns.has(name)) this.#break(`${last.by} claimed ${name} without an order`);
+    this.#written(last, lineage);
+  }
+
+  #claimed(run: Run, name: string, lineage: number): void {
+    const { orders, record } = this.#read();
+    const { hold, release } = orders ?? {};
+    if (hold !== undefined) this.#break(`${run.by} claimed ${name} while the job is held`);
+    const isDueTime = run.orderedBy === undefined && run.attempt === 1;
+    if (isDueTime && run.dueMs < (release?.atMs ?? 0))
+      this.#break(`${run.by} made up for ${name} after a hold`);
+    const runs = [orders, record].flatMap((each) => (each?.lineage === lineage ? each.runs : []));
+    if (runs.filter(({ result }) => result === undefined).length > 1)
+      this.#break(`${run.by} claimed ${name} beside another run`);
+  }
+
   #written(run: Run, lineage: number): void {
     const name = nameOf(run, lineage);
+    if (!this.#claims.has(name)) this.#claimed(run, name, lineage);
     if ((this.#claims.get(name) ?? run.epoch) !== run.epoch)
       this.#break(`${run.by} claimed ${name} a second time`);
     this.#claims.set(name, run.epoch);

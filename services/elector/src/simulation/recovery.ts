@@ -18,6 +18,7 @@ export function findUnrest(world: World, applications: readonly Application[]): 
     const unrest = findUnrestIn(election, world, applications);
     if (unrest !== undefined) return `${election}: ${unrest}`;
   }
+  if (world.jobChecks.hasOrders) return 'the job is held, or an ordered run has not begun';
   const isRecent = ({ machine, runs }: Application): boolean =>
     machine.life.process.dayMs() - (runs.at(-1)?.due.getTime() ?? 0) < lastRunAgeMsMax;
   return applications.some(isRecent) ? undefined : 'the job has stopped';

@@ -34,6 +34,8 @@ export interface JobFacts {
   readonly election: string;
   /** In milliseconds since 1970. In the past if the job is overdue. */
   readonly nextDueMs?: number;
+  /** The operator, while the job is held. */
+  readonly heldBy?: string;
   readonly last?: {
     readonly dueMs: number;
     readonly electorId: string;

@@ -11,4 +11,8 @@ test('the text of a job says how its last run ended, and when the next one is du
     jobText({ election: 'nightly', nextDueMs: hour }, hour + 600_000),
     'Job has not run yet; overdue for 10 min 0 s',
   );
+  assert.equal(
+    jobText({ election: 'nightly', heldBy: 'alice' }, hour),
+    'Job has not run yet; held by alice',
+  );
 });

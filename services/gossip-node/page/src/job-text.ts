@@ -5,11 +5,12 @@ import { formatSpan } from './texts.ts';
 const results = { running: 'runs', ok: 'ran', failed: 'failed', 'cut-off': 'was cut off' } as const;
 
 /** @param nowMs Time of day in the browser. */
-export function jobText({ last, nextDueMs }: JobFacts, nowMs: number): string {
+export function jobText({ heldBy, last, nextDueMs }: JobFacts, nowMs: number): string {
   const ran =
     last === undefined
       ? 'has not run yet'
       : `${results[last.result]} on ${last.electorId}, due ${formatSpan(Math.max(0, nowMs - last.dueMs))} ago`;
+  if (heldBy !== undefined) return `Job ${ran}; held by ${heldBy}`;
   if (nextDueMs === undefined) return `Job ${ran}`;
   const waitMs = nextDueMs - nowMs;
   const next = waitMs > 0 ? `next in ${formatSpan(waitMs)}` : `overdue for ${formatSpan(-waitMs)}`;

@@ -14,6 +14,8 @@ export interface JobFacts {
   readonly election: string;
   /** In milliseconds since 1970. */
   readonly nextDueMs?: number | undefined;
+  /** The operator, while the job is held. */
+  readonly heldBy?: string;
   readonly last?: Pick<JobRun, 'dueMs' | 'electorId' | 'result'> | undefined;
 }
 
@@ -112,9 +114,10 @@ export class ElectorReports {
   }
 }
 
-function factsOf(election: string, { nextDueMs, runs }: JobInfo): JobFacts {
+function factsOf(election: string, { hold, nextDueMs, runs }: JobInfo): JobFacts {
   const last = runs.at(-1);
-  if (last === undefined) return { election, nextDueMs };
+  const facts = { election, nextDueMs, ...(hold && { heldBy: hold.by }) };
+  if (last === undefined) return facts;
   const { dueMs, electorId, result } = last;
-  return { election, nextDueMs, last: { dueMs, electorId, result } };
+  return { ...facts, last: { dueMs, electorId, result } };
 }

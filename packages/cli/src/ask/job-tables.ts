@@ -1,0 +1,51 @@
+/** What `herald runs` prints for people. */
+import type { ElectionName } from '@herald/core';
+import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
+import { formatSpan, formatTable, formatTime } from '../output.ts';
+import type { Screen } from '../output.ts';
+import { formatNext, formatResult } from './job-result.ts';
+
+export function formatJob(
+  election: ElectionName,
+  job: JobInfo,
+  nowMs: number,
+  screen: Screen,
+): string {
+  const { hold, orderedRun, runs, schedule, timezone } = job;
+  const rows = runs.map((run) => [
+    formatDue(run),
+    run.electorId,
+    formatSpan(Math.max(0, run.begunMs - run.dueMs)),
+    run.endedMs === undefined ? '' : formatSpan(Math.max(0, run.endedMs - run.begunMs)),
+    formatResult(run, screen),
+  ]);
+  const table = formatTable(['DUE', 'RAN ON', 'LATE BY', 'TOOK', 'RESULT'], rows, screen);
+  const next = `${hold === undefined ? 'next: ' : ''}${formatNext(job, nowMs, screen)}`;
+  return [
+    runs.length === 0 ? '' : table,
+    `${election} is due at ${schedule} ${timezone}, ${next}\n`,
+    orderedRun === undefined ? '' : `${orderedRun.by} has ordered a run, which has not begun yet\n`,
+  ].join('');
+}
+
+export function formatJobList(jobs: readonly ListedJob[], nowMs: number, screen: Screen): string {
+  if (jobs.length === 0) return 'nobody has run a job in this cluster yet\n';
+  const rows = jobs.map(({ election, job, trouble }) => {
+    if (trouble !== '') return [election, '', screen.tone('unreadable', 'bad'), '', ''];
+    const last = job.runs.at(-1);
+    return [
+      election,
+      last === undefined ? 'none' : `${formatTime(last.dueMs)} on ${last.electorId}`,
+      last === undefined ? '' : formatResult(last, screen),
+      formatNext(job, nowMs, screen),
+      `${job.schedule} ${job.timezone}`,
+    ];
+  });
+  const table = formatTable(['JOB', 'LAST RUN', 'RESULT', 'NEXT', 'SCHEDULE'], rows, screen);
+  return [table, ...jobs.map(({ trouble }) => trouble && `${trouble}\n`)].join('');
+}
+
+function formatDue({ attempt, dueMs, orderedBy }: JobRun): string {
+  if (orderedBy !== undefined) return `${formatTime(dueMs)}, ordered by ${orderedBy}`;
+  return `${formatTime(dueMs)}${attempt > 1 ? `, attempt ${attempt}` : ''}`;
+}

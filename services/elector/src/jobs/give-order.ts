@@ -1,0 +1,127 @@
+/** What an operator changes about a job. It needs only etcd, so that every elector can do it, and so can a command. */
+import { limits } from '@herald/core';
+import { printableText } from '@herald/wire';
+import type { JobInfo, JobOrderRequest } from '@herald/wire';
+import { candidatesPrefix, readProposal } from '../campaign/candidate.ts';
+import type { Proposal } from '../campaign/candidate.ts';
+import { CandidateValues } from '../campaign/candidate-values.ts';
+import { ElectorError } from '../errors.ts';
+import type { Condition, EtcdKey } from '../etcd/etcd.ts';
+import { markKey, readMark } from '../history/index.ts';
+import { readHeldJob } from './etcd-job-store.ts';
+import { noJob, readJobInfo } from './job-info.ts';
+import type { AskedJob } from './job-info.ts';
+import {
+  describeHold,
+  formatOrders,
+  ordersIn,
+  ordersKey,
+  readOrders,
+  withOrder,
+} from './orders.ts';
+import type { Order, Orders } from './orders.ts';
+import { formatJob, jobKey, readJob } from './record.ts';
+
+/**
+ * Holds or releases a job, or orders a run. An order that is in force already changes nothing.
+ *
+ * @throws ElectorError `JOB_REFUSED` when nobody would obey it; `FENCED` when the orders were changed meanwhile
+ */
+export async function giveOrder(
+  asked: AskedJob,
+  kind: JobOrderRequest['order'],
+  { atMs, by }: Order,
+): Promise<JobInfo> {
+  const { clusterPath, election, etcd } = asked;
+  const held = await readHeldJob(etcd, clusterPath, election);
+  const { electors, mark } = await readElectors(asked);
+  if (held.record === undefined || mark === undefined) return noJob;
+  refuseOlder(asked, electors);
+  if (kind === 'run') {
+    refuseHeld(asked, held.orders);
+    if (electors.length === 0) {
+      const message =
+        `no elector is a candidate for ${election}. If a crontab has the job, run its line with --now: ` +
+        `herald once ${election} --now …`;
+      throw new ElectorError('JOB_REFUSED', message);
+    }
+  }
+  const before = ordersIn(readMark(mark.value)?.lineage ?? 0, held.orders);
+  const order = { atMs: Math.floor(atMs), by: printableText(by, limits.nameBytesMax) };
+  const orders = withOrder(before, kind, order);
+  const key = ordersKey(clusterPath, election);
+  if (orders !== before) {
+    await replace(asked, { key, modRevision: held.ordersRevision }, formatOrders(orders), mark);
+  }
+  return readJobInfo(asked);
+}
+
+/** @throws ElectorError `JOB_REFUSED` */
+export function refuseHeld({ election }: Pick<AskedJob, 'election'>, { hold }: Orders): void {
+  if (hold === undefined) return;
+  const message = `${election} is ${describeHold(hold)}. Release it first: herald runs ${election} --release`;
+  throw new ElectorError('JOB_REFUSED', message);
+}
+
+/**
+ * Forgets all runs, and lets the due times count that come from now on. So nothing is begun again that was. A hold stays.
+ *
+ * @throws ElectorError `FENCED` when the record was changed meanwhile
+ */
+export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInfo> {
+  const { clusterPath, election, etcd } = asked;
+  const [mark, held, given] = await etcd.getAll([
+    markKey(clusterPath),
+    jobKey(clusterPath, election),
+    ordersKey(clusterPath, election),
+  ]);
+  if (mark === undefined) return noJob;
+  const lineage = readMark(mark.value)?.lineage ?? 0;
+  if (held !== undefined) {
+    // One that cannot be read has no schedule that we know: the next leader brings its own.
+    const { schedule = '', timezone = '' } = readJob(held.value) ?? {};
+    const record = { schedule, timezone, lineage, sinceMs: nowMs, runs: [] };
+    await replace(asked, held, formatJob(record), mark);
+  }
+  if (given !== undefined) {
+    const orders = { lineage, hold: readOrders(given.value)?.hold, runs: [] };
+    await replace(asked, given, formatOrders(orders), mark);
+  }
+  return readJobInfo(asked);
+}
+
+/** The candidates that stay, unlike those of `herald once`. */
+async function readElectors({ clusterPath, election, etcd }: AskedJob): Promise<{
+  readonly electors: readonly Proposal[];
+  readonly mark: EtcdKey | undefined;
+}> {
+  const prefix = candidatesPrefix(clusterPath, election);
+  const values = new CandidateValues(etcd, (key) => !key.includes('/', prefix.length));
+  const read = await values.addTo(await etcd.readKeys(markKey(clusterPath), [prefix]));
+  const electors = read.keys
+    .flatMap((key) => ('value' in key ? readProposal(key.value, key.leaseId) : []))
+    .filter(({ leader }) => leader.electorAddress !== undefined);
+  return { electors, mark: read.markKey };
+}
+
+function refuseOlder({ election }: AskedJob, electors: readonly Proposal[]): void {
+  const older = electors.find(({ takesOrders }) => !takesOrders);
+  if (older === undefined) return;
+  const message = `${older.leader.id} is a candidate for ${election}, and its older build would ignore the order. Upgrade it first`;
+  throw new ElectorError('JOB_REFUSED', message);
+}
+
+async function replace(
+  { election, etcd }: AskedJob,
+  { key, modRevision }: Pick<EtcdKey, 'key' | 'modRevision'>,
+  value: string,
+  mark: EtcdKey,
+): Promise<void> {
+  const asTheyWere: readonly Condition[] = [
+    { key, modRevision },
+    { key: mark.key, modRevision: mark.modRevision },
+  ];
+  if ((await etcd.putIf({ key, value }, asTheyWere)) !== undefined) return;
+  const message = `the record of ${election} was changed meanwhile: check it with "herald runs ${election}", and try again`;
+  throw new ElectorError('FENCED', message);
+}

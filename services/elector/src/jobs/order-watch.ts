@@ -1,0 +1,67 @@
+/**
+ * Tells the jobs of an elector when their orders have changed. One read every few seconds covers all jobs, and cannot fall
+ * silent as a watch can. No promise rests on it, because a claim fails if the orders have changed (`etcd-job-store.ts`).
+ */
+import type { ElectionName } from '@herald/core';
+import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
+import { pace } from '../config.ts';
+import type { Etcd } from '../etcd/etcd.ts';
+import { markKey } from '../history/index.ts';
+import { isAborted } from '../wait.ts';
+import { ordersKey, ordersPrefix } from './orders.ts';
+
+export interface OrderWatchOptions {
+  readonly clock: Clock;
+  /** What all keys of the cluster lie under. */
+  readonly clusterPath: string;
+  readonly etcd: Pick<Etcd, 'readKeys'>;
+  readonly logger: Logger;
+}
+
+interface Follower {
+  readonly key: string;
+  readonly onRead: (revision: bigint) => Promise<void>;
+}
+
+export class OrderWatch {
+  readonly #options: OrderWatchOptions;
+  readonly #followers = new Set<Follower>();
+  /** Aborts when the last follower has left. */
+  #idle = new AbortController();
+
+  constructor(options: OrderWatchOptions) {
+    this.#options = options;
+  }
+
+  /** @param onRead Called after each read with the revision of the election's orders, or 0, until `signal` aborts. */
+  follow(election: ElectionName, onRead: Follower['onRead'], signal: AbortSignal): void {
+    if (signal.aborted) return;
+    const follower = { key: ordersKey(this.#options.clusterPath, election), onRead };
+    this.#followers.add(follower);
+    signal.addEventListener('abort', () => {
+      this.#followers.delete(follower);
+      if (this.#followers.size === 0) this.#idle.abort();
+    });
+    if (this.#followers.size > 1) return;
+    this.#idle = new AbortController();
+    void this.#keepReading(this.#idle.signal);
+  }
+
+  async #keepReading(signal: AbortSignal): Promise<void> {
+    const { clock, clusterPath, etcd, logger } = this.#options;
+    while (!signal.aborted) {
+      await clock.sleep(pace.ordersLookMs, signal);
+      if (isAborted(signal)) return;
+      try {
+        const { keys } = await etcd.readKeys(markKey(clusterPath), [ordersPrefix(clusterPath)]);
+        const revisions = new Map(keys.map(({ key, modRevision }) => [key, modRevision]));
+        // One after the other, so that many jobs make no burst of calls.
+        for (const { key, onRead } of this.#followers) await onRead(revisions.get(key) ?? 0n);
+      } catch (error) {
+        // The campaign reports an etcd that does not answer.
+        logger.debug({ err: error }, 'orders for jobs were not read');
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * What operators have ordered for a job, and the manual runs that came of it. This is a key of its own beside the record,
+ * because an elector of an earlier build drops unknown fields when it rewrites the record. So an order never moves the last
+ * due time either. Pure.
+ */
+import { limits } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { printableText } from '@herald/wire';
+import { lineageMax } from '../history/index.ts';
+import { readFields, textIn, timeIn, wholeNumberIn } from '../stored-json.ts';
+import { formatRuns, formatTime, readRun, valueBytesMax } from './record.ts';
+import type { Run } from './record.ts';
+
+export interface Order {
+  /** The operator. */
+  readonly by: string;
+  /** By the clock of the machine that took the order. */
+  readonly atMs: number;
+}
+
+export interface Orders {
+  /** Of etcd's history that `run` and `runs` belong to. */
+  readonly lineage: number;
+  /** Present while the job is held. */
+  readonly hold?: Order | undefined;
+  /** The last release. Due times before it are not made up for. */
+  readonly release?: Order | undefined;
+  /** A manual run that is not claimed yet. Its time becomes the run's due time. */
+  readonly run?: Order | undefined;
+  /** Manual runs, the newest last. */
+  readonly runs: readonly Run[];
+}
+
+export const noOrders: Orders = { lineage: 0, runs: [] };
+
+/** Raised when a field changes its meaning; fields may be added without. */
+const valueFormat = 1;
+
+/** Below the records, so that a permission for those covers it. No election's name begins with a dot. */
+export function ordersPrefix(clusterPath: string): string {
+  return `${clusterPath}/.jobs/.orders/`;
+}
+
+export function ordersKey(clusterPath: string, election: ElectionName): string {
+  return `${ordersPrefix(clusterPath)}${election}`;
+}
+
+/** A hold outlasts a restore of etcd. An order to run does not, because it may have been carried out after the backup. */
+export function ordersIn(lineage: number, orders: Orders): Orders {
+  return orders.lineage < lineage ? { ...orders, lineage, run: undefined, runs: [] } : orders;
+}
+
+/** The orders after that one. They are the same object if it changes nothing. */
+export function withOrder(orders: Orders, kind: 'hold' | 'release' | 'run', order: Order): Orders {
+  const { hold, release, run } = orders;
+  switch (kind) {
+    case 'hold':
+      return hold === undefined ? { ...orders, hold: order, run: undefined } : orders;
+    case 'release': {
+      if (hold === undefined) return orders;
+      // The clocks of the machines that take orders can differ.
+      const atMs = Math.max(order.atMs, release?.atMs ?? 0);
+      return { ...orders, hold: undefined, release: { ...order, atMs } };
+    }
+    case 'run':
+      return run === undefined ? { ...orders, run: orderToRun(orders, order) } : orders;
+  }
+}
+
+/** Programs use a due time as a key, so that of a manual run is new, and never a whole minute as those of a schedule are. */
+export function orderToRun({ runs }: Orders, { atMs, by }: Order): Order {
+  const lastMs = runs.at(-1)?.dueMs ?? 0;
+  const second = Math.max(Math.floor(atMs / 1_000), Math.floor(lastMs / 1_000) + 1);
+  return { by, atMs: (second % 60 === 0 ? second + 1 : second) * 1_000 };
+}
+
+/** `held by alice since 2027-03-01T03:00:00Z`. */
+export function describeHold({ atMs, by }: Order): string {
+  return `held by ${by} since ${formatTime(atMs - (atMs % 1_000))}`;
+}
+
+export function formatOrders({ hold, lineage, release, run, runs }: Orders): string {
+  const format = (order: Order | undefined) =>
+    order && { by: order.by, at: formatTime(order.atMs) };
+  return JSON.stringify({
+    herald: valueFormat,
+    lineage,
+    hold: format(hold),
+    release: format(release),
+    run: format(run),
+    runs: formatRuns(runs),
+  });
+}
+
+/** Undefined when the value holds no orders, or is of a later format; never throws. */
+export function readOrders(value: string): Orders | undefined {
+  if (Buffer.byteLength(value) > valueBytesMax) return undefined;
+  try {
+    const { herald, hold, lineage, release, run, runs } = readFields(value);
+    if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
+    return {
+      lineage: wholeNumberIn(lineage, 0, lineageMax),
+      hold: readOrder(hold),
+      release: readOrder(release),
+      run: readOrder(run),
+      runs: runs.map(readRun),
+    };
+  } catch {
+    return undefined;
+  }
+}
+
+function readOrder(order: unknown): Order | undefined {
+  if (order === undefined) return undefined;
+  const { at, by } = order as Readonly<Record<string, unknown>>;
+  return { by: printableText(textIn(by), limits.nameBytesMax), atMs: timeIn(at) };
+}
