@@ -8,7 +8,7 @@
  *   ```sh start        each line is a program that goes on running until the end of the page; so is a block of `ts` or `js`
  *   ```js run x.mjs    is run as it stands; its types are checked as far as they follow from ours
  *   ```sh env          variables that all later blocks have
- *   ```crontab run     the command of each line
+ *   ```crontab run     the command of each line, with the crontab's variables other than PATH
  *   ```lua file        is there for other blocks
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
  *   ```sh run needs=x  is not run where there is no program x, and the test says so; root installs some (`packages`)
@@ -171,7 +171,9 @@ export async function runPage(t, home, document) {
 function programOf(language, file, text) {
   if (language === 'ts') return `node ${file.replace(/ts$/, 'js')}`;
   if (language === 'js') return `node ${file}`;
-  return language === 'crontab' ? text.replaceAll(/^(\S+ +){5}/gm, '') : text;
+  if (language !== 'crontab') return text;
+  // Here `herald` is not where a reader has it. A test of the elector runs the crontab as it stands, under real cron.
+  return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
 }
 
 /** Whether there is such a program. As root, one that is missing is installed. */
