@@ -274,6 +274,21 @@ describe('herald certs', () => {
     assert.deepEqual(await snapshot(), before);
   });
 
+  it("overwrites nobody else's certificate, and names an --out that is no folder", async () => {
+    const foreign = join(folder, 'keys', 'client', 'cert.key');
+    await mkdir(join(folder, 'keys', 'client'), { recursive: true });
+    await writeFile(foreign, 'mine');
+    assert.match(
+      (await run('--cluster', 'demo')).stderr,
+      /cert\.key exists, and would be overwritten/,
+    );
+    assert.deepEqual(await readdir(join(folder, 'keys')), ['client']);
+    assert.match(
+      (await run('--cluster', 'demo', '--out', foreign)).stderr,
+      /--out: .* is not a folder/,
+    );
+  });
+
   it('refuses names that cannot be folders, before it writes anything', async () => {
     const refused = await run('--cluster', 'demo', '--elector', 'node', '--etcd', 'b');
     assert.equal(refused.exit, 2);

@@ -11,7 +11,7 @@ import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parseNodeId } from '@herald/core';
 import type { ClusterName, NodeId } from '@herald/core';
-import { describeError, ProcessError } from '@herald/program';
+import { describeError, ProcessError, whyNotWritable } from '@herald/program';
 import {
   formatPeerIdentity,
   generateKeyPair,
@@ -93,6 +93,7 @@ export async function writeClusterKeys(
     ...etcd.map((name) => ({ name, holder: 'etcd' }) as const),
     { name: authorityFolder, holder: 'authority' } as const,
   ];
+  await files.refuseForeign(holders.map(({ name }) => name));
   const before = [...(await files.holdersOf('ca.pem')), ...(await files.holdersOf('herald.key'))];
 
   // First: while nobody has a certificate, an authority that is missing was never there.
@@ -156,6 +157,24 @@ class KeyFolder {
       if ((await this.#read(join(name, file))) !== '') found.push(name);
     }
     return found;
+  }
+
+  /** The authority is written first. Where there is none, a certificate in a holder's folder is somebody else's. */
+  async refuseForeign(holders: readonly string[]): Promise<void> {
+    if ((await this.#read(join(authorityFolder, 'herald.key'))) !== '') return;
+    const names = [
+      'cert.pem',
+      'cert.key',
+      'etcd-ca.pem',
+      'etcd.pem',
+      'etcd.key',
+      'trusted-keys.pem',
+    ];
+    for (const path of holders.flatMap((holder) => names.map((name) => join(holder, name)))) {
+      if ((await this.#read(path)) === '') continue;
+      const problem = `${join(this.#options.folder, path)} exists, and would be overwritten`;
+      throw refusal(`${problem}; move it away, or choose another --out`);
+    }
   }
 
   /** An elector may have the id `elector`. A folder that exists keeps its kind, because running electors depend on it. */
@@ -244,6 +263,8 @@ class KeyFolder {
   async write(path: string, content: string): Promise<void> {
     if ((await this.#read(path)) === content) return;
     const whole = join(this.#options.folder, path);
+    const problem = whyNotWritable(dirname(whole), true);
+    if (problem !== undefined) throw refusal(`--out: ${problem}`);
     await mkdir(dirname(whole), { recursive: true, mode: 0o700 });
     await writeFile(`${whole}.new`, content, { mode: path.endsWith('.key') ? 0o600 : 0o644 });
     await rename(`${whole}.new`, whole);

@@ -2,13 +2,15 @@
  * The cluster that commands ask unless a flag or a variable names another one. `herald use` writes it to a file of the
  * user, which has the form of other files with variables. Services do not read it.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ProcessError } from '@herald/program';
+import { describeError, ProcessError, whyNotWritable } from '@herald/program';
 import type { Environment } from '@herald/program';
 
 const names = ['HERALD_JOIN', 'HERALD_KEYS'] as const;
 export type Remembered = Partial<Record<(typeof names)[number], string>>;
+
+const assignment = /^\s*(?:export\s+)?(\w+)=(.*)$/;
 
 /** Any of these says how a command proves who asks. The remembered keys then do not count. */
 const security = /^--(insecure|keys|trusted-keys|tls-[a-z]+)\b/;
@@ -35,10 +37,10 @@ export function withRemembered(env: Environment, argv: readonly string[]): Envir
 
 /** @throws ProcessError `BAD_CONFIGURATION` that names the file and the line. */
 export function readRemembered(file: string | undefined): Remembered {
-  if (file === undefined || !existsSync(file)) return {};
+  if (file === undefined) return {};
   const remembered: Remembered = {};
-  for (const [index, line] of readFileSync(file, 'utf8').split(/\r?\n/).entries()) {
-    const [, name = line.trim(), value = ''] = /^\s*(?:export\s+)?(\w+)=(.*)$/.exec(line) ?? [];
+  for (const [index, line] of linesOf(file).entries()) {
+    const [, name = line.trim(), value = ''] = assignment.exec(line) ?? [];
     if (name === '' || name.startsWith('#')) continue;
     const known = names.find((each) => each === name);
     if (known === undefined) {
@@ -50,15 +52,39 @@ export function readRemembered(file: string | undefined): Remembered {
   return remembered;
 }
 
-/** Remembers this instead of what was remembered; nothing if it is empty. */
+/**
+ * Remembers this instead of what was remembered. Comments stay, and a file with nothing else is removed.
+ *
+ * @throws ProcessError `BAD_CONFIGURATION`, with nothing changed, if the file holds other variables or cannot be written.
+ */
 export function remember(file: string, what: Remembered): void {
-  if (Object.keys(what).length === 0) {
-    rmSync(file, { force: true });
-    return;
+  const isSame = JSON.stringify(readRemembered(file)) === JSON.stringify(what);
+  if (isSame) return;
+  const comments = linesOf(file).filter((line) => line.trim().startsWith('#'));
+  const lines = [...comments, ...Object.entries(what).map(([name, value]) => `${name}=${value}`)];
+  const isThere = existsSync(file);
+  if (isThere && !statSync(file).isFile()) throw refusal(file, 'it is not a regular file');
+  const problem = isThere ? undefined : whyNotWritable(dirname(file), true);
+  if (problem !== undefined) throw refusal(file, problem);
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    if (lines.length === 0) rmSync(file);
+    else writeFileSync(file, `${lines.join('\n')}\n`);
+  } catch (error) {
+    throw refusal(file, describeError(error));
   }
-  mkdirSync(dirname(file), { recursive: true });
-  const lines = Object.entries(what).map(([name, value]) => `${name}=${value}\n`);
-  writeFileSync(file, lines.join(''));
+}
+
+function linesOf(file: string): readonly string[] {
+  try {
+    return existsSync(file) ? readFileSync(file, 'utf8').split(/\r?\n/) : [];
+  } catch (error) {
+    throw refusal(file, describeError(error));
+  }
+}
+
+function refusal(file: string, reason: string): ProcessError {
+  return new ProcessError('BAD_CONFIGURATION', `${file}: ${reason}; see --config or HERALD_CONFIG`);
 }
 
 function isSet(value: string | undefined): value is string {

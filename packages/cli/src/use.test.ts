@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { runHere } from '@herald/program/testing';
 import { createProgram } from './program.ts';
@@ -20,8 +20,8 @@ describe('the cluster that commands ask', () => {
   const use = (...words: readonly string[]) => runHere(createProgram(), ['use', ...words], env);
 
   test('is remembered until it is forgotten', async () => {
-    const { stdout } = await use('--join', 'a:1,b:2', '--keys', 'keys/operator');
-    const keys = resolve('keys/operator');
+    const { stdout } = await use('--join', 'a:1,b:2', '--keys', relative('.', folder));
+    const keys = folder;
     assert.equal(
       stdout,
       `remembered in ${env.HERALD_CONFIG}:\n  HERALD_JOIN=a:1,b:2\n  HERALD_KEYS=${keys}`,
@@ -44,6 +44,32 @@ describe('the cluster that commands ask', () => {
       assert.deepEqual(withRemembered(joined, [flag]), joined);
     const insecure = { ...joined, HERALD_INSECURE: 'true' };
     assert.deepEqual(withRemembered(insecure, []), insecure);
+  });
+
+  test('keeps what is not given, and comments', async () => {
+    mkdirSync(join(folder, 'herald'));
+    writeFileSync(env.HERALD_CONFIG, '# prod\nHERALD_JOIN=a:1\n');
+    await use('--keys', folder);
+    await use('--join', 'b:2');
+    const text = (): string => readFileSync(env.HERALD_CONFIG, 'utf8');
+    assert.equal(text(), `# prod\nHERALD_JOIN=b:2\nHERALD_KEYS=${folder}\n`);
+    await use('--forget');
+    assert.equal(text(), '# prod\n');
+  });
+
+  test('a file with other variables is neither replaced nor removed', async () => {
+    const file = join(folder, 'service.env');
+    writeFileSync(file, 'DATABASE=billing\n');
+    for (const words of [['--join', 'a:1'], ['--forget']]) {
+      assert.match((await use('--config', file, ...words)).stderr, /service\.env: line 1 must be/);
+      assert.equal(readFileSync(file, 'utf8'), 'DATABASE=billing\n');
+    }
+    assert.match((await use('--config', folder, '--join', 'a:1')).stderr, /see --config/);
+  });
+
+  test('a folder of keys that does not exist is refused', async () => {
+    assert.match((await use('--keys', join(folder, 'no'))).stderr, /--keys: there is no folder/);
+    assert.ok(!existsSync(env.HERALD_CONFIG));
   });
 
   test('is read as people save files', () => {

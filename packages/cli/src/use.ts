@@ -1,4 +1,5 @@
 /** `herald use`: remembers which cluster the other commands ask. */
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { defineCommand, listOf, onOff, ProcessError, text } from '@herald/program';
 import { address, join } from './ask/asking.ts';
@@ -9,7 +10,7 @@ export const useCommand = defineCommand({
   name: 'use',
   description:
     'Remembers which cluster commands such as status and leader ask. Flags and variables override it. ' +
-    'Without options, it shows what is remembered.',
+    'What is not given stays as it is. Without options, it shows what is remembered.',
   examples: [
     'herald use --join 10.0.0.1:7410,10.0.0.2:7410 --keys keys/operator',
     'herald use --forget',
@@ -45,8 +46,12 @@ export const useCommand = defineCommand({
         '--config is required, because this user has no home folder',
       );
     }
-    const isChange = forget || members.length > 0 || keys !== undefined;
-    if (isChange) remember(file, forget ? {} : variablesOf(members, keys));
+    // With "/.", a file does not count.
+    if (!forget && keys !== undefined && !existsSync(`${keys}/.`)) {
+      const fix = 'give the folder that "herald certs" wrote for operators';
+      throw new ProcessError('BAD_CONFIGURATION', `--keys: there is no folder ${keys}; ${fix}`);
+    }
+    remember(file, forget ? {} : { ...readRemembered(file), ...variablesOf(members, keys) });
     const lines = Object.entries(readRemembered(file)).map(
       ([name, value]) => `  ${name}=${value}\n`,
     );

@@ -1,15 +1,19 @@
-/** `--json FILE`, of the lab and the bench. */
-import { constants } from 'node:fs';
-import { access, rename, writeFile } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+/** `herald dev --json FILE`. */
+import { rename, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { whyNotOwn, whyNotWritable } from '@herald/program';
 
-/** Asked before anything starts. Undefined when the file can be written. */
-export async function whyNotWritable(file: string): Promise<string | undefined> {
-  const folder = dirname(resolve(file));
-  return access(folder, constants.W_OK | constants.X_OK).then(
-    () => undefined,
-    () => `the folder ${folder} cannot be written to`,
+/** Asked before anything starts. Undefined when the file can be written, and replaces nothing but an earlier report. */
+export function whyNoReportIn(file: string): string | undefined {
+  return (
+    whyNotWritable(dirname(file)) ??
+    whyNotOwn(file, isReport) ??
+    whyNotOwn(`${file}.part`, isReport)
   );
+}
+
+function isReport(text: string): boolean {
+  return ['nodes', 'electors', 'changes'].every((field) => text.includes(`\n  "${field}": `));
 }
 
 /** Whole or not at all: nobody reads half a report. */

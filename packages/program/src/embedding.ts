@@ -8,5 +8,6 @@ export type { ListenAddress } from './listen-address.ts';
 export { silentLogger } from './log/log-levels.ts';
 export { followOwnAddress } from './own-address.ts';
 export type { MovableMember } from './own-address.ts';
+export { whyNotWritable } from './paths.ts';
 export { takeAdvertised, takeServiceAddress } from './reachable.ts';
 export { heraldVersion } from './version.ts';

@@ -1,11 +1,12 @@
 /** The elector as a library: plain values in, one leader out, and a clean end. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
-import { createElector } from './create-elector.ts';
+import { createElector, startElector } from './create-elector.ts';
 import type { ElectorOptions } from './options.ts';
 import type { Elector } from './elector.ts';
 import { newsMs } from './linger.ts';
@@ -13,6 +14,26 @@ import { fence } from './guard/fence.ts';
 
 const leadingProgram = fileURLToPath(new URL('./testing/leading-program.js', import.meta.url));
 const elections = { payments: '10.0.0.7:8080' };
+
+test('a state folder that cannot be used is reported at the start, also without a logger', async () => {
+  const warnings: string[] = [];
+  const options = { insecure: true, elections, state: join(leadingProgram, 'state') };
+  const warn = (field: string, text: string): void => {
+    warnings.push(`${field}: ${text}`);
+  };
+  await assert.rejects(
+    startElector(
+      {
+        ...options,
+        listen: '127.0.0.1:0',
+        signal: AbortSignal.abort(),
+        etcd: 'http://127.0.0.1:1',
+      },
+      { warn },
+    ),
+  );
+  assert.match(warnings.join('\n'), /^state: \S+leading-program\.js is not a folder/m);
+});
 
 test('an option that breaks its rule is refused by its name', async () => {
   const plain = { insecure: true, elections };

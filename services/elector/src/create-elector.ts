@@ -7,7 +7,7 @@ import type { Warn } from '@herald/core';
 import { register } from '@herald/gossip-node/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
-import { followOwnAddress, heraldVersion } from '@herald/program/embedding';
+import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
@@ -60,6 +60,7 @@ export async function startElector(
     const { handleSignals, metrics: registry } = checked(() =>
       takeSettings(options, identity, warn),
     );
+    warnOfStateFolder(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
     const meter = registry && new ElectorMeter();
     const allExtras = { ...extras, warn, ...(meter && { meter }) };
@@ -99,6 +100,12 @@ function asMovable({ elections, member }: Elector): MovableMember {
       }
     },
   };
+}
+
+/** No refusal, because an elector leads even if its disk fails. A logger is told by the first write. */
+function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
+  const problem = state === undefined || logger ? undefined : whyNotWritable(state, true);
+  if (problem !== undefined) warn('state', `${problem}, so a restarted elector remembers nothing`);
 }
 
 export function warnerOf({ logger }: GivenOptions): Warn {

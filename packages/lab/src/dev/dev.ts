@@ -16,7 +16,7 @@ import type { LogLevel } from '@herald/program/log';
 import type { ProcessErrorCode } from '@herald/program';
 import { TestbedError } from '@herald/testbed';
 import type { TestbedErrorCode } from '@herald/testbed';
-import { whyNotWritable, writeJsonFile } from '../json-file.ts';
+import { whyNoReportIn, writeJsonFile } from '../json-file.ts';
 import { labDefaults, startLab } from '../lab.ts';
 import { formatMs, Terminal } from '../terminal.ts';
 import { Controls } from './controls.ts';
@@ -118,7 +118,7 @@ export const devCommand = defineCommand({
     own,
     signal,
   }) => {
-    const problem = json === undefined ? undefined : await whyNotWritable(json);
+    const problem = json === undefined ? undefined : whyNoReportIn(json);
     if (problem !== undefined) throw new ProcessError('BAD_CONFIGURATION', `--json: ${problem}`);
     const terminal = new Terminal(process.stdout);
     const ttlSeconds = ttl / 1_000;

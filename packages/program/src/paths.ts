@@ -1,0 +1,43 @@
+/** Checks of paths that a user names. They run at the start, so that a mistake does not show only when the path is needed. */
+import { accessSync, constants, lstatSync, readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { messageOf } from '@herald/core';
+
+/** Herald writes no larger file, so a larger one is not read. */
+const ownBytesMax = 16 * 2 ** 20;
+
+/**
+ * Why no file can be made in the folder; undefined if one can.
+ *
+ * @param isMade Whether the caller makes a missing folder.
+ */
+export function whyNotWritable(folder: string, isMade = false): string | undefined {
+  const path = resolve(folder);
+  try {
+    if (!statSync(path).isDirectory()) return `${path} is not a folder`;
+    accessSync(path, constants.W_OK | constants.X_OK);
+    return undefined;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    const isMissing = code === 'ENOENT' || code === 'ENOTDIR';
+    if (isMissing && isMade) return whyNotWritable(dirname(path), true);
+    return `the folder ${path} cannot be written to`;
+  }
+}
+
+/**
+ * Why Herald must not replace or delete the file; undefined if it is missing or Herald's own. An empty file counts as its own:
+ * `mktemp` makes one, and a power failure leaves one.
+ */
+export function whyNotOwn(file: string, isOwn: (text: string) => boolean): string | undefined {
+  try {
+    const found = lstatSync(file);
+    if (!found.isFile()) return `${file} is not a regular file; choose another path`;
+    if (found.size === 0) return undefined;
+    if (found.size <= ownBytesMax && isOwn(readFileSync(file, 'utf8'))) return undefined;
+    return `${file} exists, and Herald did not write it; choose another path, or remove the file`;
+  } catch (error) {
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    return isMissing ? undefined : `${file} cannot be read: ${messageOf(error)}`;
+  }
+}
