@@ -25,6 +25,19 @@ test('it passes on exit code and input, and the dead do not pile up', { skip }, 
   assert.deepEqual([stdout, exit, stderr], ['reaped', 7, '']);
 });
 
+test('the command gets the environment that it got, and no ignored signals', { skip }, async () => {
+  const given = [
+    'PATH=/usr/bin:/bin',
+    'spring.profiles.active=it\'s "$a"  \\\n`b`',
+    'IFS=x',
+    'a-b=',
+  ];
+  const shown = await runProgram(['env', '-i', ...given, ...init, 'env']);
+  assert.equal(shown.stdout, given.join('\n'));
+  const { stdout } = await runProgram([...init, 'grep', 'SigIgn', '/proc/self/status']);
+  assert.equal(Number.parseInt(stdout.slice(-1), 16) & 0b110, 0, 'SIGINT and SIGQUIT');
+});
+
 test('it passes signals on, and a command may go on after one', { skip }, async () => {
   const script = `
     trap 'echo hup' HUP
