@@ -6,6 +6,7 @@ import { checked, ElectorError } from './errors.ts';
 import { ElectionJob } from './jobs/index.ts';
 import type {
   DueRun,
+  JobCalls,
   JobProgress,
   OnceOptions,
   OrderWatch,
@@ -68,6 +69,8 @@ export interface CandidacyOptions extends CampaignOptions {
   readonly warn: Warn;
   /** @internal */
   readonly orderWatch?: OrderWatch;
+  /** Shared by all elections of an elector. */
+  readonly jobCalls: JobCalls;
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
 }

@@ -16,7 +16,14 @@ import { ElectorError } from './errors.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { History, raiseLineage } from './history/index.ts';
 import type { RaiseAnswer } from './history/index.ts';
-import { forgetRuns, giveOrder, listJobs, OrderWatch, readJobInfo } from './jobs/index.ts';
+import {
+  forgetRuns,
+  giveOrder,
+  JobCalls,
+  listJobs,
+  OrderWatch,
+  readJobInfo,
+} from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './meter.ts';
 import type { ElectorExtras, ElectorSettings } from './settings.ts';
@@ -240,6 +247,7 @@ export async function startRuntime(
     etcd,
     health: settings.health,
     history,
+    jobCalls: new JobCalls(() => etcd.renewal),
     leaseObserver: extras.leaseObserver ?? lastWill,
     logger,
     meter,

@@ -26,6 +26,7 @@ export function formatNext(job: JobInfo, nowMs: number, { tone }: Screen): strin
 export function formatResult({ detail, result }: JobRun, { tone }: Screen): string {
   switch (result) {
     case 'ok':
+      return detail === '' ? result : `ok: ${detail}`;
     case 'running':
       return result;
     case 'failed':

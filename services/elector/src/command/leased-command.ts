@@ -16,7 +16,8 @@ export const leasedOptions = defineOptions({
     env: 'HERALD_STOP_TIMEOUT',
     schema: durationMs({ minMs: 0, maxMs: electorLimits.stopTimeoutMsMax }),
     default: '8s',
-    description: 'Time for the command to end after SIGTERM, before it gets SIGKILL',
+    description:
+      "Time for the command to end after SIGTERM, before it gets SIGKILL. A job's background processes get as long to end by themselves",
     group: 'Command',
   },
   finishTimeoutMs: {

@@ -26,7 +26,7 @@ import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
 import { findBegunRun, formatTime, Schedule } from '../jobs/index.ts';
 import type { Run } from '../jobs/index.ts';
-import { Runner } from '../run/index.ts';
+import { programProblem, Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
 import { takeSettings } from '../settings.ts';
 import type { ElectorSettings } from '../settings.ts';
@@ -94,7 +94,16 @@ export const onceCommand = defineCommand({
     const { stopTimeoutMs, timezone, waitMs } = options;
     const schedule = new Schedule(options.schedule, timezone);
     const election = parseElectionName(name);
+    // Before it claims the run, which a machine that has the command can then do.
+    const problem = programProblem(command[0] ?? '', process.env);
+    if (problem !== undefined) {
+      note(`herald once: ${problem.message}\n`);
+      return problem.exitCode;
+    }
     const runner = new Runner({
+      report: (text) => {
+        note(`herald once: ${election}: ${text}\n`);
+      },
       command,
       logger,
       stopTimeoutMs,

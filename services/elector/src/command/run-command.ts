@@ -18,7 +18,13 @@ import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options.ts';
 import type { DueRun } from '../jobs/index.ts';
-import { CommandCheck, parseStandby, Runner } from '../run/index.ts';
+import {
+  CommandCheck,
+  parseStandby,
+  programProblem,
+  Runner,
+  standbyProblem,
+} from '../run/index.ts';
 import { serveElector } from './elector-command.ts';
 import { campaignOptions, checkCampaignOptions } from './elector-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
@@ -132,6 +138,11 @@ function scheduleProblems(options: RunOptions): readonly OptionProblem[] {
   return [...checkJob(schedule, timezone), ...problems];
 }
 
+function standbyProblems({ standby }: RunOptions): readonly OptionProblem[] {
+  const message = standbyProblem(standby);
+  return message === undefined ? [] : [{ field: '--standby', message }];
+}
+
 /** A check that does not apply is no error, because HERALD_CHECK may be set for all of Herald's processes on a machine. */
 function checkOf(options: RunOptions, logger: Logger): CommandCheck | undefined {
   const { check, schedule, startTimeoutMs } = options;
@@ -163,6 +174,7 @@ export const runCommand = defineCommand({
   check: (options) => [
     ...checkCampaignOptions(options, [electionOf(options)]),
     ...scheduleProblems(options),
+    ...standbyProblems(options),
   ],
   run: async (context) => {
     // A job that is due while this waits for etcd is not too late.
@@ -175,6 +187,10 @@ export const runCommand = defineCommand({
         'write the command after --, as in -- ./report.sh',
       );
     }
+    // No refusal: it may be installed, or its disk mounted, before this machine leads.
+    const problem = programProblem(command[0] ?? '', process.env);
+    if (problem !== undefined)
+      logger.error({ reason: problem.message }, 'the command cannot be started');
     const check = checkOf(options, logger);
     const runner = new Runner({ check, command, logger, restart, standby, stopTimeoutMs });
     passSignalsOn(runner, signal);
@@ -195,7 +211,7 @@ export const runCommand = defineCommand({
       context.note(`herald run: on standby for ${election}; the command starts when ${when}\n`);
     }
     if (schedule === undefined) return runner.run(elector, signal);
-    const work = (run: DueRun): Promise<void> => runner.runDue(elector, run);
+    const work = (run: DueRun): Promise<unknown> => runner.runDue(elector, run);
     const { finishTimeoutMs } = options;
     elector
       .election(election)

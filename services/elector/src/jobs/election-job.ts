@@ -1,5 +1,6 @@
 /** The job of one election, as its candidacy holds it: at most one schedule at a time. */
 import { ifGiven, takeWholeNumber } from '@herald/core';
+import { silentLogger } from '@herald/program/embedding';
 import { electorLimits } from '../config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../wait.ts';
@@ -7,6 +8,7 @@ import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { Job } from './job.ts';
 import type { DueRun, EndedRun, JobState } from './job.ts';
+import { jobLogger, withReports } from './run-failures.ts';
 import { runOnce } from './run-once.ts';
 import type { OnceOptions } from './run-once.ts';
 import { Schedule } from './schedule.ts';
@@ -62,9 +64,11 @@ export class ElectionJob {
         takeWholeNumber(given, field, { min: 0, max: electorLimits.finishTimeoutMsMax }),
       ),
     );
-    const logger = this.#context.logger.child({ election });
+    const logger = jobLogger(this.#context.logger, election);
     const onEnd = ({ attempt, by, detail, dueMs, result }: EndedRun): void => {
-      const level = result === 'ok' ? 'info' : 'warn';
+      // On standard error, the error itself has said that the run failed.
+      const isSaid = result === 'failed' && this.#context.logger === silentLogger;
+      const level = result === 'ok' || isSaid ? 'info' : 'warn';
       const text = result === 'cut-off' ? 'run was cut off' : 'run ended';
       logger[level]({ due: new Date(dueMs), attempt, by, result, detail }, text);
     };
@@ -80,10 +84,10 @@ export class ElectionJob {
         state: this.#state,
         retry,
         schedule,
-        store: new EtcdJobStore(this.#context),
+        store: this.#context.jobCalls.around(new EtcdJobStore(this.#context)),
         clock,
         finishMs,
-        work,
+        work: withReports(work, { clock, logger, retry }),
       },
       { ms: since?.getTime() ?? clock.dayMs(), lineage: history.lineage },
     );

@@ -2,6 +2,7 @@
  * Jobs: work that is due at certain times, and is done on one machine. A candidacy holds the job of its election, and knows
  * nothing else of this folder.
  */
+export { CommandFailed, RunRemark } from './command-outcome.ts';
 export { ElectionJob } from './election-job.ts';
 export type { ScheduleOptions } from './election-job.ts';
 export type { DueRun, JobProgress } from './job.ts';
@@ -11,6 +12,7 @@ export type { AskedJob } from './job-info.ts';
 export { OrderWatch } from './order-watch.ts';
 export { ordersKey, readOrders } from './orders.ts';
 export type { Orders } from './orders.ts';
+export { JobCalls } from './job-calls.ts';
 export { formatTime, jobKey, readJob } from './record.ts';
 export type { Run } from './record.ts';
 export { findBegunRun } from './run-once.ts';

@@ -6,11 +6,13 @@ import type { Clock } from '../clock.ts';
 import type { History } from '../history/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 import type { OrderWatch } from './order-watch.ts';
+import type { JobCalls } from './job-calls.ts';
 
 /** What a job needs of its candidacy. */
 export interface JobContext extends EtcdJobStoreOptions {
   readonly history: EtcdJobStoreOptions['history'] & Pick<History, 'lineage'>;
   readonly id: NodeId;
+  readonly jobCalls: JobCalls;
   readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
   readonly line: () => readonly CandidateKey[];
   /** Undefined where no operator can give an order. */

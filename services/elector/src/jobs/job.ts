@@ -17,6 +17,7 @@ import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import { TroubleLog } from '../trouble.ts';
 import { untilAborted } from '../wait.ts';
+import { RunRemark } from './command-outcome.ts';
 import { decideRun, isSameRun } from './decide-run.ts';
 import type { RunEnd, JobLeader } from './decide-run.ts';
 import { toJobInfo } from './job-info.ts';
@@ -334,7 +335,7 @@ export class Job {
     state.end = undefined;
     logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
     const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
-      (): RunEnd => ({ result: 'ok', detail: '' }),
+      (value): RunEnd => ({ result: 'ok', detail: value instanceof RunRemark ? value.text : '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
     );
     // After the leadership it is no longer awaited, here as on other machines.

@@ -88,7 +88,7 @@ export async function runOnce(
       schedule: schedule.at(startedMs),
       work: async (run) => {
         try {
-          await work(run);
+          return await work(run);
         } finally {
           here.isDone = run.isLeader();
           here.isCutOff = !here.isDone;

@@ -1,6 +1,6 @@
 /** Gives the leases of a crashed process back, and ends its command before that. */
 export { LastWill } from './last-will.ts';
 export type { GuardedGroup } from './last-will.ts';
-export { removeNotice, writeNotice } from './notice.ts';
+export { draftOf, isNotice, removeNotice, removeNotices, writeNotice } from './notice.ts';
 export type { Notice } from './notice.ts';
 export { hasHandler, ProcessSession } from './process-session.ts';

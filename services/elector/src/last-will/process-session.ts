@@ -70,6 +70,12 @@ export class ProcessSession {
     return groups.length > 0;
   }
 
+  /** The names of its processes that can still run. Empty where there is no `/proc`. */
+  names(): readonly string[] {
+    if (this.#findGroups().length === 0) return [];
+    return this.#members.filter(canRun).map(({ name }) => name);
+  }
+
   #findGroups(): readonly number[] {
     const { id } = this.identity;
     if (this.#isOver()) return [];
@@ -141,6 +147,7 @@ function search(session: number): readonly ProcessStat[] {
 
 interface ProcessStat {
   readonly pid: number;
+  readonly name: string;
   readonly state: string;
   readonly group: number;
   readonly session: number;
@@ -170,6 +177,7 @@ function readStat(pid: number): ProcessStat | undefined {
     if (session === undefined || session === '-1') return undefined;
     return {
       pid,
+      name: text.slice(text.indexOf('(') + 1, text.lastIndexOf(')')),
       state,
       group: Number(group),
       session: Number(session),

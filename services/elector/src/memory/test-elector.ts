@@ -18,6 +18,7 @@ import { warnerOf } from '../create-elector.ts';
 import { Elector } from '../elector.ts';
 import { checked, invalidArgument } from '../errors.ts';
 import type { ElectorOptions } from '../options.ts';
+import { JobCalls } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../settings.ts';
 import { etcdOver, intactHistory, loneMember, MemoryKeys } from './stand-ins.ts';
@@ -84,6 +85,7 @@ export class TestElector implements AsyncDisposable {
       clock: new StillClock(dayMs),
       gossip: member,
       health: undefined,
+      jobCalls: new JobCalls(),
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
       random: () => 0.5,

@@ -6,6 +6,7 @@ import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ProcessSession } from '../last-will/index.ts';
+import { throughShell } from './exact-environment.ts';
 
 const pollMs = 5;
 
@@ -13,7 +14,7 @@ const pollMs = 5;
  * Waits until it may begin, then becomes the command. So its guardian knows of the session before anything of the
  * command runs. If this process dies in between, the command never begins.
  */
-const startScript = 'read -r _ <&3 || exit 0; exec 3<&-; exec "$@"';
+const gateScript = 'read -r _ <&3 || exit 0; exec 3<&-';
 
 export class CommandGroup {
   /** The command's number in the system. */
@@ -27,6 +28,8 @@ export class CommandGroup {
   readonly #stopTimeoutMs: number;
   #killTimer: NodeJS.Timeout | undefined;
   #isStopped = false;
+  #mayWait: () => boolean = () => false;
+  #leftBehind: readonly string[] | undefined;
 
   /**
    * Prepares the command; it runs from `begin` on.
@@ -39,11 +42,16 @@ export class CommandGroup {
     env: Readonly<Record<string, string>>,
     stopTimeoutMs: number,
   ): Promise<CommandGroup> {
-    const child = spawn('/bin/sh', ['-c', startScript, 'sh', ...command], {
-      detached: true, // in a session of its own
-      env: { ...process.env, ...env },
-      stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-    });
+    const launch = await throughShell(command, { ...process.env, ...env });
+    const child = spawn(
+      '/bin/sh',
+      ['-c', `${gateScript}; ${launch.script}`, 'sh', ...launch.words],
+      {
+        detached: true, // in a session of its own
+        env: launch.env,
+        stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
+      },
+    );
     await once(child, 'spawn');
     return new CommandGroup(child, child.pid ?? 0, stopTimeoutMs);
   }
@@ -76,7 +84,17 @@ export class CommandGroup {
     return this.#isStopped;
   }
 
-  begin(): void {
+  /** The names of the processes that outlasted the command and had to be ended; undefined if none did. */
+  get leftBehind(): readonly string[] | undefined {
+    return this.#leftBehind;
+  }
+
+  /**
+   * @param mayWait Asked after the command's own end. While it is true, and for the stop timeout at most, what the command has
+   *   started may end by itself.
+   */
+  begin(mayWait = this.#mayWait): void {
+    this.#mayWait = mayWait;
     const gate = this.#process.stdio[3] as Writable;
     gate.on('error', () => undefined); // it was killed before it began
     gate.end('\n');
@@ -104,6 +122,11 @@ export class CommandGroup {
   async #untilEnded(): Promise<number> {
     const [code, signal] = (await once(this.#process, 'exit')) as [number | null, NodeJS.Signals];
     this.#exited.abort();
+    const untilMs = performance.now() + this.#stopTimeoutMs;
+    const mayWait = (): boolean =>
+      !this.#isStopped && performance.now() < untilMs && this.#mayWait();
+    while (mayWait() && this.#session.isAlive()) await pause(pollMs);
+    if (!this.#isStopped && this.#session.isAlive()) this.#leftBehind = this.#session.names();
     // What the command left behind would go on working.
     this.#terminate();
     while (this.#session.isAlive()) await pause(pollMs);

@@ -1,5 +1,6 @@
 /** Runs a command only while an elector leads. */
 export { CommandCheck } from './command-check.ts';
+export { programProblem } from './find-program.ts';
 export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';
-export { parseStandby } from './standby.ts';
+export { parseStandby, standbyProblem } from './standby.ts';

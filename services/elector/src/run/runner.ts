@@ -11,9 +11,10 @@
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
  *
  * When the command ends by itself, its leadership is given up. That of a job goes on: its command runs again when it is due.
+ * What a job's command has left in the background belongs to the run, and gets the stop timeout to end by itself.
  */
 import { assert } from '@herald/core';
-import { aborted } from '@herald/program';
+import { aborted, visibleText } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';
@@ -22,13 +23,17 @@ import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
-import { formatTime } from '../jobs/index.ts';
+import { CommandFailed, formatTime, RunRemark } from '../jobs/index.ts';
 import { hasHandler, removeNotice, writeNotice } from '../last-will/index.ts';
 import { untilAborted } from '../wait.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup } from './command-group.ts';
-import { noticeOf, removeStaleNotice } from './standby.ts';
+import { noticeOf, prepareStandby } from './standby.ts';
 import type { Standby } from './standby.ts';
+
+/** Background work is ended this long before a hand-over would cut its run off, so that the command's result still counts. */
+const backgroundMarginMs = 1_000;
+const namesShownMax = 5;
 
 export interface RunnerOptions {
   readonly command: readonly string[];
@@ -41,6 +46,8 @@ export interface RunnerOptions {
   /** Applies from the moment at which the command leads: on standby it need not serve. Not to runs of a job. */
   readonly check?: CommandCheck | undefined;
   readonly logger: Logger;
+  /** Told which background processes had to be ended. Default: a warning in the log. */
+  readonly report?: (text: string) => void;
 }
 
 /** With one election and a last will. */
@@ -90,7 +97,7 @@ export class Runner {
   async run(elector: RunningElector, stopping: AbortSignal): Promise<number> {
     const { check, restart, standby } = this.#options;
     const candidacy = candidacyOf(elector);
-    await removeStaleNotice(standby);
+    await prepareStandby(standby);
     const isStopping = (): boolean => stopping.aborted;
     // A command on standby has no term that would stop it.
     void aborted(stopping).then(() => this.#group?.stop());
@@ -123,9 +130,9 @@ export class Runner {
   /**
    * Runs the command for one due time of a job.
    *
-   * @throws Error with the exit code, when that is not 0
+   * @throws CommandFailed with the exit code, when that is not 0
    */
-  async runDue(elector: RunningElector, run: DueRun): Promise<void> {
+  async runDue(elector: RunningElector, run: DueRun): Promise<RunRemark | undefined> {
     const candidacy = candidacyOf(elector);
     // Of an earlier leadership, which was ended with it.
     await this.#group?.ended;
@@ -136,13 +143,15 @@ export class Runner {
     });
     const term = run.isLeader() ? candidacy.term : undefined;
     if (term === undefined) group.kill();
-    else group.begin();
+    else group.begin(() => (term.progress?.leftMs ?? Infinity) > backgroundMarginMs);
     const cleared = this.#clearAfter(elector, group);
     if (term !== undefined) bind(candidacy, term, group, cleared);
     const exitCode = await cleared;
     this.#exitCode = exitCode;
     // If it was told to stop, the run is cut off whatever this returns.
-    if (exitCode !== 0) throw new Error(`exit code ${exitCode}`);
+    const remark = remarkOn(group);
+    if (exitCode === 0) return remark === undefined ? undefined : new RunRemark(remark);
+    throw new CommandFailed(`exit code ${exitCode}${remark === undefined ? '' : `; ${remark}`}`);
   }
 
   async #create(
@@ -164,7 +173,10 @@ export class Runner {
     announced?: Promise<void>,
   ): Promise<number> {
     const exitCode = await group.ended;
-    this.#options.logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
+    const { logger, report = logger.warn.bind(logger) } = this.#options;
+    logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
+    const remark = remarkOn(group);
+    if (remark !== undefined) report(`${remark}. Let the command wait for what it starts`);
     // `run` reports a failure.
     await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
@@ -209,6 +221,12 @@ function bind(
   void stepDownInTime(candidacy, held, group.over);
   const { end } = term.begin('command', { kill });
   cleared.then(end, end);
+}
+
+function remarkOn({ leftBehind }: CommandGroup): string | undefined {
+  if (leftBehind === undefined) return undefined;
+  const names = [...new Set(leftBehind)].sort().slice(0, namesShownMax).map(visibleText).join(', ');
+  return `background processes were killed${names === '' ? '' : ` (${names})`}`;
 }
 
 function candidacyOf({ elections: [candidacy] }: RunningElector): Candidacy {

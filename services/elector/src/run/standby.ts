@@ -1,7 +1,9 @@
 /** `--standby`: how a command that is already running learns that it leads. */
-import { rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { constants } from 'node:os';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
+import { whyNotOwn, whyNotWritable } from '@herald/program';
+import { draftOf, isNotice, removeNotices } from '../last-will/index.ts';
 import type { Notice } from '../last-will/index.ts';
 
 /** A signal, or the path of a file that is there while the command leads. */
@@ -11,12 +13,33 @@ export type Standby =
 
 /** @throws Error whose message completes "--standby: …" */
 export function parseStandby(given: string): Standby {
-  if (!/^SIG[A-Z0-9]+$/.test(given)) return { kind: 'file', path: resolve(given) };
+  if (!/^SIG[A-Z0-9]+$/.test(given)) {
+    if (!looksLikeSignal(given)) return { kind: 'file', path: resolve(given) };
+    throw new Error(`must name a signal in full, such as SIGUSR1; for a file, write ./${given}`);
+  }
   const unfit = ['SIGKILL', 'SIGSTOP', 'SIGTERM'];
   if (given in constants.signals && !unfit.includes(given)) {
     return { kind: 'signal', signal: given as NodeJS.Signals };
   }
   throw new Error('must be a file, or a signal that a program can take, such as SIGUSR1');
+}
+
+/** As `kill` takes it. In lower case, most names of signals are also likely names of files, such as `stop`. */
+function looksLikeSignal(given: string): boolean {
+  const name = given.replace(/^-/, '');
+  const isFull = name.toUpperCase() in constants.signals;
+  return isFull || `SIG${name}` in constants.signals || /^(\d{1,2}|usr[12]|hup)$/i.test(name);
+}
+
+/** Why the file cannot be used; undefined if it can. */
+export function standbyProblem(standby: Standby | undefined): string | undefined {
+  if (standby?.kind !== 'file') return undefined;
+  const { path } = standby;
+  return (
+    whyNotWritable(dirname(path), true) ??
+    whyNotOwn(path, isNotice) ??
+    whyNotOwn(draftOf(path), isNotice)
+  );
 }
 
 /** The file has a line `NAME=value` for each variable, so that a shell can read it with `.` */
@@ -25,7 +48,9 @@ export function noticeOf(path: string, variables: Readonly<Record<string, string
   return { path, text: lines.join('') };
 }
 
-/** Removes a file that an earlier process left behind, as when its machine lost power. */
-export async function removeStaleNotice(standby: Standby | undefined): Promise<void> {
-  if (standby?.kind === 'file') await rm(standby.path, { force: true });
+/** Makes the folder, which `/run` lacks after a boot, and removes a file that an earlier process left behind. */
+export async function prepareStandby(standby: Standby | undefined): Promise<void> {
+  if (standby?.kind !== 'file') return;
+  await mkdir(dirname(standby.path), { recursive: true });
+  await removeNotices(standby.path);
 }

@@ -1,0 +1,52 @@
+/**
+ * Bounds the calls to etcd that all jobs of an elector make. Jobs tend to be due in the same minute, and a thousand calls at
+ * once delay the renewal of the lease, in this process and in etcd, until every leadership has ended.
+ *
+ * Calls that have to wait let a renewal pass first. Then come writes, so that a run that was read about begins and ends before
+ * the next one is looked at. A job waits for each of its calls, so the queues are bounded by the number of jobs.
+ */
+
+/** A renewal's read shares the connection, and waits for at most so many. With 50 ms to etcd, 100 runs begin in a second. */
+export const jobCallsMax = 16;
+
+export class JobCalls {
+  readonly #renewal: () => Promise<unknown> | undefined;
+  readonly #reads: (() => void)[] = [];
+  readonly #writes: (() => void)[] = [];
+  #activeCount = 0;
+
+  /** @param renewal The renewal that is under way, if any. It ends by its own timeout, and never rejects. */
+  constructor(renewal: () => Promise<unknown> | undefined = () => undefined) {
+    this.#renewal = renewal;
+  }
+
+  /** The same store, whose methods take turns with those of all other jobs. */
+  around<Store extends object>(store: Store): Store {
+    return new Proxy(store, {
+      get: (target, name) => {
+        const member: unknown = Reflect.get(target, name);
+        if (typeof member !== 'function') return member;
+        const queue = String(name).startsWith('read') ? this.#reads : this.#writes;
+        return (...args: unknown[]) => this.#take(queue, () => member.apply(target, args));
+      },
+    });
+  }
+
+  async #take(queue: (() => void)[], call: () => unknown): Promise<unknown> {
+    if (this.#activeCount < jobCallsMax) this.#activeCount++;
+    else await new Promise<void>((resolve) => queue.push(resolve));
+    try {
+      return await call();
+    } finally {
+      void this.#passOn();
+    }
+  }
+
+  /** Gives the place of a call that has ended to the next one. */
+  async #passOn(): Promise<void> {
+    if (this.#reads.length + this.#writes.length > 0) await this.#renewal();
+    const next = this.#writes.shift() ?? this.#reads.shift();
+    if (next === undefined) this.#activeCount--;
+    else next();
+  }
+}

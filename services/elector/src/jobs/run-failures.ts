@@ -1,0 +1,97 @@
+/**
+ * Reports what the record of a run has no room for: where an error was thrown, and that the event loop was blocked. Nobody
+ * watches a job run, so without a logger this goes to standard error.
+ */
+import type { ElectionName } from '@herald/core';
+import { silentLogger } from '@herald/program/embedding';
+import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
+import { CommandFailed } from './command-outcome.ts';
+import type { DueRun } from './job.ts';
+import { formatTime } from './record.ts';
+
+/** How often a run notes that the event loop turns. */
+const tickMs = 500;
+/** etcd grants no lease below 2 s, and a leader loses none in half of that. */
+const stallMsMin = 1_000;
+
+/** The fields of a job's warnings that a line on standard error shows. */
+interface Shown {
+  readonly due?: Date;
+  readonly trouble?: string;
+  readonly err?: unknown;
+}
+
+/** The program's logger; without one, a logger that writes warnings and errors to standard error. */
+export function jobLogger(logger: Logger, election: ElectionName): Logger {
+  if (logger !== silentLogger) return logger.child({ election });
+  const write = (first: Shown | string, text?: string): void => {
+    const { due, err, trouble } = typeof first === 'string' ? ({} as Shown) : first;
+    const job = `job ${election}${due === undefined ? '' : ` due ${formatTime(due.getTime())}`}`;
+    const line = ['herald', job, text ?? first, trouble].filter((part) => typeof part === 'string');
+    if (err === undefined) console.error('%s', line.join(': '));
+    else console.error('%s:', line.join(': '), err);
+  };
+  return { ...silentLogger, warn: write, error: write } as Logger;
+}
+
+interface Reporting {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly retry: boolean;
+}
+
+/** The same work, whose failures are reported. */
+export function withReports(
+  work: (run: DueRun) => unknown,
+  reporting: Reporting,
+): (run: DueRun) => Promise<unknown> {
+  return async (run) => {
+    const endWatch = watchForStall(run, reporting);
+    try {
+      return await work(run);
+    } catch (err) {
+      const { attempt, due } = run;
+      if (isNews(err, run)) reporting.logger.error({ due, attempt, err }, 'run threw an error');
+      throw err;
+    } finally {
+      endWatch();
+    }
+  };
+}
+
+function isNews(error: unknown, { signal }: DueRun): boolean {
+  if (error instanceof CommandFailed) return false;
+  const isAbort =
+    error === signal.reason || (error instanceof Error && error.name === 'AbortError');
+  return !(signal.aborted && isAbort);
+}
+
+/** Reports if the leadership ends right after this process stood still. @returns ends the watch */
+function watchForStall(run: DueRun, { clock, logger, retry }: Reporting): () => void {
+  let tickAtMs = clock.nowMs();
+  let lastGapMs = 0;
+  const tick = (): void => {
+    lastGapMs = clock.nowMs() - tickAtMs;
+    tickAtMs = clock.nowMs();
+    cancel = clock.after(tickMs, tick);
+  };
+  let cancel = clock.after(tickMs, tick);
+  let isOver = false;
+  const end = (): void => {
+    if (isOver) return;
+    isOver = true;
+    cancel();
+    run.signal.removeEventListener('abort', end);
+    const stalledMs = Math.round(Math.max(lastGapMs, clock.nowMs() - tickAtMs));
+    if (stalledMs < stallMsMin || run.isLeader()) return;
+    const trouble =
+      `the event loop was blocked, or the process paused, for ${(stalledMs / 1_000).toFixed(1)} s. The run counts as cut ` +
+      `off even if it finished${retry ? ', so retry runs it up to three times' : ''}. Move blocking work to a worker ` +
+      'thread, or raise the lease time (ttlSeconds, --ttl)';
+    const { attempt, due } = run;
+    logger.error({ due, attempt, stalledMs, trouble }, 'run lost its lease');
+  };
+  run.signal.addEventListener('abort', end);
+  return end;
+}

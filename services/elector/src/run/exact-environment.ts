@@ -1,0 +1,96 @@
+/**
+ * Carries an environment through `/bin/sh` unchanged. Dash and BusyBox drop variables such as `spring.profiles.active`, and
+ * every shell sets some of its own, such as `PWD` and `IFS`.
+ *
+ * So each `NAME=value` travels as the value of a harmless variable, and `env -S` unpacks it. As arguments of `env`, the values
+ * would be visible to all users of the machine. `herald-init` does the same.
+ */
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { findProgram } from './find-program.ts';
+
+/** For `sh -c SCRIPT sh WORDS…`. */
+export interface Launch {
+  /** Ends by becoming the command. */
+  readonly script: string;
+  readonly words: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}
+
+const envProgram = '/usr/bin/env';
+/** Linux takes 128 KiB in one argument, and each variable needs 10 bytes of it. */
+const variablesMax = 12_000;
+
+let canUnpack: Promise<boolean> | undefined;
+
+/** How a shell has to be started, so that `command` gets `env`. */
+export async function throughShell(
+  command: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<Launch> {
+  const [name = '', ...args] = command;
+  // Without PATH, `env` searches fewer folders than a shell.
+  const program = env['PATH'] === undefined ? (findProgram(name, env) ?? name) : name;
+  // `env` would take a name with "=" for a variable. `nice` only executes it.
+  const words = [...(program.includes('=') ? ['nice', '-n', '0', '--'] : []), program, ...args];
+  const isPacked = Object.keys(env).length <= variablesMax && (await (canUnpack ??= probe()));
+  return isPacked ? packed(words, env) : withArguments(words, env);
+}
+
+function packed(words: readonly string[], env: NodeJS.ProcessEnv): Launch {
+  const carriers = carriersOf(Object.entries(env), '_');
+  const unpack = Object.keys(carriers).map((name) => ` \${${name}}`);
+  const steps = [];
+  for (const [name, entry] of Object.entries(carriers)) {
+    const escaped = entry.includes('\uFFFD') ? originalBytes(entry) : undefined;
+    if (escaped === undefined) continue;
+    carriers[name] = escaped;
+    // The dot keeps line breaks at the end.
+    steps.push(`${name}=$(printf %b. "$${name}"); ${name}=\${${name}%.}`);
+  }
+  steps.push(`exec ${envProgram} -S '-i --${unpack.join('')}' "$@"`);
+  return { script: steps.join('; '), words, env: carriers };
+}
+
+/** Node replaces bytes that are not UTF-8. Linux still has them, and `printf %b` turns this text back into them. */
+function originalBytes(entry: string): string | undefined {
+  try {
+    const entries = readFileSync('/proc/self/environ', 'latin1').split('\0');
+    const found = entries.find((each) => Buffer.from(each, 'latin1').toString() === entry);
+    return found?.replace(/[\\\x80-\xff]/g, (byte) => `\\0${byte.charCodeAt(0).toString(8)}`);
+  } catch {
+    return undefined;
+  }
+}
+
+/** For BusyBox, which has no `env -S`. Only what its shell would drop is an argument, and only while `env` starts. */
+export function withArguments(words: readonly string[], env: NodeJS.ProcessEnv): Launch {
+  const dropped = Object.entries(env).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
+  const carriers = carriersOf(dropped, 'HERALD_CARRIED_');
+  const names = Object.keys(carriers);
+  const unpack = [...names.map((name) => `-u ${name}`), '--', ...names.map((name) => `"$${name}"`)];
+  const script = `exec ${envProgram} ${unpack.join(' ')} "$@"`;
+  return { script, words, env: { ...env, ...carriers } };
+}
+
+function carriersOf(
+  variables: readonly (readonly [string, string | undefined])[],
+  prefix: string,
+): Record<string, string> {
+  return Object.fromEntries(
+    variables.map(([name, value = ''], index) => [`${prefix}${index}`, `${name}=${value}`]),
+  );
+}
+
+async function probe(): Promise<boolean> {
+  const { env, script, words } = packed([envProgram], { 'a.b': 'c  d' });
+  return promisify(execFile)('/bin/sh', ['-c', script, 'sh', ...words], { env }).then(
+    ({ stdout }) => stdout === 'a.b=c  d\n',
+    (error: unknown) => {
+      // A system that is short of processes or files may answer the next time.
+      if (typeof (error as { code?: unknown }).code !== 'number') canUnpack = undefined;
+      return false;
+    },
+  );
+}

@@ -1,0 +1,87 @@
+/** What is checked before a command starts, and what the command is given. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, test } from 'node:test';
+import { promisify } from 'node:util';
+import { writeNotice } from '../last-will/index.ts';
+import { throughShell, withArguments } from './exact-environment.ts';
+import type { Launch } from './exact-environment.ts';
+import { programProblem } from './find-program.ts';
+import { parseStandby, prepareStandby, standbyProblem } from './standby.ts';
+
+describe('before a command starts', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'herald-start-'));
+  after(() => {
+    rmSync(folder, { recursive: true });
+  });
+  const fileWith = (name: string, text: string, mode = 0o755): string => {
+    writeFileSync(join(folder, name), text, { mode });
+    return join(folder, name);
+  };
+  const outputOf = async ({ env, script, words }: Launch): Promise<string> =>
+    (await promisify(execFile)('/bin/sh', ['-c', script, 'sh', ...words], { env })).stdout;
+
+  test('its environment passes the shell unchanged, and no value is an argument', async () => {
+    const env = { 'a.b': 'secret "$x"  \\\n\'', '-c': '', IFS: 'x', OPTIND: '7' };
+    const launch = await throughShell(['env'], env);
+    const lines = Object.entries(env).map(([name, value]) => `${name}=${value}\n`);
+    assert.equal(await outputOf(launch), lines.join(''));
+    assert.doesNotMatch([launch.script, ...launch.words].join(' '), /secret/);
+    const withoutUnpacking = await outputOf(withArguments(['env'], env));
+    assert.ok(lines.slice(0, 2).every((line) => withoutUnpacking.includes(line)));
+    assert.doesNotMatch(withoutUnpacking, /HERALD/);
+  });
+
+  test('its name may hold "=", and a script needs no first line', async () => {
+    const script = fileWith('day=1', 'echo "ran $1"');
+    assert.equal(await outputOf(await throughShell([script, 'a=b'], process.env)), 'ran a=b\n');
+  });
+
+  test('one that cannot be started is known, with the exit code of a shell', () => {
+    const problemOf = (name: string): string => {
+      const problem = programProblem(name, { PATH: folder });
+      return problem === undefined ? 'none' : `${problem.exitCode} ${problem.message}`;
+    };
+    fileWith('good', '#!/bin/sh -e\n');
+    assert.equal(problemOf('good'), 'none');
+    assert.match(problemOf('sh'), /^127 "sh" is not found in /);
+    assert.match(problemOf('./no.sh'), /^127 \/.*no\.sh does not exist/);
+    assert.match(problemOf(fileWith('plain', '', 0o644)), /^126 .*chmod/);
+    assert.match(problemOf(folder), /^126 /);
+    assert.match(problemOf(fileWith('dos', '#!/bin/sh\r\n')), /^127 .*Unix line ends/);
+  });
+
+  test('--standby refuses a signal that is not written in full', () => {
+    for (const given of ['USR1', '-USR1', 'usr2', 'sigusr1', '10'])
+      assert.throws(() => parseStandby(given), /such as SIGUSR1; for a file, write \.\//);
+    for (const given of ['./USR1', 'stop', 'LEADER'])
+      assert.equal(parseStandby(given).kind, 'file');
+  });
+
+  test("--standby neither deletes nor replaces somebody else's file", async () => {
+    const path = fileWith('service.env', 'HERALD_ELECTION=billing\n');
+    fileWith('draft.part', 'mine');
+    symlinkSync(path, join(folder, 'link'));
+    for (const name of ['service.env', 'draft', 'link', '.', 'service.env/below'])
+      assert.ok(standbyProblem(parseStandby(join(folder, name))), name);
+    await prepareStandby(parseStandby(path));
+    await assert.rejects(
+      writeNotice({ path, text: '' }, () => true),
+      /did not write it/,
+    );
+    assert.equal(readFileSync(path, 'utf8'), 'HERALD_ELECTION=billing\n');
+  });
+
+  test('--standby removes the file of an earlier leader, and makes a missing folder', async () => {
+    const old = fileWith('old', 'HERALD_ELECTION=a\nHERALD_LINEAGE=0\nHERALD_EPOCH=12\n');
+    for (const path of [old, fileWith('empty', ''), join(folder, 'run/herald/leads')]) {
+      assert.equal(standbyProblem(parseStandby(path)), undefined);
+      await prepareStandby(parseStandby(path));
+      assert.ok(!existsSync(path));
+    }
+    assert.ok(existsSync(join(folder, 'run/herald')));
+  });
+});
