@@ -2,8 +2,8 @@
  * Time that stands still, so that no lease expires and no job becomes due unless the test says so. It starts no timer that
  * repeats, because that would keep the process alive, and `jest.runAllTimers()` would never end.
  */
-import type { Timeout } from '@herald/program/clock';
 import { MessageChannel } from 'node:worker_threads';
+import type { Timeout } from '@herald/program/clock';
 import { Clock, processClock } from '../clock.ts';
 
 export class StillClock extends Clock {

@@ -97,6 +97,17 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.match(a.stderr, /^herald once: nightly was not run: .*--timezone/);
   });
 
+  test('that is started a little early runs the due time that is about to come', async () => {
+    const clock = `globalThis.Date = class extends Date {
+      constructor(...given) { super(...(given.length > 0 ? given : ['2030-12-31T23:59:59Z'])); }
+    }`;
+    const words = ['once', 'nightly', '--schedule', yearly, '--etcd', etcd.endpoint];
+    await using early = startHerald([...words, '--', 'printenv', 'HERALD_DUE'], {
+      NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(clock)}`,
+    });
+    assert.deepEqual([await early.ended(), early.stdout], [0, '2031-01-01T00:00:00Z']);
+  });
+
   test('warns of an abbreviated time zone, on the machine that runs it', async () => {
     const { file, once } = newJob('abbreviated');
     await writeFile(file, '0');
