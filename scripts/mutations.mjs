@@ -438,6 +438,14 @@ export const mutations = [
       'last.result === undefined && !orders.run',
     ],
   ]),
+  editsOf(
+    'jobs/decide-run.ts',
+    ['jobs/decide-run'],
+    [
+      ['P11.5', 'a manual run is claimed during a hold', 'isNew && !isOnHold', 'isNew'],
+      ['P11.6', 'a forgotten manual run is begun again', 'self.begun?.dueMs', 'undefined'],
+    ],
+  ),
   editsOf('jobs/orders.ts', orders, [
     ['P11.5', 'a hold keeps an ordered run', 'hold: order, run: undefined', 'hold: order'],
     ['P11.6', 'an order outlasts its lineage', 'lineage, run: undefined,', 'lineage,'],
@@ -446,7 +454,7 @@ export const mutations = [
   editsOf(
     'jobs/give-order.ts',
     ['jobs/jobs'],
-    [['P11.6', 'an older elector is not noticed', '  refuseOlder(asked, electors);', '']],
+    [['P11.6', 'an older elector is not noticed', '  refuseOlder(asked, proposals);', '']],
   ),
   editsOf(
     'jobs/etcd-job-store.ts',

@@ -1,6 +1,6 @@
 /** `herald once`: a job in a crontab that stays as it is on each machine, and is run by one of them. */
 import { assert, parseAddress, parseElectionName } from '@herald/core';
-import type { Address, ElectionName } from '@herald/core';
+import type { ElectionName } from '@herald/core';
 import { memberOptions } from '@herald/gossip-node/command';
 import { defaultNodeId } from '@herald/member';
 import {
@@ -9,6 +9,7 @@ import {
   defineOptions,
   durationMs,
   exitCodes,
+  onOff,
   ProcessError,
 } from '@herald/program';
 import type { CommandContext } from '@herald/program';
@@ -18,14 +19,24 @@ import {
   formatClusterPath,
   readProposal,
 } from '../campaign/candidate.ts';
+import type { Proposal } from '../campaign/candidate.ts';
 import { processClock } from '../clock.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../candidacy.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
-import { findBegunRun, formatTime, Schedule } from '../jobs/index.ts';
-import type { Run } from '../jobs/index.ts';
+import {
+  describeHold,
+  findBegunRun,
+  formatTime,
+  orderToRun,
+  readHeldJob,
+  refuseHeld,
+  refuseOlder,
+  Schedule,
+} from '../jobs/index.ts';
+import type { HeldJob, Order, Run } from '../jobs/index.ts';
 import { programProblem, Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
 import { takeSettings } from '../settings.ts';
@@ -38,6 +49,7 @@ import { checkJob, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 import { LoneGossip } from './lone-gossip.ts';
 import { describeSkip, startOf } from './once-start.ts';
+import { operatorName } from './operator-name.ts';
 
 /** Electors of earlier builds dial the leader's elector. By the rules of DNS this name has no address. */
 const nowhere = parseAddress('herald-once.invalid:1');
@@ -46,6 +58,13 @@ const { cluster, id, insecure, keys, tlsCa, tlsCert, tlsKey, trustedKeys } = mem
 
 const onceOptions = defineOptions({
   ...jobOptions,
+  now: {
+    flag: '--now',
+    schema: onOff(),
+    description:
+      'Run the command now, as a manual run of the job. It never runs beside another run, and moves no due time',
+    group: jobGroup,
+  },
   waitMs: {
     flag: '--wait <duration>',
     env: 'HERALD_WAIT',
@@ -111,24 +130,41 @@ export const onceCommand = defineCommand({
       standby: undefined,
     });
     passSignalsOn(runner, signal);
-    const startedMs = startOf(schedule, calledMs);
-    const onSkip = (last: Run | undefined): void => {
+    const startedMs = options.now ? calledMs : startOf(schedule, calledMs);
+    const onSkip = (last: Run | undefined, hold: Order | undefined): void => {
       const text = describeSkip(schedule, last, { calledMs, nowMs: processClock.dayMs() });
-      if (text !== undefined) note(`herald once: ${election} was not run: ${text}\n`);
+      if (text === undefined) return;
+      const why = hold === undefined ? text : `it is ${describeHold(hold)}`;
+      note(`herald once: ${election} was not run: ${why}\n`);
     };
     try {
-      const settings = settingsOf(context, election);
+      const keys = context.own('keys', openEtcdKeys(options));
+      const settings = settingsOf(context, election, keys);
       if (startedMs > calledMs) {
         logger.info({ due: new Date(startedMs) }, 'waiting for the next run');
         await processClock.sleep(startedMs - calledMs, signal);
         signal.throwIfAborted();
       }
-      const { begun, electorAddress } = await lookAtEtcd(settings, election, schedule, startedMs);
-      // Most of these processes need not stand for election.
-      if (begun !== undefined) {
-        onSkip(begun);
+      const {
+        held: { orders, record },
+        proposals,
+      } = await lookAtEtcd(settings, election);
+      let order: Order | undefined;
+      if (options.now) {
+        refuseOlder({ election }, proposals);
+        refuseHeld({ election }, orders);
+        order = orderToRun(orders, { by: operatorName(keys.tls?.identity?.name), atMs: calledMs });
+      } else if (
+        orders.hold !== undefined ||
+        findBegunRun(election, record, schedule, startedMs) !== undefined
+      ) {
+        // Most of these processes need not stand for election.
+        onSkip(record?.runs.at(-1), orders.hold);
         return exitCodes.ok;
       }
+      const [electorAddress = nowhere] = proposals.flatMap(
+        ({ leader }) => leader.electorAddress ?? [],
+      );
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
       const gossip = new LoneGossip(settings.cluster, settings.id);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
@@ -143,6 +179,7 @@ export const onceCommand = defineCommand({
       };
       await candidacy.runOnce({
         onSkip,
+        order,
         schedule,
         signal,
         startedMs,
@@ -174,10 +211,10 @@ export const onceCommand = defineCommand({
 });
 
 function settingsOf(
-  { logger, options, own, signal }: OnceContext,
+  { logger, options, signal }: OnceContext,
   election: ElectionName,
+  keys: ReturnType<typeof openEtcdKeys>,
 ): ElectorSettings {
-  const keys = own('keys', openEtcdKeys(options));
   const identity = keys.tls?.identity;
   const { cluster, etcd: endpoints, etcdWaitMs: waitMs, prefix, ttlMs } = options;
   const settings = takeSettings(
@@ -208,32 +245,28 @@ function settingsOf(
 const candidatesAskedMax = 32;
 
 interface FirstLook {
-  /** The run, if another machine has begun it. */
-  readonly begun: Run | undefined;
-  /** Of another elector in this election; if there is none, an address that nobody has. */
-  readonly electorAddress: Address;
+  readonly held: HeldJob;
+  /** Of the candidates in this election. */
+  readonly proposals: readonly Proposal[];
 }
 
 async function lookAtEtcd(
   { cluster, etcd: { access, callTimeoutMs, endpoints, waitMs }, logger, ...more }: ElectorSettings,
   election: ElectionName,
-  schedule: Schedule,
-  startedMs: number,
 ): Promise<FirstLook> {
   const { prefix, signal = new AbortController().signal } = more;
   using etcd = new Etcd({ endpoints, access, callTimeoutMs, random: Math.random });
   const clusterPath = formatClusterPath(prefix, cluster);
   const path = candidatesPrefix(clusterPath, election);
-  let found: FirstLook = { begun: undefined, electorAddress: nowhere };
+  let found: FirstLook | undefined;
   const look = async (): Promise<void> => {
-    const begun = await findBegunRun({ clusterPath, election, etcd }, schedule, startedMs);
+    const held = await readHeldJob(etcd, clusterPath, election);
     const read = await etcd.readKeys(markKey(clusterPath), [path]);
     const heads = directlyBelow(path, read.keys).slice(0, candidatesAskedMax);
     const keys = await etcd.readValues(heads, read);
-    const others = keys.map(({ leaseId, value }) => readProposal(value, leaseId).leader);
-    const other = others.find((each) => each.electorAddress !== undefined);
-    found = { begun, electorAddress: other?.electorAddress ?? nowhere };
+    found = { held, proposals: keys.map(({ leaseId, value }) => readProposal(value, leaseId)) };
   };
   await waitForEtcd(look, { endpoints, logger, random: Math.random, signal, waitMs });
+  assert(found !== undefined, 'etcd has answered');
   return found;
 }

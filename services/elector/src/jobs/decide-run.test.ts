@@ -132,6 +132,16 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(decide(record(run(9 * day + three, ok)), day).do, 'refuse');
   });
 
+  test('P11.6: a process with an order of its own runs that once, also if the runs are forgotten, and no due time', () => {
+    const self = { ...me, duty: { by: 'alice', atMs: day + 1_000 } };
+    const step = decideRun(record(), self, 2 * day);
+    assert.ok(step.do === 'claim' && 'orders' in step);
+    const [begun] = step.orders.runs;
+    assert.equal(decideRun(record(), { ...self, begun }, 2 * day).do, 'wait');
+    const onHold = { lineage: 1, hold: self.duty, runs: [] };
+    assert.equal(decideRun(record(), self, 2 * day, onHold).do, 'wait');
+  });
+
   test('twenty runs are kept', () => {
     const runs = Array.from({ length: 20 }, (_, index) => run(index * day + three, ok));
     const next = decide(record(...runs), 20 * day + three).runs;

@@ -85,7 +85,10 @@ export function decideRun(
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: attempt + 1 }, nowMs) };
   }
   const order = duty === 'all' ? orders.run : duty === 'schedule' ? undefined : duty;
-  if (order !== undefined && order.atMs > (manual?.dueMs ?? -Infinity) && !isOnHold) {
+  // Its own order outlasts a record that was forgotten, so the process has to remember that it has begun the run.
+  const isNew =
+    order !== undefined && order.atMs > (manual?.dueMs ?? 0) && order.atMs !== self.begun?.dueMs;
+  if (isNew && !isOnHold) {
     // Only a job with a record is listed.
     if (held === undefined) return { do: 'write', record: recordFor(held, self) };
     const run = { dueMs: order.atMs, attempt: 1, orderedBy: order.by };

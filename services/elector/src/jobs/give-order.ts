@@ -34,12 +34,12 @@ export async function giveOrder(
 ): Promise<JobInfo> {
   const { clusterPath, election, etcd } = asked;
   const held = await readHeldJob(etcd, clusterPath, election);
-  const { electors, mark } = await readElectors(asked);
+  const { proposals, mark } = await readCandidates(asked);
   if (held.record === undefined || mark === undefined) return noJob;
-  refuseOlder(asked, electors);
+  refuseOlder(asked, proposals);
   if (kind === 'run') {
     refuseHeld(asked, held.orders);
-    if (electors.length === 0) {
+    if (!proposals.some(isElector)) {
       const message =
         `no elector is a candidate for ${election}. If a crontab has the job, run its line with --now: ` +
         `herald once ${election} --now …`;
@@ -90,22 +90,30 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
   return readJobInfo(asked);
 }
 
-/** The candidates that stay, unlike those of `herald once`. */
-async function readElectors({ clusterPath, election, etcd }: AskedJob): Promise<{
-  readonly electors: readonly Proposal[];
+async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{
+  readonly proposals: readonly Proposal[];
   readonly mark: EtcdKey | undefined;
 }> {
   const prefix = candidatesPrefix(clusterPath, election);
   const values = new CandidateValues(etcd, (key) => !key.includes('/', prefix.length));
   const read = await values.addTo(await etcd.readKeys(markKey(clusterPath), [prefix]));
-  const electors = read.keys
-    .flatMap((key) => ('value' in key ? readProposal(key.value, key.leaseId) : []))
-    .filter(({ leader }) => leader.electorAddress !== undefined);
-  return { electors, mark: read.markKey };
+  const proposals = read.keys.flatMap((key) =>
+    'value' in key ? readProposal(key.value, key.leaseId) : [],
+  );
+  return { proposals, mark: read.markKey };
 }
 
-function refuseOlder({ election }: AskedJob, electors: readonly Proposal[]): void {
-  const older = electors.find(({ takesOrders }) => !takesOrders);
+/** Whether it is a candidate that stays, unlike that of `herald once`. */
+function isElector({ leader }: Proposal): boolean {
+  return leader.electorAddress !== undefined;
+}
+
+/** @throws ElectorError `JOB_REFUSED` */
+export function refuseOlder(
+  { election }: Pick<AskedJob, 'election'>,
+  proposals: readonly Proposal[],
+): void {
+  const older = proposals.find((each) => isElector(each) && !each.takesOrders);
   if (older === undefined) return;
   const message = `${older.leader.id} is a candidate for ${election}, and its older build would ignore the order. Upgrade it first`;
   throw new ElectorError('JOB_REFUSED', message);

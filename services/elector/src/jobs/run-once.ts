@@ -1,15 +1,18 @@
 /**
  * One run of a job by a process that comes and goes, as a crontab starts it. It is there for the latest due time at its start.
- * It stands for election until it leads and has done that run, or until it finds that another machine has begun it.
+ * It stands for election until it leads and has done that run, or until it finds that another machine has begun it. An
+ * operator can start it for a manual run instead.
  */
 import type { ElectionName } from '@herald/core';
 import type { Term } from '../campaign/term.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
-import { EtcdJobStore, readHeldJob } from './etcd-job-store.ts';
+import { EtcdJobStore } from './etcd-job-store.ts';
+import { refuseHeld } from './give-order.ts';
 import { Job, futureRunError } from './job.ts';
 import type { DueRun, EndedRun, JobState } from './job.ts';
 import type { JobContext } from './job-context.ts';
+import type { Order, Orders } from './orders.ts';
 import type { JobRecord, Run } from './record.ts';
 import type { Schedule } from './schedule.ts';
 
@@ -17,11 +20,13 @@ export interface OnceOptions {
   readonly schedule: Schedule;
   /** When the process was started, or the due time that it has waited for. */
   readonly startedMs: number;
+  /** The manual run that it does instead of a due time. */
+  readonly order?: Order | undefined;
   readonly work: (run: DueRun) => Promise<unknown>;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
   readonly onEnd: (run: EndedRun) => void;
-  /** Called if there is nothing to run here, with the last run of the job. */
-  readonly onSkip: (last: Run | undefined) => void;
+  /** Called if there is nothing to run here, with the last run of the job and its hold. */
+  readonly onSkip: (last: Run | undefined, hold: Order | undefined) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
   /** How long to wait for its turn. */
@@ -32,14 +37,14 @@ export interface OnceOptions {
 /**
  * The last run, if another machine has begun the due time of a process that was started then.
  *
- * @throws ElectorError; `JOB_REFUSED`
+ * @throws ElectorError `JOB_REFUSED`
  */
-export async function findBegunRun(
-  { clusterPath, election, etcd }: Pick<JobContext, 'clusterPath' | 'election' | 'etcd'>,
+export function findBegunRun(
+  election: ElectionName,
+  record: JobRecord | undefined,
   schedule: Schedule,
   startedMs: number,
-): Promise<Run | undefined> {
-  const { record } = await readHeldJob(etcd, clusterPath, election);
+): Run | undefined {
   return isBegun(election, record, schedule, startedMs) ? record?.runs.at(-1) : undefined;
 }
 
@@ -65,7 +70,7 @@ export async function runOnce(
   state: JobState,
   options: OnceOptions,
 ): Promise<void> {
-  const { onEnd, onSkip, schedule, signal, startedMs, waitMs, work } = options;
+  const { onEnd, onSkip, order, schedule, signal, startedMs, waitMs, work } = options;
   const { clock, election, id, logger, random } = context;
   const store = new EtcdJobStore(context);
   /** Leaderships of this process. */
@@ -81,7 +86,7 @@ export async function runOnce(
       onEnd,
       random,
       retry: false,
-      duty: 'schedule',
+      duty: order ?? 'schedule',
       finishMs: options.finishTimeoutMs,
       state,
       store,
@@ -96,7 +101,8 @@ export async function runOnce(
         }
       },
     },
-    { ms: 0, lineage: context.history.lineage },
+    // A manual run of a new job must not make all earlier due times overdue.
+    { ms: order === undefined ? 0 : startedMs, lineage: context.history.lineage },
   );
   let trouble: string;
   let term: Term | undefined;
@@ -111,12 +117,15 @@ export async function runOnce(
           if (here.isCutOff) throw cutOffError();
           if (isCaughtUp && here.isDone) return;
         }
-        const { record } = await store.read();
+        const { orders, record } = await store.read();
         const last = record?.runs.at(-1);
-        if (isCaughtUp || isBegun(election, record, schedule, startedMs)) {
+        if (order !== undefined) {
+          if (!here.isDone) checkOrder(election, order, orders, own);
+          else if (!orders.runs.some((run) => run.dueMs === order.atMs && !run.result)) return;
+        } else if (isCaughtUp || isBegun(election, record, schedule, startedMs)) {
           const isOpenHere = last !== undefined && own.has(last.epoch) && last.result === undefined;
           if (!isOpenHere) {
-            if (!here.isDone) onSkip(last);
+            if (!here.isDone) onSkip(last, orders.hold);
             return;
           }
           if (!here.isDone) throw cutOffError();
@@ -137,6 +146,23 @@ export async function runOnce(
   } finally {
     job.rest();
   }
+}
+
+/**
+ * @param own Leaderships of this process.
+ * @throws ElectorError when the manual run of this process cannot begin any more
+ */
+function checkOrder(
+  election: ElectionName,
+  order: Order,
+  orders: Orders,
+  own: ReadonlySet<bigint>,
+): void {
+  refuseHeld({ election }, orders);
+  const last = orders.runs.at(-1);
+  if (last === undefined || last.dueMs < order.atMs) return;
+  if (own.has(last.epoch)) throw cutOffError();
+  throw new ElectorError('JOB_REFUSED', `another manual run has begun meanwhile, on ${last.by}`);
 }
 
 function cutOffError(): ElectorError {
