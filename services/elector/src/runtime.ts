@@ -247,7 +247,7 @@ export async function startRuntime(
     etcd,
     health: settings.health,
     history,
-    jobCalls: new JobCalls(() => etcd.renewal),
+    jobCalls: new JobCalls(() => loop.renewal),
     leaseObserver: extras.leaseObserver ?? lastWill,
     logger,
     meter,
@@ -273,7 +273,7 @@ export async function startRuntime(
       return [name, { ...profile, address, metadata }] as const;
     }),
   );
-  const loop = new ControlLoop(profiles, options);
+  const loop: ControlLoop = new ControlLoop(profiles, options);
   const candidacies = [...loop.campaigns.values()].map(
     (each) => new Candidacy(each, loop, options),
   );

@@ -52,6 +52,7 @@ export class ControlLoop implements LoopHandle {
   /** When the next pass begins, at the latest. */
   #passAtMs = 0;
   #wake = (): void => undefined;
+  #renewal: Promise<unknown> | undefined;
   #running: Promise<unknown> | undefined;
 
   /** @param profiles Of one elector: they differ in address and metadata only. */
@@ -97,6 +98,11 @@ export class ControlLoop implements LoopHandle {
     return (
       shared || (this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election) ?? '')
     );
+  }
+
+  /** Resolves when the latest renewal has failed, or was published in every election. The next one cannot begin before. */
+  get renewal(): Promise<unknown> | undefined {
+    return this.#renewal;
   }
 
   start(): void {
@@ -163,7 +169,9 @@ export class ControlLoop implements LoopHandle {
     const ending = this.#all.filter(({ isLeaving }) => isLeaving);
     const isReleased = await this.#release();
     try {
-      await this.#readAndAct();
+      const acting = this.#readAndAct();
+      if (this.#isRenewalDue) this.#renewal = acting.catch(() => undefined);
+      await acting;
     } finally {
       for (const campaign of ending) campaign.leave(isReleased && !this.#isSetAside(campaign));
     }
@@ -194,7 +202,7 @@ export class ControlLoop implements LoopHandle {
     const { clock } = this.#options;
     const { lease } = this.#keeper;
     const startMs = clock.nowMs();
-    const isRenewalDue = lease?.isHeld() === true && startMs >= lease.renewAtMs;
+    const isRenewalDue = lease !== undefined && this.#isRenewalDue;
     const renewing = isRenewalDue ? this.#keeper.renew(lease, startMs) : undefined;
     const [reading, renewal] = await Promise.allSettled([this.#read(), renewing]);
     if (isRenewalDue) {
@@ -252,6 +260,11 @@ export class ControlLoop implements LoopHandle {
     this.#reconcilers.get(election)?.suspend();
     const campaign = this.campaigns.get(election);
     if (campaign !== undefined) this.#keeper.withdraw(campaign);
+  }
+
+  get #isRenewalDue(): boolean {
+    const { lease } = this.#keeper;
+    return lease?.isHeld() === true && this.#options.clock.nowMs() >= lease.renewAtMs;
   }
 
   #isSetAside({ election }: { readonly election: ElectionName }): boolean {

@@ -94,7 +94,6 @@ export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
 export class Etcd implements Disposable {
   readonly #data: EtcdSession;
   readonly #leases: EtcdSession;
-  #renewal: Promise<unknown> | undefined;
 
   constructor({ onCall, ...options }: EtcdClientOptions) {
     const open = (connection: 'data' | 'lease'): EtcdSession =>
@@ -333,20 +332,14 @@ export class Etcd implements Disposable {
    * @throws ElectorError `LEASE_LOST` when etcd does not know it any more
    */
   async renew(leaseId: bigint, limits?: CallLimits): Promise<number> {
-    const renewing = this.#leases.call(
+    const response = await this.#leases.call(
       'renewing a lease',
       (connection, untilMs) => renewLease(connection, leaseId, untilMs),
       limits,
     );
-    this.#renewal = renewing.catch(() => undefined);
-    const ttlMs = (await renewing).TTL * 1_000;
+    const ttlMs = response.TTL * 1_000;
     if (ttlMs > 0) return ttlMs;
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
-  }
-
-  /** Resolves when the latest renewal has ended, however. Calls that can wait do so. */
-  get renewal(): Promise<unknown> | undefined {
-    return this.#renewal;
   }
 
   /** For a last will. Reads keep their token alive, while renewals on older releases let theirs expire. */

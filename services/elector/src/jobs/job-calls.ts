@@ -2,8 +2,9 @@
  * Bounds the calls to etcd that all jobs of an elector make. Jobs tend to be due in the same minute, and a thousand calls at
  * once delay the renewal of the lease, in this process and in etcd, until every leadership has ended.
  *
- * Calls that have to wait let a renewal pass first. Then come writes, so that a run that was read about begins and ends before
- * the next one is looked at. A job waits for each of its calls, so the queues are bounded by the number of jobs.
+ * Calls that have to wait let a renewal pass first, with the publishing of its records, which yields to other work after each
+ * slice. Then come writes, so that a run that is due begins and ends before the next job is read. A job waits for each of its
+ * calls, so the queues are bounded by the number of jobs.
  */
 
 /** A renewal's read shares the connection, and waits for at most so many. With 50 ms to etcd, 100 runs begin in a second. */

@@ -8,10 +8,13 @@ import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
+import type { OpenChannel } from '../etcd/channel.ts';
+import { openGrpcChannel } from '../etcd/grpc-channel.ts';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import type { DueRun, ScheduleOptions } from './index.ts';
+import { jobCallsMax } from './job-calls.ts';
 import { jobKey, readJob } from './record.ts';
 import type { Run } from './record.ts';
 
@@ -120,6 +123,32 @@ describe('a job', { concurrency: 4 }, () => {
       await eventually('it to be told', () => b.log.some((line) => line.includes('was cut off')));
     });
   }
+
+  test('many jobs that are due at once all run, and their calls take turns', async () => {
+    const names = Array.from({ length: 3 * jobCallsMax }, (_, n) => `job-${n}`);
+    const calls = { active: 0, most: 0 };
+    const openChannel: OpenChannel = (...args) => {
+      const channel = openGrpcChannel(...args);
+      return {
+        watch: channel.watch.bind(channel),
+        close: channel.close.bind(channel),
+        call: (...call) => {
+          calls.most = Math.max(calls.most, ++calls.active);
+          return channel.call(...call).finally(() => calls.active--);
+        },
+      };
+    };
+    const gossip = new MemoryGossip(parseNodeId('tier'));
+    const settings = { name: 'a', prefix: 'many', gossip, endpoint: etcd.endpoint, openChannel };
+    await using a = await newContestant({ ...settings, moreElections: names });
+    const all = [...a.runtime.candidacies.values()];
+    await eventually('all are led', () => all.every((each) => each.isLeader()));
+    const begun = new Set<string>();
+    for (const each of all) each.schedule(yearly, () => begun.add(each.election), { since });
+    await eventually('all runs', () => begun.size === all.length);
+    // The campaign makes a few calls of its own.
+    assert.ok(calls.most < 2 * jobCallsMax, `${calls.most} calls at once`);
+  });
 
   test('an elector that is preferred waits for the end of the run', async () => {
     const { join, untilEnded } = newJob('preferred');

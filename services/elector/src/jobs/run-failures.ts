@@ -32,7 +32,7 @@ export function jobLogger(logger: Logger, election: ElectionName): Logger {
     if (err === undefined) console.error('%s', line.join(': '));
     else console.error('%s:', line.join(': '), err);
   };
-  return { ...silentLogger, warn: write, error: write } as Logger;
+  return Object.assign(Object.create(silentLogger) as Logger, { warn: write, error: write });
 }
 
 interface Reporting {

@@ -173,10 +173,14 @@ export class Runner {
     announced?: Promise<void>,
   ): Promise<number> {
     const exitCode = await group.ended;
-    const { logger, report = logger.warn.bind(logger) } = this.#options;
+    const { logger, report } = this.#options;
     logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
     const remark = remarkOn(group);
-    if (remark !== undefined) report(`${remark}. Let the command wait for what it starts`);
+    if (remark !== undefined) {
+      const text = `${remark}. Let the command wait for what it starts`;
+      if (report === undefined) logger.warn(text);
+      else report(text);
+    }
     // `run` reports a failure.
     await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
