@@ -116,7 +116,7 @@ const listedJob = message({
 export type ListedJob = ValueOf<typeof listedJob>;
 
 export const listJobsRequest = message({});
-export type ListJobsRequest = ValueOf<typeof listJobsRequest>;
+export type ListJobsRequest = Record<string, never>;
 
 export const jobList = message({ jobs: listOf(listedJob, wireBounds.jobsMax) });
 export type JobList = ValueOf<typeof jobList>;

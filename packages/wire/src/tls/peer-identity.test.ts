@@ -118,6 +118,8 @@ describe('P10: who may call what', () => {
     assert.equal(may(electorService.stepDown.path), 'operator');
     assert.equal(may(electorService.setPaused.path), 'operator');
     assert.equal(may(electorService.forgetRuns.path), 'operator');
+    assert.equal(may(electorService.orderJob.path), 'operator');
+    assert.equal(may(electorService.listJobs.path), may(electorService.getJob.path));
     assert.equal(may('/grpc.health.v1.Health/Check'), peerRoles.join(' '));
     assert.equal(may('/herald.v1.Elector/Forget'), 'operator');
     assert.equal(may('/evil/grpc.health.v1.Health/Check'), 'operator');

@@ -36,7 +36,7 @@ export async function askEtcdAboutJobs<Answer>(
     random: Math.random,
   });
   const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
-  const by = operatorName(keys.tls?.identity?.name);
+  const by = operatorName(keys.tls?.identity.name);
   try {
     return await ask({
       jobs: () => listJobs(asked),

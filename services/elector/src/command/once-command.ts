@@ -153,7 +153,7 @@ export const onceCommand = defineCommand({
       if (options.now) {
         refuseOlder({ election }, proposals);
         refuseHeld({ election }, orders);
-        order = orderToRun(orders, { by: operatorName(keys.tls?.identity?.name), atMs: calledMs });
+        order = orderToRun(orders, { by: operatorName(keys.tls?.identity.name), atMs: calledMs });
       } else if (
         orders.hold !== undefined ||
         findBegunRun(election, record, schedule, startedMs) !== undefined

@@ -147,10 +147,9 @@ const ofApplications = {
   },
   hold: ({ application, forMs, world }) => {
     application.order('hold');
-    application.order('release', pick(world, [1, forMs]));
+    // The longest one outlasts a due time.
+    application.order('release', pick(world, [1, forMs, 13_000]));
   },
-  // The operator of the scenario releases it in the end.
-  longHold: ({ application }) => application.order('hold'),
   pause: ({ application, forMs, machine, world }) => {
     const manner = pickManner(world);
     application.giveUp(manner.patience, (runtime) => runtime.pause(undefined, manner));

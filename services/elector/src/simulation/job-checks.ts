@@ -58,10 +58,10 @@ export class JobChecks {
     return this.#read().orders?.hold !== undefined;
   }
 
-  /** Whether the job is held, or a run is ordered. */
+  /** Whether the job is held, or a run is ordered. An order from before a restore has lapsed (P11.6). */
   get hasOrders(): boolean {
-    const { hold, run } = this.#read().orders ?? {};
-    return hold !== undefined || run !== undefined;
+    const { orders, record } = this.#read();
+    return this.isHeld || (orders?.run !== undefined && orders.lineage >= (record?.lineage ?? 0));
   }
 
   get figures(): Readonly<Record<string, number>> {
