@@ -148,6 +148,7 @@ const habits = [
 export default defineConfig([
   globalIgnores([
     '**/dist/',
+    'dist-packages/',
     '**/generated/',
     '**/coverage/',
     'scripts/pages/',

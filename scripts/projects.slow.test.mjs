@@ -254,7 +254,10 @@ for (const name of ['herald', 'client']) {
   describe(`the tarball of ${name}`, () => {
     it('passes publint', () => run(scratch, [tool('publint'), '--strict', tarballs[name]]));
 
-    it('has the right types for every module resolution', () =>
-      run(scratch, [tool('attw'), '--no-definitely-typed', tarballs[name]]));
+    it('has the right types for every module resolution', () => {
+      // `herald/program` is the path of the executable, and exports nothing.
+      const options = ['--no-definitely-typed', '--exclude-entrypoints', 'program'];
+      return run(scratch, [tool('attw'), tarballs[name], ...options]);
+    });
   });
 }
