@@ -1,5 +1,6 @@
 /** Puts the platform under the client and the operator: gRPC, unless another transport is given. */
-import { ifAny, optionCheck, takeFunction, takeObject } from '@herald/core';
+import { ifAny, takeFunction, takeObject } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { createClientOver } from './client.ts';
 import type { Client } from './client.ts';

@@ -8,7 +8,8 @@
  */
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
-import { messageOf, optionCheck } from '@herald/core';
+import { messageOf } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type { Attempt } from './attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';

@@ -4,7 +4,6 @@
  */
 import {
   ifGiven,
-  optionCheck,
   parseLineage,
   parseNodeId,
   takeAddress,
@@ -13,10 +12,12 @@ import {
   takeText,
   withJson,
 } from '@herald/core';
-import type { Address, WholeNumber, OptionCheck } from '@herald/core';
+import type { Address, WholeNumber } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type {
   JobInfo,
   JobList,
+  OptionCheck,
   RaiseLineageResponse,
   RecordCheck,
   StatusResponse,

@@ -1,5 +1,5 @@
 /** The options of each public function of the client, so that it can warn of others. */
-import { optionCheck } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type {
   CallOptions,
   ClientOptions,

@@ -32,13 +32,11 @@ export {
   takeWholeNumber,
   takeYesNo,
   nearestName,
-  optionCheck,
 } from './input/index.ts';
 export type {
   HostAndPort,
   HostKind,
   NumberRange,
-  OptionCheck,
   CallerLocation,
   Take,
   Warn,

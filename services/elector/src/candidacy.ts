@@ -1,6 +1,7 @@
 /** One election, as a program holds it: whether this elector leads, since when and for how long. */
-import { hostOf, optionCheck, takeTexts, takeYesNo, withJson } from '@herald/core';
+import { hostOf, takeTexts, takeYesNo, withJson } from '@herald/core';
 import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
 import { ElectionJob } from './jobs/index.ts';

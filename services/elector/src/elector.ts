@@ -1,7 +1,8 @@
 /** An elector: a member of the gossip tier that campaigns in elections on behalf of the service it stands beside. */
-import { optionCheck, takeText } from '@herald/core';
+import { takeText } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
+import { optionCheck } from '@herald/wire';
 import { planned, mannerOf } from './candidacy.ts';
 import type { Candidacy, GracefulOptions, Manner } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';

@@ -1,6 +1,6 @@
 /** The options of `createElector`, so that it can warn of others. */
-import { optionCheck } from '@herald/core';
 import type { Warn } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type { EtcdTls } from './etcd/channel.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 import { isPlainObject } from './stored-json.ts';

@@ -4,7 +4,7 @@
  */
 import { experimental, InterceptingCall } from '@grpc/grpc-js';
 import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
-import { optionCheck } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import { parseDelays, parseSeeds, parseYesNo } from '../client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';

@@ -4,7 +4,6 @@
  * at once, the elector beside a leader is a member that confirms it.
  */
 import {
-  optionCheck,
   parseAddress,
   parseElectionName,
   parseNodeId,
@@ -14,6 +13,7 @@ import {
   takeTexts,
 } from '@herald/core';
 import type { Address, ElectionName, LeaderRecord, Version } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
 import { systemClock } from '../clock.ts';

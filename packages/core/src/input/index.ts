@@ -14,8 +14,6 @@ export {
 } from './hosts.ts';
 export type { HostAndPort, HostKind } from './hosts.ts';
 export { nearestName } from './nearest-name.ts';
-export { optionCheck } from './option-names.ts';
-export type { OptionCheck } from './option-names.ts';
 export {
   ifAny,
   ifGiven,

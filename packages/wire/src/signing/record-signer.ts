@@ -1,7 +1,8 @@
 /** Signs the records that an elector issues. Decides nothing but with which key: the last one given. */
 import { sign } from 'node:crypto';
-import { optionCheck, parseClusterName, takeName } from '@herald/core';
+import { parseClusterName, takeName } from '@herald/core';
 import type { ClusterName } from '@herald/core';
+import { optionCheck } from '../option-check.ts';
 import { parseSigningKey } from './keys.ts';
 import type { SigningKey } from './keys.ts';
 import { signedContent, signedPrefix } from './signed-content.ts';

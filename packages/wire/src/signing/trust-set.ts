@@ -8,8 +8,9 @@
  */
 import { verify } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-import { optionCheck, parseClusterName, takeName } from '@herald/core';
+import { parseClusterName, takeName } from '@herald/core';
 import type { ClusterName, SealedRecord } from '@herald/core';
+import { optionCheck } from '../option-check.ts';
 import { parseTrustedKeys } from './keys.ts';
 import { signedContent, signedPrefix } from './signed-content.ts';
 

@@ -6,8 +6,9 @@
  * leadership's signal and, where it matters, a fence (`fence.ts`).
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
-import { optionCheck, parseElectionName, takeObject, withJson } from '@herald/core';
+import { parseElectionName, takeObject, withJson } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../campaign/leadership.ts';

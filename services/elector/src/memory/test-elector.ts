@@ -1,14 +1,7 @@
 /** An elector whose leaderships a test grants and ends, so that a program can be tested without etcd or ports. */
-import {
-  ifGiven,
-  optionCheck,
-  parseAddress,
-  parseNodeId,
-  takeList,
-  takeName,
-  takeObject,
-} from '@herald/core';
+import { ifGiven, parseAddress, parseNodeId, takeList, takeName, takeObject } from '@herald/core';
 import type { NodeId } from '@herald/core';
+import { optionCheck } from '@herald/wire';
 import { toLeader } from '../campaign/candidate.ts';
 import type { Profile } from '../campaign/candidate.ts';
 import type { Leadership } from '../campaign/leadership.ts';

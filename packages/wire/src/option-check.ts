@@ -1,6 +1,6 @@
 /** Warns of options that a function does not have. It never throws, because programs that give them work today. */
-import type { Warn } from './destinations.ts';
-import { nearestName } from './nearest-name.ts';
+import { nearestName } from '@herald/core';
+import type { Warn } from '@herald/core';
 
 /** An object, so that the compiler reports an option that is left out. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
@@ -21,16 +21,11 @@ export function optionCheck<Options>(owner: string, known: OptionNames<Options>)
       if (warn !== undefined) warn(owner, describe(name, Object.keys(known)));
       else if (!warned.has(name) && warned.size < warningsMax) {
         warned.add(name);
-        host.process?.emitWarning?.(
-          `${owner}: ${describe(name, Object.keys(known))}`,
-          'HeraldWarning',
-        );
+        process.emitWarning(`${owner}: ${describe(name, Object.keys(known))}`, 'HeraldWarning');
       }
     }
   };
 }
-
-const host = globalThis as { process?: { emitWarning?: (text: string, type: string) => void } };
 
 function describe(name: string, known: readonly string[]): string {
   const nearest = nearestOption(name, known);

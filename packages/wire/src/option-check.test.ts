@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { optionCheck } from './option-names.ts';
+import { optionCheck } from './option-check.ts';
 
 const check = optionCheck('start', {
   elections: true,
