@@ -47,7 +47,7 @@ interface Overview {
   elections?: readonly {
     readonly status: string;
     readonly version: { readonly epoch: string };
-    readonly leader: { readonly id: string };
+    readonly leader?: { readonly id: string };
     readonly sinceMs: number;
     readonly handOver?: object;
   }[];
