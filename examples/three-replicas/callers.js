@@ -16,8 +16,13 @@ async function pay(payment) {
 
 console.log('Twenty callers look for the leader of payments.');
 async function call(caller) {
-  for (let count = 1; ; count++) {
-    process.stdout.write(await pay(`${caller}-${count}`));
+  for (let count = 1; ;) {
+    try {
+      process.stdout.write(await pay(`${caller}-${count}`));
+      count++;
+    } catch (error) {
+      console.error(`caller ${caller} will try again: ${error}`); // for example, no replica runs
+    }
     await pause(1_000);
   }
 }
