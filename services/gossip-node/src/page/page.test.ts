@@ -86,7 +86,7 @@ describe('the overview', () => {
     assert.equal(first.node?.cluster, 'page-tests');
     assert.equal(first.node.lab, false);
     assert.deepEqual(
-      first.elections?.map(({ status, version, leader: { id } }) => [status, version.epoch, id]),
+      first.elections?.map(({ status, version, leader }) => [status, version.epoch, leader?.id]),
       [['current', '17', 'a']],
     );
     assert.deepEqual(
