@@ -1,6 +1,6 @@
 /** Another commit of this repository, built in a folder of its own. The clone that asks for it stays as it is. */
 import { execFile } from 'node:child_process';
-import { cp, readFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -48,8 +48,19 @@ export async function buildCommit(commit: string, folder: string): Promise<Build
     const [ours, theirs] = [ownBuild.folder, folder].map((clone) => join(clone, 'node_modules'));
     await cp(String(ours), String(theirs), { recursive: true, verbatimSymlinks: true });
   }
+  await skipTypeCheck(folder);
   // An earlier set-up that finds no etcd on the PATH installs the system's package, or fails.
   await putEtcdOnPath();
   await run(process.execPath, ['scripts/setup.mjs'], { cwd: folder, timeout });
   return { name: commit, folder };
+}
+
+/** The first release checks its types in each build. That takes minutes, while today's compiler translates it in seconds. */
+async function skipTypeCheck(folder: string): Promise<void> {
+  const path = join(folder, 'package.json');
+  const manifest = JSON.parse(await readFile(path, 'utf8')) as { scripts: { build: string } };
+  const compiler = join(ownBuild.folder, 'node_modules/typescript-native/bin/tsc');
+  const translate = `node ${JSON.stringify(compiler)} --build --noCheck`;
+  manifest.scripts.build = manifest.scripts.build.replace('tsc -b', () => translate);
+  await writeFile(path, JSON.stringify(manifest));
 }
