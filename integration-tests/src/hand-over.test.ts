@@ -25,7 +25,7 @@ async function startElector(id: string): Promise<ProgramHere> {
       '--etcd',
       etcd.endpoint,
     ],
-    ...['--listen', '127.0.0.1:0', '--http-listen', '127.0.0.1:0', ...join],
+    ...['--listen', '127.0.0.1:0', '--http-listen', '127.0.0.1:0', '--etcd-wait', '5m', ...join],
   ]);
   electors.push(elector);
   await elector.logged('HTTP server ready');

@@ -1,7 +1,7 @@
 /** What befalls electors and nodes, one or many. */
-import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import { monotonicNowMs } from '@herald/program/clock';
+import { eventually } from '@herald/testbed';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
@@ -68,9 +68,11 @@ export const tierRows: readonly FaultRow[] = [
       await cluster.node(id).kill();
       await cluster.startNode(id, descriptorsMax);
       await cluster.settled();
-      await cluster.node(id).call('useUpDescriptors');
-      const { descriptors } = await cluster.node(id).call('readUsage');
-      assert.equal(descriptors, null, 'it cannot even open a folder to count them');
+      // A connection that closes meanwhile frees one.
+      await eventually('that it cannot even open a folder to count them', async () => {
+        await cluster.node(id).call('useUpDescriptors');
+        return (await cluster.node(id).call('readUsage')).descriptors === null;
+      });
       const after = await cluster.stepDown();
       return cluster.recovered({ after });
     },
