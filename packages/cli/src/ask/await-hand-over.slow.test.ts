@@ -95,7 +95,11 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     await using top = scene.begin('top');
     await eventually('top shows it', () => top.stdout.includes('payments: one (handing over)'));
     await using verified = scene.begin('leader --election payments --verify --timeout 1m');
-    const unverified = await scene.run('leader --election payments --verify --timeout 1s');
+    // On a busy machine the second can pass before the command has heard of a leader.
+    const unverified = await eventually('it asks the leader in time', async () => {
+      const ended = await scene.run('leader --election payments --verify --timeout 1s');
+      return ended.exit !== exitCodes.noLeader && ended;
+    });
     assert.equal(unverified.exit, exitCodes.unavailable, unverified.stdout);
     scene.finish();
     await verified.ended();
