@@ -5,7 +5,13 @@ import { lead } from './lead.cjs';
 
 const require = createRequire(import.meta.url);
 
-for (const entry of ['herald', 'herald/testing', 'herald/client', 'herald/client/testing', '@herald/client']) {
+for (const entry of [
+  'herald',
+  'herald/testing',
+  'herald/client',
+  'herald/client/testing',
+  '@herald/client',
+]) {
   const imported = await import(entry);
   const required = Object.entries(require(entry)).filter(([name]) => name !== '__esModule');
   assert.notEqual(required.length, 0);
