@@ -95,12 +95,12 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     await using top = scene.begin('top');
     await eventually('top shows it', () => top.stdout.includes('payments: one (handing over)'));
     await using verified = scene.begin('leader --election payments --verify --timeout 1m');
-    // On a busy machine the second can pass before the command has heard of a leader.
+    // On a busy machine the second can pass before the leader has answered.
     const unverified = await eventually('it asks the leader in time', async () => {
       const ended = await scene.run('leader --election payments --verify --timeout 1s');
-      return ended.exit !== exitCodes.noLeader && ended;
+      return ended.exit !== exitCodes.unavailable && ended;
     });
-    assert.equal(unverified.exit, exitCodes.unavailable, unverified.stdout);
+    assert.equal(unverified.exit, exitCodes.noLeader, unverified.stdout);
     scene.finish();
     await verified.ended();
     assert.match(verified.stdout, /payments is led by two/);
