@@ -207,8 +207,9 @@ export const runCommand = defineCommand({
     }
     // On a terminal it would look as if nothing happened.
     if (process.stderr.isTTY) {
-      const when = schedule === undefined ? 'it leads' : `it is due (${schedule}) and leads`;
-      context.note(`herald run: on standby for ${election}; the command starts when ${when}\n`);
+      const when =
+        schedule === undefined ? 'while it leads' : `on the leader when due (${schedule})`;
+      context.note(`herald run: candidate for ${election}; the command runs ${when}\n`);
     }
     if (schedule === undefined) return runner.run(elector, signal);
     const work = (run: DueRun): Promise<unknown> => runner.runDue(elector, run);
