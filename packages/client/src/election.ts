@@ -33,8 +33,6 @@ export interface Election {
    * retried if it may have run. Other errors of the work are rethrown. The call ends at its deadline, even if the work
    * does not.
    *
-   * All other errors of the work are rethrown as they are.
-   *
    * @throws HeraldClientError (as a rejection) for all else, with the attempts; `mayHaveRun` says whether the work may
    * have run.
    */

@@ -31,7 +31,7 @@ export const problemSchema = z
     type: z.string().describe('urn:herald:problem:…, or about:blank when the status says it all'),
     title: z.string(),
     status: z.int().min(400).max(599),
-    detail: z.string().describe('For people: what happened, and what to do'),
+    detail: z.string().describe('What happened and what to do, for display'),
   })
   .describe('Problem details as of RFC 9457');
 
