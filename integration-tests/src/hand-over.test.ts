@@ -67,7 +67,7 @@ it('P1: `herald step-down --to` makes the elector lead that it names, and nobody
   await second.stop();
 });
 
-it('`herald pause` keeps an elector out of line, also when it is started again, until `herald resume`', async () => {
+it('`herald pause` keeps an elector out of the election, even after a restart, until `herald resume`', async () => {
   const paused = await untilDone('pause', 'third');
   assert.match(paused.stdout, /^third is paused, .*\n {2}payments: \w+ leads$/);
   await eventually('the first to lead again', () => {

@@ -1,4 +1,4 @@
-/** `herald once` in line with electors of the build that is in use: they know nothing of processes that are no members. */
+/** `herald once` beside electors of the build that is in use: they know nothing of processes that are no members. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -39,7 +39,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
     assert.deepEqual([await process.ended(), process.stderr], [0, '']);
   };
 
-  // Nobody else is in line: its place has an address where nobody is.
+  // There is no other candidate, so its key names an address where nobody listens.
   await using first = once('first', '0 0 1 1 *');
   await runs(first);
   await using a = elector('a');
@@ -58,7 +58,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
   // It stands behind both, and names an elector that is there.
   await using second = once('second', '0 0 * * *');
   const inLine = (count: number): Promise<unknown> =>
-    eventually(`${count} in line`, async () => {
+    eventually(`${count} candidates`, async () => {
       return (await etcd.keys('herald/default/nightly/')).length === count;
     });
   await inLine(3);

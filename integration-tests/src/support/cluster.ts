@@ -223,7 +223,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Starts an elector anew, which puts it at the end of the line, and has the leader hand over to it. */
+  /** Starts an elector anew, which makes it the last standby, and has the leader hand over to it. */
   async handOver(traits?: ElectorTraits): Promise<void> {
     const { electorId } = await this.settled();
     const to = this.electorIds.find((id) => id !== electorId) ?? '';

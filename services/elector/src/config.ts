@@ -124,7 +124,7 @@ export const pace = {
    */
   guardianBackoff: { baseMs: 50, capMs: 60_000 },
   guardianProvenMs: 5_000,
-  /** How often a leader looks whether another candidate is preferred. Costs no call: it knows the line. */
+  /** How often a leader looks whether another candidate is preferred. Costs no call: it knows the candidates. */
   preferIntervalMs: (delayMs: number): number => clamp(delayMs / 10, 10, 30_000),
   /** How long a hand-over waits until the successor is known: longer than the default lease of a successor that died. */
   successorMs: 4_000,

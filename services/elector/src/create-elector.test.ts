@@ -134,7 +134,7 @@ describe('with etcd', () => {
     }
     assert.equal((await etcd.keys('herald/prod/payments/')).length, 1);
 
-    // `etcdctl elect` stands in line in one of them, and only there.
+    // `etcdctl elect` is a candidate in one of them, and only there.
     await using listener = startProgram([
       'etcdctl',
       '--endpoints',
@@ -148,7 +148,7 @@ describe('with etcd', () => {
       etcd.endpoint,
       ...['elect', 'herald/prod/payments', '10.9.9.9:80'],
     ]);
-    await eventually('it stands in line', async () => {
+    await eventually('it is a candidate', async () => {
       return (await etcd.keys('herald/prod/payments/')).length === 2;
     });
     await prod.election('payments').stepDown();
@@ -168,7 +168,7 @@ describe('with etcd', () => {
     await a.logged('leads');
     await using b = run('b', '--own-handler');
     await b.logged('started');
-    await eventually('b is in line', async () => {
+    await eventually('b is a candidate', async () => {
       return (await etcd.keys('herald/default/payments/')).length === 2;
     });
     const toldAtMs = monotonicNowMs();

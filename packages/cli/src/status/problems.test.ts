@@ -198,7 +198,7 @@ test('electors that give out one address are told of once', () => {
   assert.deepEqual(problemsOf(state, nowMs), judges.doubles(state));
 });
 
-test('whoever stands in line unseen is a successor: a candidate of another make, or an elector out of reach', () => {
+test('a foreign candidate and an unreachable elector count as standbys', () => {
   const state = withElectors(elector('a', { state: 'leading', candidates: 2 }));
   assert.deepEqual(problemsOf(state, nowMs), []);
 });

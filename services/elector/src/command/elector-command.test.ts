@@ -106,7 +106,7 @@ describe('the process', { concurrency: 3 }, () => {
     await b.logged('elector ready');
     await using c = startHerald(args('c', 'kill', ...patient, '--join', String(ready['address'])));
     await c.logged('elector ready');
-    await eventually('all are in line', async () => {
+    await eventually('all are candidates', async () => {
       return (await etcd.keys('herald/test/kill/')).length === 3;
     });
 
@@ -163,7 +163,7 @@ describe('the process', { concurrency: 3 }, () => {
     a.signal('SIGCONT');
     const ended = await a.logged('leadership ended');
     assert.match(String(ended['reason']), /own deadline passed|no longer knows the lease|is gone/);
-    await eventually('a stands in line again', () =>
+    await eventually('a is a candidate again', () =>
       etcd.keys('herald/test/stop/').then((keys) => keys.length === 2),
     );
     assert.equal(

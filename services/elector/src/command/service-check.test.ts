@@ -34,21 +34,21 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     return keys.map(({ value }) => (JSON.parse(value) as { id: string }).id);
   };
 
-  test('when it dies, the next one leads at once; when it is back, its elector stands in line again', async () => {
+  test('when it dies, the next one leads at once; when it is back, its elector is on standby', async () => {
     await using first = new Service();
     await using second = new Service();
     for (const each of [first, second]) await each.start();
     await using a = elector('a', 'death', first.port);
     await a.logged('leadership started');
     await using b = elector('b', 'death', second.port);
-    await eventually('b is in line', async () => (await inLine('death')).length === 2);
+    await eventually('b is on standby', async () => (await inLine('death')).length === 2);
     await first.stop();
     const ended = await a.logged('leadership ended');
     assert.match(String(ended['reason']), /unhealthy: .*ECONNREFUSED/);
     await b.logged('leadership started');
     assert.deepEqual(await inLine('death'), ['b']);
     await first.start();
-    await eventually('a is in line', async () => (await inLine('death')).join() === 'b,a');
+    await eventually('a is on standby', async () => (await inLine('death')).join() === 'b,a');
   });
 
   test('an elector does not stand before its service is there', async () => {

@@ -50,7 +50,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
       await eventually('the tier knows', () => scene.version.lineage === 1);
       assert.equal(next.candidacy.currentLeadership()?.token.lineage, 1);
       assert.ok(next.candidacy.epoch < before.epoch, 'the epoch is lower, the lineage decides');
-      await eventually('the other stands in line, too', () =>
+      await eventually('the other is a candidate too', () =>
         [a, b].every((each) => each.candidacy.state !== 'refusing'),
       );
       scene.assertForwardOnly();

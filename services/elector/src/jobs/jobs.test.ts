@@ -59,7 +59,7 @@ describe('a job', { concurrency: 4 }, () => {
         });
       };
       contestant.candidacy.schedule(yearly, work, { since, ...options });
-      await eventually(`${name} is in line`, () => contestant.candidacy.epoch > 0n);
+      await eventually(`${name} is a candidate`, () => contestant.candidacy.epoch > 0n);
       const end: Worker['finish'] = (error) => {
         finish(error);
       };

@@ -73,7 +73,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
     ]);
     await leader.logged('leads');
     const next = await startElector(cluster);
-    await eventually('both are in line', async () => {
+    await eventually('both are candidates', async () => {
       return (await etcd.keys(`herald/${cluster}/payments/`)).length === 2;
     });
     const [guardian] = await guardiansOf(leader.pid);

@@ -143,7 +143,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     );
   });
 
-  test('stands in line with electors, which speak for it; when its turn does not come, it says so', async () => {
+  test('is a candidate beside electors, which vouch for it, and fails if its turn does not come', async () => {
     const { begun, elector, file, once } = newJob('mixed');
     await using first = once('a');
     await begun(first);

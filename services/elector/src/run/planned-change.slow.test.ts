@@ -46,7 +46,7 @@ describe('P12: a planned change during a run', { skip, concurrency: 3 }, () => {
         return readJob(held?.value ?? '')?.runs.map(({ by, result }) => `${by} ${result}`);
       },
       inLine: (count: number) =>
-        eventually(`${count} in line`, async () => {
+        eventually(`${count} candidates`, async () => {
           return (await scene.etcd.keys(`herald/${cluster}/nightly/`)).length === count;
         }),
     };

@@ -51,7 +51,7 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
       return readJob(held?.value ?? '')?.runs ?? [];
     };
     const inLine = (count: number): Promise<unknown> =>
-      eventually(`${count} in line`, async () => {
+      eventually(`${count} candidates`, async () => {
         return (await etcd.keys(`herald/${name}/nightly/`)).length === count;
       });
     return { file, inLine, runs, start };

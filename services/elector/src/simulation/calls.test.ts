@@ -75,7 +75,7 @@ test('of a pause and a resume at the same time, the last counts in etcd too', as
   );
 });
 
-test('an unhealthy leader steps down, and stays out of line until it is healthy', async () => {
+test('an unhealthy leader steps down, and stays out of the election until it is healthy', async () => {
   const world = new World();
   let isHealthy = true;
   const [a, b] = [await join(world, 'a', { health: () => isHealthy }), await join(world, 'b')];
@@ -85,7 +85,7 @@ test('an unhealthy leader steps down, and stays out of line until it is healthy'
   assert.deepEqual(candidacyOf(b).line, ['b']);
   assert.match(candidacyOf(a).trouble, /health check said no/);
   isHealthy = true;
-  await world.until('a is in line', () => candidacyOf(a).place === 2, 3_500);
+  await world.until('a is on standby', () => candidacyOf(a).place === 2, 3_500);
   assert.equal(candidacyOf(a).trouble, '');
 });
 

@@ -24,7 +24,7 @@ describe('a lease', () => {
     await untilLeads(world, b, 3_600);
     assert.match((signal.reason as Error).message, /own deadline passed/);
     mend();
-    await world.until('a is in line', () => candidacyOf(a).place === 3);
+    await world.until('a is on standby', () => candidacyOf(a).place === 3);
     assert.ok(candidacyOf(b).isLeader());
   });
 

@@ -27,7 +27,7 @@ async function never(world: World, what: string, holds: () => boolean): Promise<
   await assert.rejects(world.until(what, holds, 3 * world.ttlMs), /not within/, what);
 }
 
-/** etcd revokes the lease of the first in line, although it was renewed in time. */
+/** etcd revokes the lease of the first candidate, although it was renewed in time. */
 function revokeFirst(world: World): void {
   const [first] = world.lines.of(election);
   assert.ok(first !== undefined);
@@ -51,7 +51,7 @@ test('P1.11: a candidate does not begin to lead by a late read if it knows its s
   a.network.disturb(() => (hasKey() ? { replyMs: 500 } : undefined));
   // Otherwise the watch would report the loss of its key first.
   a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
-  await world.until('a is in line', hasKey);
+  await world.until('a is a candidate', hasKey);
   const b = await join(world, 'b');
   revokeFirst(world);
   await untilLeads(world, b);
@@ -62,7 +62,7 @@ test('P1.13: an elector that the cluster refuses creates no key', async () => {
   const world = new World();
   const { gossip } = world.add('a').life;
   gossip.refusal = 'other keys';
-  await never(world, 'a is in line', () => world.lines.of(election).length > 0);
+  await never(world, 'a is a candidate', () => world.lines.of(election).length > 0);
   gossip.refusal = undefined;
   await world.until('a leads', () => world.leaderOf(election) !== undefined);
 });
@@ -70,7 +70,11 @@ test('P1.13: an elector that the cluster refuses creates no key', async () => {
 test('P1.13: a refusal that arrives after the first key ends the leadership', async () => {
   const { world, a } = await loneLeader();
   a.life.gossip.refusal = 'other keys';
-  await world.until('a is out of line', () => world.lines.of(election).length === 0, world.ttlMs);
+  await world.until(
+    'a has left the election',
+    () => world.lines.of(election).length === 0,
+    world.ttlMs,
+  );
 });
 
 test('P2.4: a record that etcd contradicts ends the leadership at once, and the refusal stays', async () => {

@@ -91,7 +91,7 @@ export class RunScene implements AsyncDisposable {
         ...['--log-level', 'info', '--', ...other, lock],
       ]);
     const inLine = (count: number): Promise<unknown> =>
-      eventually(`${count} in line`, async () => {
+      eventually(`${count} candidates`, async () => {
         return (await server.keys(`herald/${cluster}/payments/`)).length === count;
       });
     return { run: runOther.bind(undefined, command), runOther, inLine };
