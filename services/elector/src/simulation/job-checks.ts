@@ -9,7 +9,7 @@ import type { Surroundings } from './surroundings.ts';
 
 export interface CheckedRun {
   readonly returned: () => void;
-  /** Whether it has returned, and its result is in etcd unless it was told to stop. */
+  /** Whether it has returned, and its result is in etcd, unless it was told to stop or a restore has lost its claim. */
   readonly isSettled: () => boolean;
 }
 
@@ -86,8 +86,18 @@ export class JobChecks {
     this.#runs.set(name, 'begun');
     return {
       returned: () => this.#runs.set(name, run.isLeader() ? 'finished' : 'told'),
-      isSettled: () => this.#runs.get(name) === 'told' || this.#recorded.has(name),
+      isSettled: () =>
+        this.#runs.get(name) === 'told' ||
+        this.#recorded.has(name) ||
+        (this.#runs.get(name) === 'finished' && !this.#isInEtcd(name)),
     };
+  }
+
+  #isInEtcd(name: string): boolean {
+    const { orders, record } = this.#read();
+    return [orders, record].some((each) =>
+      each?.runs.some((run) => nameOf(run, each.lineage) === name),
+    );
   }
 
   #ordered({ hold, lineage, run, runs }: Orders): void {
