@@ -758,6 +758,12 @@ export const mutations = [
       ],
       [
         'P2.4',
+        'a stale read from before a raise is refused at once',
+        'this.#refusal === undefined && verdict.lineage > this.lineage',
+        'false',
+      ],
+      [
+        'P2.4',
         'one stale read makes the loss final',
         'const isDoubtful = this.#isDoubtful(verdict);',
         'const isDoubtful = false;',

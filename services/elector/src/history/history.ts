@@ -6,7 +6,8 @@
  *
  * One read is not enough for that, because older releases of etcd can answer with stale data. A read that shows a loss opens a
  * *doubt*, during which all reads are discarded, so nobody begins to lead and no renewal counts. A read through raft's log, which
- * cannot be stale, settles it. Only the answer of another cluster is refused at once.
+ * cannot be stale, settles it. The answer of another cluster is refused at once, unless a higher lineage is known: then
+ * another cluster is to be expected, and the read may be from before its mark was written.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
@@ -283,7 +284,9 @@ export class History {
   }
 
   #isDoubtful(verdict: HistoryVerdict): boolean {
-    if (verdict.kind === 'lost' && verdict.isElsewhere) return false;
+    if (verdict.kind === 'lost' && verdict.isElsewhere) {
+      return this.#refusal === undefined && verdict.lineage > this.lineage;
+    }
     if (this.#doubt !== undefined) return true;
     if (verdict.kind === 'accepted') return false;
     const lineage = verdict.kind === 'lost' ? verdict.lineage : this.lineage;

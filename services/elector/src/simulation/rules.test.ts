@@ -7,7 +7,7 @@ import { Application } from './application.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Call } from './network.ts';
-import { election, join, untilLeads } from './scene.ts';
+import { election, join, reads, threeInLine, untilLeads } from './scene.ts';
 import { World } from './world.ts';
 
 const leads = (machine: Machine): boolean => machine.candidacy(election)?.isLeader() === true;
@@ -98,6 +98,25 @@ test('P2.4: an elector that refuses etcd publishes nothing', async () => {
   await world.until('a refuses', () => refuses(a));
   const record = recordAt(a);
   await never(world, 'a publishes', () => recordAt(a) !== record);
+});
+
+test('P2.4: a stale read from before a raise is no loss for an elector that has missed the raise', async () => {
+  const { world, a, b } = await threeInLine();
+  const { model } = world.etcd;
+  const mend = b.network.disturb(() => lost);
+  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  await world.until('a refuses', () => refuses(a));
+  await world.run(2 * world.ttlMs);
+  a.call((runtime) => runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }));
+  await world.until('b knows the next lineage', () => recordAt(b)?.version.lineage === 1);
+  mend();
+  let staleReads = 0;
+  b.network.disturb((call) => {
+    if (reads(call) && staleReads++ === 0) world.etcd.staleRevisions = 100;
+    return undefined;
+  });
+  await world.until('b accepts etcd', () => b.runtime?.history.lineage === 1);
+  assert.ok(staleReads > 0);
 });
 
 test('P11.2: a leader that is paused past its deadline after the claim does not begin the run', async () => {
