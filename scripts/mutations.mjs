@@ -36,7 +36,69 @@ const simulation = ['rules', 'leases', 'calls', 'electors-scenario'].map(
 const orders = ['simulation/orders', 'simulation/electors-scenario'];
 const handOvers = ['simulation/planned-change', 'simulation/electors-scenario'];
 
+const batches = ['packages/wire/src/signing/batches'];
+const gate = ['packages/member/src/record-gate'];
+
 export const mutations = [
+  editsOf('packages/wire/src/signing/trust-set.ts', batches, [
+    ['P7.8', 'a batch covers records that name another key', 'sealed.keyId !== keyId', 'false'],
+    [
+      'P7.8',
+      'a forged batch lets its records in',
+      'const content = this.#content.ofBatch(records);',
+      'const content = this.#content.ofBatch(records); for (const each of records) key.signed.add(each);',
+    ],
+  ]),
+  editsOf('packages/wire/src/signing/signed-content.ts', batches, [
+    [
+      'P7.8',
+      "a batch does not cover its records' signatures",
+      'append(signature);',
+      'append(Buffer.alloc(signature.byteLength));',
+    ],
+    [
+      'P7.8',
+      'a batch does not cover the lengths',
+      'writeUInt16BE(part.byteLength, at)',
+      'writeUInt16BE(0, at)',
+    ],
+  ]),
+  editsOf('packages/wire/src/signing/batches.ts', batches, [
+    [
+      'P7.8',
+      'a batch that does not hold is passed on',
+      'if (objection === undefined) this',
+      'this',
+    ],
+  ]),
+  editsOf('packages/wire/src/push-queue.ts', batches, [
+    [
+      'P7.8',
+      'a batch is sent with a newer record in it',
+      'push?.sealed !== sealed',
+      'push === undefined',
+    ],
+  ]),
+  editsOf('packages/member/src/record-gate.ts', gate, [
+    [
+      'P7.8',
+      'a forged batch leaves its link standing',
+      'this.#options.batches.verify(message))',
+      'this.#options.batches.verify(message) || true)',
+    ],
+    [
+      'P7.2',
+      'a copy with another signature passes',
+      'Buffer.compare(a.signature, b.signature) === 0',
+      'true',
+    ],
+    [
+      'P7.2',
+      'other bytes with the signature of a held record pass',
+      'Buffer.compare(a.bytes, b.bytes) === 0',
+      'true',
+    ],
+  ]),
   editsOf(
     'guard/leader-guard.ts',
     ['guard/guard'],

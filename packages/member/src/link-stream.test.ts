@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { CloseCause, PushFrame } from '@herald/core';
-import { encodeRecord, gossipService, pushesProtocol } from '@herald/wire';
+import { Batches, encodeRecord, gossipService, pushesProtocol } from '@herald/wire';
 import type { IncomingFrame, ReceivedMessage, SentMessage } from '@herald/wire';
 import { LinkStream, closeGraceMs, controlQueueMax } from './link-stream.ts';
 import type { FrameStream } from './link-stream.ts';
@@ -62,7 +62,10 @@ const endOfTurn = (): Promise<void> => Promise.resolve();
 
 async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStream }> {
   const stream = new BlockableStream();
-  const link = new LinkStream(stream, { frame: () => undefined, ended: () => undefined });
+  const link = new LinkStream(stream, new Batches({}), {
+    frame: () => undefined,
+    ended: () => undefined,
+  });
   stream.blocked = true;
   assert.ok(link.send({ kind: 'graft' }));
   await endOfTurn();
@@ -112,7 +115,10 @@ describe('LinkStream', () => {
     const member = { nodeId: parseNodeId('b'), generation: 1, address: parseAddress('b:1') };
     for (const protocol of [pushesProtocol - 1, pushesProtocol]) {
       const stream = new BlockableStream();
-      const link = new LinkStream(stream, { frame: () => undefined, ended: () => undefined });
+      const link = new LinkStream(stream, new Batches({}), {
+        frame: () => undefined,
+        ended: () => undefined,
+      });
       link.send({
         kind: 'welcome',
         protocol,
@@ -131,7 +137,7 @@ describe('LinkStream', () => {
   it('sends no message that is too large, however many pushes there are', async () => {
     const stream = new BlockableStream();
     const delivered: IncomingFrame[] = [];
-    const link = new LinkStream(stream, {
+    const link = new LinkStream(stream, new Batches({}), {
       frame: (frame) => void delivered.push(frame),
       ended: () => undefined,
     });
@@ -191,7 +197,10 @@ describe('LinkStream', () => {
     const open = (): { stream: BlockableStream; link: LinkStream } => {
       const stream = new BlockableStream();
       const ended = (reason: string): void => void reasons.push(reason);
-      return { stream, link: new LinkStream(stream, { frame: () => undefined, ended }) };
+      return {
+        stream,
+        link: new LinkStream(stream, new Batches({}), { frame: () => undefined, ended }),
+      };
     };
     const first = open();
     first.stream.finish();

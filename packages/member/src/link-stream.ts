@@ -3,10 +3,15 @@
  * allows it. While the peer does not read, only the newest push of each election waits, and a bounded queue of other
  * frames. So a slow peer costs little memory and never causes a backlog.
  */
-import { limits } from '@herald/core';
-import type { CloseCause, ElectionName, Frame, PushFrame } from '@herald/core';
-import { pushesProtocol } from '@herald/wire';
-import type { IncomingFrame, ReceivedMessage, SentMessage } from '@herald/wire';
+import type { CloseCause, Frame } from '@herald/core';
+import { pushesProtocol, PushQueue } from '@herald/wire';
+import type {
+  Batches,
+  IncomingFrame,
+  PushesFrame,
+  ReceivedMessage,
+  SentMessage,
+} from '@herald/wire';
 
 /**
  * Frames other than pushes that may wait for a blocked stream. A healthy link has one or two in transit. But a new
@@ -16,11 +21,6 @@ export const controlQueueMax = 1024;
 
 /** How long the peer may take to end its side of a stream before the stream is cancelled. */
 export const closeGraceMs = 1000;
-
-/** What a push adds to its record at most: a signature, the id of its key, and some numbers. */
-const pushOverheadMax = 256;
-/** Another push always fits into a message whose pushes have fewer bytes. */
-const sharedBytesMax = limits.frameBytesMax - limits.recordBytesMax - 2 * pushOverheadMax;
 
 /** The part of grpc-js's client and server duplex streams that a link uses. */
 export interface FrameStream {
@@ -35,13 +35,15 @@ export interface FrameStream {
 }
 
 export interface LinkStreamListener {
+  /** Called before the frames of a message that has several. */
+  pushes?(message: PushesFrame): void;
   frame(frame: IncomingFrame): void;
   ended(reason: string, cause: CloseCause): void;
 }
 
 export class LinkStream {
   readonly #stream: FrameStream;
-  readonly #pushes = new Map<ElectionName, PushFrame>();
+  readonly #pushes: PushQueue;
   #controlFrames: Frame[] = [];
   #sharesMessages = false;
   #isFlushScheduled = false;
@@ -50,9 +52,11 @@ export class LinkStream {
   /** Settles the promise of `close`. */
   #finishClosing: (() => void) | undefined;
 
-  constructor(stream: FrameStream, listener: LinkStreamListener) {
+  constructor(stream: FrameStream, batches: Batches, listener: LinkStreamListener) {
     this.#stream = stream;
+    this.#pushes = new PushQueue(batches);
     stream.onMessage((message) => {
+      if (message.kind === 'pushes' && !this.#isEnded) listener.pushes?.(message);
       for (const frame of message.kind === 'pushes' ? message.pushes : [message]) {
         if (this.#isEnded) return;
         this.#learnProtocol(frame);
@@ -81,11 +85,16 @@ export class LinkStream {
       });
     }
     if (frame.kind === 'push') {
-      this.#pushes.set(frame.sealed.record.election, frame);
+      this.#pushes.add(frame);
       return true;
     }
     this.#controlFrames.push(frame);
     return this.#controlFrames.length <= controlQueueMax;
+  }
+
+  /** Writes the frames that wait, unless the stream is blocked. */
+  flush(): void {
+    this.#flush();
   }
 
   /**
@@ -132,16 +141,7 @@ export class LinkStream {
     if (frame.kind === 'welcome') this.#sharesMessages = frame.protocol >= pushesProtocol;
   }
 
-  /** As many pushes as fit into one message; undefined if there are none. */
   #takePushes(): SentMessage | undefined {
-    const pushes: PushFrame[] = [];
-    let bytes = 0;
-    for (const [election, push] of this.#pushes) {
-      this.#pushes.delete(election);
-      pushes.push(push);
-      bytes += push.sealed.bytes.byteLength + pushOverheadMax;
-      if (!this.#sharesMessages || bytes > sharedBytesMax) break;
-    }
-    return pushes.length > 1 ? { kind: 'pushes', pushes } : pushes[0];
+    return this.#sharesMessages ? this.#pushes.take() : this.#pushes.takeOne();
   }
 }

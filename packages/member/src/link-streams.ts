@@ -6,7 +6,7 @@ import type { Server } from '@grpc/grpc-js';
 import { TokenBucket } from '@herald/core';
 import type { CloseCause, Effect, Frame, Input, LinkId, CertifiedIdentity } from '@herald/core';
 import { gossipService } from '@herald/wire';
-import type { IncomingFrame } from '@herald/wire';
+import type { Batches, IncomingFrame } from '@herald/wire';
 import { hostOf, peerLimits } from './admission.ts';
 import type { Admission } from './admission.ts';
 import { nowMs } from './clock.ts';
@@ -26,6 +26,7 @@ export interface LinkStreamsOptions {
   readonly admission: Admission;
   readonly gatekeeper: Gatekeeper | undefined;
   readonly records: RecordGate;
+  readonly batches: Batches;
   readonly joinLog: JoinLog;
   readonly logger: MemberLogger;
   readonly newLinkId: () => LinkId;
@@ -100,8 +101,14 @@ export class LinkStreams {
     }
   }
 
+  /** To be called when a batch was closed, because its pushes have waited for that. */
+  flush(): void {
+    for (const stream of this.#streams.values()) stream.flush();
+  }
+
   /** Ends a link after the frames that wait. */
   close(link: LinkId, reason: string): void {
+    this.#options.batches.close();
     void this.#streams.get(link)?.close();
     this.#remove(link, reason);
   }
@@ -110,6 +117,7 @@ export class LinkStreams {
   async closeAll(): Promise<void> {
     this.#isClosed = true;
     this.#dialer.close();
+    this.#options.batches.close();
     const streams = [...this.#streams.values()];
     this.#streams.clear();
     await Promise.all(streams.map((stream) => stream.close()));
@@ -117,7 +125,12 @@ export class LinkStreams {
 
   #add(link: LinkId, stream: FrameStream): void {
     const frames = new TokenBucket(peerLimits.framesPerLink, nowMs());
-    const added = new LinkStream(stream, {
+    const { batches, records } = this.#options;
+    const added = new LinkStream(stream, batches, {
+      pushes: (message) => {
+        const verdict = records.judgeBatch(message, link);
+        if (verdict.kind === 'close') this.#abort(link, verdict.reason);
+      },
       frame: (frame) => {
         if (frames.take(nowMs())) {
           this.#receive(link, frame);

@@ -1,9 +1,16 @@
 /** P7 on links: what a tier of members does with records that no trusted key has signed. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { credentials } from '@grpc/grpc-js';
-import { parseAddress, parseClusterName, parseNodeId, protocolVersions } from '@herald/core';
-import type { Frame, SealedRecord } from '@herald/core';
+import {
+  parseAddress,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  protocolVersions,
+} from '@herald/core';
+import type { LeaderRecord, PushFrame, SealedRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import {
   GossipClient,
@@ -14,7 +21,13 @@ import {
   encodeRecord,
   generateKeyPair,
 } from '@herald/wire';
-import type { IncomingFrame, RecordObjection, RecordSigner, TrustSet } from '@herald/wire';
+import type {
+  ReceivedMessage,
+  RecordObjection,
+  RecordSigner,
+  SentMessage,
+  TrustSet,
+} from '@herald/wire';
 import type { Member } from './member.ts';
 import { leaderRecord, startMember, testCluster, testElection } from './testing.ts';
 
@@ -33,20 +46,28 @@ function epochOf(member: Member): bigint | undefined {
   return member.leader(testElection)?.sealed.record.version.epoch;
 }
 
+function pushOf(sealed: SealedRecord): PushFrame {
+  return { kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: 0 };
+}
+
+function shard(index: number, epoch = 5): LeaderRecord {
+  return { ...leaderRecord(epoch), election: parseElectionName(`shard-${index}`) };
+}
+
 /** A process that greets as a member does, and then pushes whatever it is told to. */
 class Liar implements Disposable {
-  readonly frames: IncomingFrame[] = [];
+  readonly frames: ReceivedMessage[] = [];
   /** What the stream ended with. */
   ended: string | undefined;
   readonly #client: GossipClient;
   readonly #stream;
 
-  constructor(address: string) {
+  constructor(address: string, name = 'liar') {
     this.#client = new GossipClient(address, credentials.createInsecure(), channelOptions.link);
     this.#stream = this.#client.link();
-    this.#stream.on('data', (frame: IncomingFrame) => this.frames.push(frame));
+    this.#stream.on('data', (frame: ReceivedMessage) => this.frames.push(frame));
     this.#stream.on('error', (error: Error) => (this.ended = error.message));
-    const self = { nodeId: parseNodeId('liar'), generation: 1, address: parseAddress('[::1]:9') };
+    const self = { nodeId: parseNodeId(name), generation: 1, address: parseAddress('[::1]:9') };
     this.say({
       kind: 'hello',
       cluster: testCluster,
@@ -62,12 +83,12 @@ class Liar implements Disposable {
     return this.frames.some(({ kind }) => kind === 'welcome');
   }
 
-  say(frame: Frame): void {
+  say(frame: SentMessage): void {
     this.#stream.write(frame);
   }
 
   push(sealed: SealedRecord): void {
-    this.say({ kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: 0 });
+    this.say(pushOf(sealed));
   }
 
   [Symbol.dispose](): void {
@@ -244,4 +265,87 @@ describe('P7: records on links', () => {
     assert.equal(refusals.length, 1);
     assert.match(refusals[0] ?? '', new RegExp(`"unknown-key","keyId":"${strange.keyId}"`));
   });
+});
+
+describe('P7.8: batches on links', () => {
+  /** How many records each message had that this peer has received, and whether it was signed. */
+  const messagesAt = ({ frames }: Liar): string[] =>
+    frames.flatMap((each) => {
+      if (each.kind !== 'pushes') return each.kind === 'push' ? '1' : [];
+      return `${each.pushes.length}${each.signature === undefined ? '' : ' signed'}`;
+    });
+
+  it('hold what an elector issues in turns that follow each other; a single record goes alone', async () => {
+    await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
+    using peer = new Liar(a.address);
+    await eventually('welcome', () => peer.isWelcome);
+    for (let index = 0; index < 30; index++) {
+      if (index % 10 === 0) await nextTurn();
+      a.publish(shard(index));
+    }
+    await eventually('the batch', () => messagesAt(peer).length > 0);
+    a.publish(shard(30));
+    await eventually('the single record', () => messagesAt(peer).length > 1);
+    assert.deepEqual(messagesAt(peer), ['30 signed', '1']);
+  });
+
+  it('are not lost when their elector stops at once', async () => {
+    await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
+    using peer = new Liar(a.address);
+    await eventually('welcome', () => peer.isWelcome);
+    for (const index of [1, 2, 3]) a.publish(shard(index));
+    await a.close();
+    await eventually('the batch', () => messagesAt(peer).length > 0);
+    assert.deepEqual(messagesAt(peer), ['3 signed']);
+  });
+
+  it('are applied and passed on with their signature', async () => {
+    await using b = await startMember('b', { trust: trusting(oldKey) });
+    using elector = new Liar(b.address);
+    using next = new Liar(b.address, 'next');
+    await eventually('welcome', () => elector.isWelcome && next.isWelcome);
+    const records = [1, 2, 3].map((index) => encodeRecord(shard(index), signerOf(oldKey)));
+    const signature = signerOf(oldKey).signBatch(records);
+    elector.say({ kind: 'pushes', pushes: records.map(pushOf), signature });
+    const passed = await eventually('the batch', () =>
+      next.frames.find((each) => each.kind === 'pushes'),
+    );
+    assert.deepEqual([passed.signature, b.elections().length], [signature, 3]);
+  });
+
+  it('that are forged end their link, and none of their records is applied', async () => {
+    await using b = await startMember('b', { trust: trusting(oldKey) });
+    using liar = new Liar(b.address);
+    await eventually('welcome', () => liar.isWelcome);
+    const records = [1, 2, 3].map((index) => encodeRecord(shard(index), signerOf(oldKey)));
+    const signature = signerOf(strange).signBatch(records);
+    liar.say({ kind: 'pushes', pushes: records.map(pushOf), signature });
+    await eventually('the end of its link', () => liar.ended !== undefined);
+    assert.match(liar.ended ?? '', /ABORTED: record refused: bad-signature$/);
+    assert.deepEqual([b.stats().recordsRefused['bad-signature'], b.elections()], [1, []]);
+  });
+});
+
+describe('P7: a copy of a record that is held', () => {
+  const lies = {
+    signature: decodeRecord(signed.bytes, signed.keyId, Buffer.from(signed.signature).reverse()),
+    content: decodeRecord(encodeRecord(leaderRecord(100)).bytes, signed.keyId, signed.signature),
+  };
+  for (const [part, lie] of Object.entries(lies)) {
+    it(`is not checked again, unless its ${part} differs`, async (t) => {
+      const trust = trusting(oldKey);
+      const checks = t.mock.method(trust, 'objectionTo');
+      await using b = await startMember('b', { trust });
+      using liar = new Liar(b.address);
+      await eventually('welcome', () => liar.isWelcome);
+      liar.push(signed);
+      liar.push(signed);
+      liar.push(lie);
+      await eventually('the end of its link', () => liar.ended !== undefined);
+      assert.deepEqual(
+        checks.mock.calls.map(({ result }) => result),
+        [undefined, 'bad-signature'],
+      );
+    });
+  }
 });

@@ -1,10 +1,10 @@
 /**
  * Refuses records without a trusted signature: they are neither applied nor passed on. Members pass on only verified
- * records, so an unsigned or badly signed record also ends its link. An unknown key does not, because members replace
- * their trusted keys one after the other during a rotation.
+ * records, so an unsigned or badly signed record or batch also ends its link. An unknown key does not, because members
+ * replace their trusted keys one after the other during a rotation.
  */
-import type { HeldRecord, LinkId, SealedRecord } from '@herald/core';
-import type { RecordCheck, RecordObjection } from '@herald/wire';
+import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
+import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';
 import type { MemberLogger } from './options.ts';
 import { LogThrottle } from './log-throttle.ts';
 
@@ -14,9 +14,20 @@ export type RecordsRefused = Readonly<Record<RecordObjection, number>>;
 export type GateVerdict =
   { readonly kind: 'pass' | 'drop' } | { readonly kind: 'close'; readonly reason: string };
 
+export interface RecordGateOptions {
+  /** Undefined: all records pass. */
+  readonly trust: RecordCheck | undefined;
+  readonly batches: Batches;
+  /** The record that this member holds. */
+  readonly held: (election: ElectionName) => HeldRecord | undefined;
+  readonly logger: MemberLogger;
+  readonly nowMs: () => number;
+}
+
+const pass: GateVerdict = { kind: 'pass' };
+
 export class RecordGate {
-  readonly #trust: RecordCheck | undefined;
-  readonly #logger: MemberLogger;
+  readonly #options: RecordGateOptions;
   readonly #refused: Record<RecordObjection, number> = {
     unsigned: 0,
     'unknown-key': 0,
@@ -24,11 +35,9 @@ export class RecordGate {
   };
   readonly #throttle: LogThrottle;
 
-  /** @param trust Undefined: all records pass. */
-  constructor(trust: RecordCheck | undefined, logger: MemberLogger, nowMs: () => number) {
-    this.#trust = trust;
-    this.#logger = logger;
-    this.#throttle = new LogThrottle(nowMs);
+  constructor(options: RecordGateOptions) {
+    this.#options = options;
+    this.#throttle = new LogThrottle(options.nowMs);
   }
 
   /** Records refused since the start, by reason. */
@@ -38,23 +47,42 @@ export class RecordGate {
 
   /** Whether this record would be refused if it arrived now. */
   isDistrusted(held: HeldRecord | undefined): boolean {
-    return held !== undefined && this.#trust?.objectionTo(held.sealed) !== undefined;
+    return held !== undefined && this.#options.trust?.objectionTo(held.sealed) !== undefined;
   }
 
   judge(sealed: SealedRecord, link: LinkId): GateVerdict {
-    const objection = this.#trust?.objectionTo(sealed);
-    if (objection === undefined) return { kind: 'pass' };
+    const { held, trust } = this.#options;
+    // Lazy links bring each change several times. A record is held only while its key is trusted.
+    if (trust === undefined || isCopy(sealed, held(sealed.record.election)?.sealed)) return pass;
+    const objection = trust.objectionTo(sealed);
+    return objection === undefined ? pass : this.#refuse(objection, sealed, link);
+  }
+
+  /** Comes before `judge` for each record of the message, which then has nothing left to verify. */
+  judgeBatch(message: PushesFrame, link: LinkId): GateVerdict {
+    const [first] = message.pushes;
+    if (first === undefined || this.#options.batches.verify(message)) return pass;
+    return this.#refuse('bad-signature', first.sealed, link);
+  }
+
+  #refuse(objection: RecordObjection, { record, keyId }: SealedRecord, link: LinkId): GateVerdict {
     this.#refused[objection]++;
-    this.#log(objection, sealed, link);
+    const suppressed = this.#throttle.admit(objection);
+    if (suppressed !== undefined) {
+      const { election, issuer } = record;
+      const fields = { link, objection, keyId, election, issuer, suppressed };
+      this.#options.logger.warn(fields, 'record refused');
+    }
     if (objection === 'unknown-key') return { kind: 'drop' };
     return { kind: 'close', reason: `record refused: ${objection}` };
   }
+}
 
-  #log(objection: RecordObjection, { record, keyId }: SealedRecord, link: LinkId): void {
-    const suppressed = this.#throttle.admit(objection);
-    if (suppressed === undefined) return;
-    const { election, issuer } = record;
-    const fields = { link, objection, keyId, election, issuer, suppressed };
-    this.#logger.warn(fields, 'record refused');
-  }
+function isCopy(a: SealedRecord, b: SealedRecord | undefined): boolean {
+  return (
+    a.record.version.renewal === b?.record.version.renewal &&
+    a.keyId === b.keyId &&
+    Buffer.compare(a.signature, b.signature) === 0 &&
+    Buffer.compare(a.bytes, b.bytes) === 0
+  );
 }

@@ -93,15 +93,12 @@ const encodedState: Field<MemberState> = {
     bytesOf.set(state, bytes);
     return bytes;
   },
-  read: (bytes: Buffer) => {
-    const known = recentStates.find(bytes);
-    if (known !== undefined) return known;
-    const state = stateCodec.decode(bytes);
-    const kept = Buffer.from(bytes); // a slice would keep the whole network buffer
-    bytesOf.set(state, kept);
-    recentStates.add(state, kept);
-    return state;
-  },
+  read: (bytes: Buffer) =>
+    recentStates.get(bytes, () => {
+      const state = stateCodec.decode(bytes);
+      bytesOf.set(state, Buffer.from(bytes)); // a slice would keep the whole network buffer
+      return state;
+    }),
 };
 
 // Fields of single frames.

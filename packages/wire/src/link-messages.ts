@@ -3,11 +3,12 @@
  * message costs is gRPC's and the same for any size, so that a thousand renewals are cheap together.
  */
 import { limits } from '@herald/core';
-import type { Frame, PushFrame } from '@herald/core';
+import type { Frame, PushFrame, SealedRecord } from '@herald/core';
 import { within } from './errors.ts';
 import { encodeFrame, frameCodec, push, readFrame } from './gossip-messages.ts';
 import type { IncomingFrame } from './gossip-messages.ts';
 import { codecOf, orMalformed } from './proto.ts';
+import { signatureOf } from './record-messages.ts';
 
 /** The first version of the protocol that has `PushesFrame`. */
 export const pushesProtocol = 4;
@@ -15,10 +16,29 @@ export const pushesProtocol = 4;
 export interface PushesFrame {
   readonly kind: 'pushes';
   readonly pushes: readonly PushFrame[];
+  /** If the records are a whole batch, the issuer's signature over all of them (`signing/batches.ts`). */
+  readonly signature?: Uint8Array;
 }
 
 export type SentMessage = Frame | PushesFrame;
 export type ReceivedMessage = IncomingFrame | PushesFrame;
+
+/** What a push adds to its record at most: a signature, the id of its key, and some numbers. */
+const pushOverheadMax = 256;
+
+export function pushBytesMax({ bytes }: SealedRecord): number {
+  return bytes.byteLength + pushOverheadMax;
+}
+
+/** Whether pushes of so many bytes leave room for the rest of a message. */
+export function fitsOneMessage(pushBytes: number): boolean {
+  return pushBytes + pushOverheadMax <= limits.frameBytesMax;
+}
+
+interface RawPushes {
+  readonly pushes: readonly Uint8Array[];
+  readonly signature: Uint8Array;
+}
 
 const pushCodec = codecOf('Push', push, limits.frameBytesMax);
 /** News goes to several links as one and the same push. */
@@ -27,7 +47,8 @@ const bytesOf = new WeakMap<PushFrame, Buffer>();
 /** @throws WireError `LIMIT_EXCEEDED` when it is larger than `limits.frameBytesMax`. */
 export function encodeMessage(message: SentMessage): Buffer {
   if (message.kind !== 'pushes') return encodeFrame(message);
-  return frameCodec.encode({ pushes: { pushes: message.pushes.map(encodePush) } });
+  const { pushes, signature } = message;
+  return frameCodec.encode({ pushes: { pushes: pushes.map(encodePush), signature } });
 }
 
 function encodePush(frame: PushFrame): Buffer {
@@ -41,7 +62,12 @@ export function decodeMessage(bytes: Uint8Array): ReceivedMessage {
   return orMalformed(() => {
     const raw = frameCodec.decode(bytes);
     if (raw.frame !== 'pushes') return readFrame(raw);
-    const { pushes } = raw['pushes'] as { readonly pushes: readonly Uint8Array[] };
-    return { kind: 'pushes', pushes: within('pushes', () => pushes.map(pushCodec.decode)) };
+    return within('pushes', () => readPushes(raw['pushes'] as RawPushes));
   });
+}
+
+function readPushes(raw: RawPushes): PushesFrame {
+  const pushes = raw.pushes.map(pushCodec.decode);
+  if (raw.signature.byteLength === 0) return { kind: 'pushes', pushes };
+  return { kind: 'pushes', pushes, signature: signatureOf(raw.signature) };
 }

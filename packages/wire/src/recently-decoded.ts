@@ -3,36 +3,30 @@
  * or state by several links: it is read and checked once. Decides how many are kept; what breaks a rule
  * never gets in.
  */
+import { asBuffer } from './proto.ts';
 
 export class RecentlyDecoded<Value> {
   readonly #countMax: number;
-  /** By the bytes, the oldest first. */
-  readonly #values = new Map<string, Value>();
+  /** By the bytes. When the newer half is full, it replaces the older one: to delete single entries costs far more. */
+  #newer = new Map<string, Value>();
+  #older = new Map<string, Value>();
 
   constructor(countMax: number) {
     this.#countMax = countMax;
   }
 
-  /** What exactly these bytes were decoded to, with `beside` beside them. */
-  find(bytes: Uint8Array, beside?: Uint8Array): Value | undefined {
-    return this.#values.get(keyOf(bytes, beside));
+  /** What these bytes were decoded to, if `fits` accepts it. Otherwise what `decode` makes of them. */
+  get(bytes: Uint8Array, decode: () => Value, fits?: (known: Value) => boolean): Value {
+    // One character a byte: as exact as the bytes themselves, and quick to hash and compare.
+    const key = asBuffer(bytes).toString('latin1');
+    const known = this.#newer.get(key) ?? this.#older.get(key);
+    if (known !== undefined && fits?.(known) !== false) return known;
+    const value = decode();
+    if (this.#newer.size >= this.#countMax / 2) {
+      this.#older = this.#newer;
+      this.#newer = new Map();
+    }
+    this.#newer.set(key, value);
+    return value;
   }
-
-  add(value: Value, bytes: Uint8Array, beside?: Uint8Array): void {
-    const key = keyOf(bytes, beside);
-    this.#values.delete(key);
-    this.#values.set(key, value);
-    if (this.#values.size <= this.#countMax) return;
-    const [oldest] = this.#values.keys();
-    if (oldest !== undefined) this.#values.delete(oldest);
-  }
-}
-
-/** One character a byte: as exact as the bytes themselves, and quick to hash and compare. */
-function keyOf(bytes: Uint8Array, beside?: Uint8Array): string {
-  return beside === undefined ? textOf(bytes) : textOf(bytes) + textOf(beside);
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 }

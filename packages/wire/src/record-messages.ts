@@ -116,22 +116,30 @@ export function decodeRecord(
   keyId: string,
   signature: Uint8Array,
 ): SealedRecord {
-  // Beside its signature, so that a forged copy of a record does not take the place of the true one.
-  const known = recentRecords.find(bytes, signature);
-  if (known?.keyId === keyId && known.signature.byteLength === signature.byteLength) return known;
-  const { signatureBytesMax } = wireBounds;
-  if (signature.byteLength > signatureBytesMax) {
-    const rule = `must be at most ${signatureBytesMax} bytes long, got ${signature.byteLength}`;
-    throw new WireError('LIMIT_EXCEEDED', 'signature', rule);
-  }
-  const sealed = {
+  const decode = (): SealedRecord => ({
     record: within('record', () => recordCodec.decode(bytes)),
     bytes: Buffer.from(bytes),
     keyId: within('keyId', () => checkLine(keyId, limits.nameBytesMax)),
-    signature: signature.byteLength === 0 ? noSignature : Buffer.from(signature),
-  };
-  recentRecords.add(sealed, sealed.bytes, sealed.signature);
-  return sealed;
+    signature: signatureOf(signature),
+  });
+  // A forged copy of a record must not pass for the true one, nor the true one for the copy.
+  const fits = (known: SealedRecord): boolean =>
+    known.keyId === keyId && Buffer.compare(known.signature, signature) === 0;
+  return recentRecords.get(bytes, decode, fits);
+}
+
+/**
+ * A copy of a signature that has arrived.
+ *
+ * @throws WireError
+ */
+export function signatureOf(bytes: Uint8Array): Uint8Array {
+  const { signatureBytesMax } = wireBounds;
+  if (bytes.byteLength > signatureBytesMax) {
+    const rule = `must be at most ${signatureBytesMax} bytes long, got ${bytes.byteLength}`;
+    throw new WireError('LIMIT_EXCEEDED', 'signature', rule);
+  }
+  return bytes.byteLength === 0 ? noSignature : Buffer.from(bytes);
 }
 
 /** A sealed record with what changes at every hop. */

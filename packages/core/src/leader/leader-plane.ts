@@ -29,6 +29,8 @@ export interface LeaderPeer {
   readonly link: Link;
   /** Whether news is pushed to it at once. Otherwise it is pushed later, and only if the peer lacks it by then. */
   eager: boolean;
+  /** The last prune or graft that was sent to it, unless it has sent one itself since. */
+  told: { readonly kind: 'graft' | 'prune'; readonly atMs: number } | undefined;
   /** The newest version of each election that it is known to hold: it sent that version, or we did. */
   readonly known: Map<ElectionName, Version>;
 }
@@ -73,7 +75,7 @@ export class LeaderPlane {
 
   /** A new link starts eager: at worst it brings one duplicate, and is pruned. */
   linkUp(link: Link): void {
-    this.peers.set(link.id, { link, eager: true, known: new Map() });
+    this.peers.set(link.id, { link, eager: true, told: undefined, known: new Map() });
   }
 
   linkDown(link: LinkId): void {

@@ -12,6 +12,7 @@ import {
   sent,
   version,
 } from '../test-support/fixtures.ts';
+import { parseElectionName } from '../ids.ts';
 import { defaultTuning } from '../tuning.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
 
@@ -44,6 +45,21 @@ describe('leader plane: the tree', () => {
     assert.equal(sent(bench.take(), 'prune', link2).length, 1);
     assert.ok(!bench.plane.isEager(link2));
     assert.ok(bench.plane.isEager(link1));
+  });
+
+  it('duplicates of many elections at once cause one prune, which is repeated if they go on', () => {
+    const bench = new PlaneBench();
+    const prunesAt = (nowMs: number): number => {
+      for (let index = 0; index < 50; index++) {
+        const election = parseElectionName(`shard-${index}`);
+        const record = sealed({ election, version: version(1 + nowMs) });
+        for (const link of [link1, link2]) bench.receive(link, push(record), nowMs);
+      }
+      return sent(bench.take(), 'prune', link2).length;
+    };
+    assert.deepEqual([prunesAt(0), prunesAt(10), prunesAt(1000)], [1, 0, 1]);
+    bench.tree.receiveGraft(link2);
+    assert.equal(prunesAt(1010), 1, 'the other end is eager again');
   });
 
   it('a duplicate from another issuer prunes nobody', () => {

@@ -14,6 +14,7 @@ import type { PushFrame, PushMode } from '../frames.ts';
 import type { ElectionName, LinkId } from '../ids.ts';
 import { limits } from '../limits.ts';
 import { compareVersions, isNewer, isSameChange } from '../version.ts';
+import { LazyPushes } from './lazy-pushes.ts';
 import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
@@ -30,17 +31,17 @@ export const treeGraceMs = 250;
 /** Repairs lengthen the tree, because the first copy to arrive wins. A way that is shorter by so many hops replaces it. */
 const hopsWorthAChange = 2;
 
+/** A prune or a graft is repeated no sooner: the records of a thousand elections come at once, and each would cause one. */
+const repeatAfterMs = 100;
+
 /** Which end of a lazy link is the first to push. */
 const turns = ['outbound', 'inbound'] as const;
 
 export class BroadcastTree {
   readonly #context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>;
   readonly #plane: LeaderPlane;
-  /** When the changes of an election go to the lazy links that we dialled, and to those that we accepted. */
-  readonly #lazyDueMs = {
-    outbound: new Map<ElectionName, number>(),
-    inbound: new Map<ElectionName, number>(),
-  };
+  /** Changes that have yet to go to the lazy links that we dialled, and to those that we accepted. */
+  readonly #lazy = { outbound: new LazyPushes(), inbound: new LazyPushes() };
 
   constructor(context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>, plane: LeaderPlane) {
     this.#context = context;
@@ -48,10 +49,7 @@ export class BroadcastTree {
   }
 
   get nextWakeMs(): number {
-    let atMs = Infinity;
-    for (const turn of turns)
-      for (const dueMs of this.#lazyDueMs[turn].values()) atMs = Math.min(atMs, dueMs);
-    return atMs;
+    return Math.min(this.#lazy.outbound.nextDueMs, this.#lazy.inbound.nextDueMs);
   }
 
   /** Takes a record from our own elector. */
@@ -73,7 +71,7 @@ export class BroadcastTree {
     if (order > 0 && !this.#plane.records.apply(received, peer.link)) return;
     if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
     if (held === undefined || order > 0) this.#receivedNews(peer, frame, received, nowMs);
-    else if (order === 0) this.#receivedDuplicate(peer, frame, held);
+    else if (order === 0) this.#receivedDuplicate(peer, frame, held, nowMs);
     else {
       this.#plane.counters.stale++;
       if (isSameChange(held.sealed.record.version, version)) return;
@@ -83,14 +81,12 @@ export class BroadcastTree {
 
   /** Our eager push was a duplicate there. */
   receivePrune(link: LinkId): void {
-    const peer = this.#plane.peers.get(link);
-    if (peer !== undefined) peer.eager = false;
+    this.#obey(link, false);
   }
 
   /** Our lazy push, or repair, was news there. */
   receiveGraft(link: LinkId): void {
-    const peer = this.#plane.peers.get(link);
-    if (peer !== undefined) peer.eager = true;
+    this.#obey(link, true);
   }
 
   /** Sends the lazy pushes that are due. */
@@ -126,13 +122,18 @@ export class BroadcastTree {
   #receivedNews(peer: LeaderPeer, { mode }: PushFrame, held: HeldRecord, nowMs: number): void {
     this.#plane.counters.news++;
     const hasOvertaken = mode === 'repair' && held.ageAtApplyMs < treeGraceMs;
-    if (!hasOvertaken) this.#graft(peer, mode);
+    if (!hasOvertaken) this.#graft(peer, mode, nowMs);
     const { election } = held.sealed.record;
     this.#spread(election, peer.link.id, hasOvertaken ? 'repair' : 'eager', nowMs);
   }
 
   /** Of the two links that brought a record one is superfluous: the second, unless its way is much shorter. */
-  #receivedDuplicate(peer: LeaderPeer, { hops, mode, sealed }: PushFrame, held: HeldRecord): void {
+  #receivedDuplicate(
+    peer: LeaderPeer,
+    { hops, mode, sealed }: PushFrame,
+    held: HeldRecord,
+    nowMs: number,
+  ): void {
     this.#plane.counters.duplicates++;
     const { election, issuer } = sealed.record;
     const slot = this.#plane.records.require(election);
@@ -141,8 +142,8 @@ export class BroadcastTree {
     if (parent !== undefined && hops + 1 + hopsWorthAChange <= held.hops) {
       slot.parent = peer.link.id;
       slot.held = { ...held, hops: hops + 1 };
-      this.#prune(parent);
-      this.#graft(peer, mode);
+      this.#tell(parent, 'prune', nowMs);
+      this.#graft(peer, mode, nowMs);
       return;
     }
     // If ours is the much shorter way for them, they will choose it.
@@ -153,18 +154,27 @@ export class BroadcastTree {
       slot.parent = peer.link.id;
       return;
     }
-    this.#prune(peer);
+    this.#tell(peer, 'prune', nowMs);
   }
 
-  #graft(peer: LeaderPeer, mode: PushMode): void {
+  #graft(peer: LeaderPeer, mode: PushMode, nowMs: number): void {
     if (mode === 'eager' && peer.eager) return; // otherwise a prune of ours is still under way
-    peer.eager = true;
-    this.#context.outbox.send(peer.link.id, { kind: 'graft' });
+    this.#tell(peer, 'graft', nowMs);
   }
 
-  #prune(peer: LeaderPeer): void {
-    peer.eager = false;
-    this.#context.outbox.send(peer.link.id, { kind: 'prune' });
+  /** Makes a link eager or lazy at both ends. */
+  #tell(peer: LeaderPeer, kind: 'graft' | 'prune', nowMs: number): void {
+    peer.eager = kind === 'graft';
+    if (peer.told?.kind === kind && nowMs - peer.told.atMs < repeatAfterMs) return;
+    peer.told = { kind, atMs: nowMs };
+    this.#context.outbox.send(peer.link.id, { kind });
+  }
+
+  #obey(link: LinkId, eager: boolean): void {
+    const peer = this.#plane.peers.get(link);
+    if (peer === undefined) return;
+    peer.eager = eager;
+    peer.told = undefined;
   }
 
   /** Pushes news over the tree at once, and plans the lazy pushes of a change. */
@@ -176,19 +186,15 @@ export class BroadcastTree {
     if (held.sealed.record.version.renewal !== trace.version.renewal) return;
     const { random, tuning } = this.#context;
     for (const turn of turns) {
-      const dueMs = this.#lazyDueMs[turn];
       const delays = (turn === 'outbound' ? 1 : acceptorLazyDelays) + lazyJitterDelays * random();
-      // A later change must not put off a push that is planned.
-      if (!dueMs.has(election)) dueMs.set(election, nowMs + tuning.lazyDelayMs * delays);
+      this.#lazy[turn].plan(election, nowMs + tuning.lazyDelayMs * delays);
     }
   }
 
   /** Changes that are due by `dueMs` go to all lazy links whose other end lacks them. */
   #pushLazily(dueMs: number, nowMs: number): void {
     for (const turn of turns) {
-      for (const [election, atMs] of this.#lazyDueMs[turn]) {
-        if (atMs > dueMs) continue;
-        this.#lazyDueMs[turn].delete(election);
+      for (const election of this.#lazy[turn].takeDue(dueMs)) {
         const version = this.#plane.held(election)?.sealed.record.version;
         if (version === undefined) continue; // forgotten meanwhile
         const lacking = [...this.#plane.peers.values()].filter(({ eager, known, link }) => {

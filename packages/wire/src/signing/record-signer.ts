@@ -1,11 +1,11 @@
 /** Signs the records that an elector issues. Decides nothing but with which key: the last one given. */
 import { sign } from 'node:crypto';
 import { parseClusterName, takeName } from '@herald/core';
-import type { ClusterName } from '@herald/core';
+import type { ClusterName, SealedRecord } from '@herald/core';
 import { optionCheck } from '../option-check.ts';
 import { parseSigningKey } from './keys.ts';
 import type { SigningKey } from './keys.ts';
-import { signedContent, signedPrefix } from './signed-content.ts';
+import { SignedContent } from './signed-content.ts';
 
 export interface RecordSignerOptions {
   /** The records are for this cluster, and verify in no other. */
@@ -15,12 +15,12 @@ export interface RecordSignerOptions {
 }
 
 export class RecordSigner {
-  readonly #prefix: Buffer;
+  readonly #content: SignedContent;
   #key: SigningKey;
 
   /** @throws WireError when it is no such key, with the fix; InvalidValueError when `cluster` is no name. */
   constructor({ cluster, signingKey }: RecordSignerOptions) {
-    this.#prefix = signedPrefix(takeName(cluster, 'cluster', parseClusterName));
+    this.#content = new SignedContent(takeName(cluster, 'cluster', parseClusterName));
     this.#key = parseSigningKey(signingKey);
   }
 
@@ -31,7 +31,12 @@ export class RecordSigner {
 
   /** The 64 bytes of the signature over `record`, the bytes of an encoded record. */
   sign(record: Uint8Array): Buffer {
-    return sign(null, signedContent(this.#prefix, record), this.#key.privateKey);
+    return sign(null, this.#content.ofRecord(record), this.#key.privateKey);
+  }
+
+  /** @internal One signature over records that this key has signed singly. */
+  signBatch(records: readonly SealedRecord[]): Buffer {
+    return sign(null, this.#content.ofBatch(records), this.#key.privateKey);
   }
 
   /**

@@ -12,7 +12,7 @@ import { parseClusterName, takeName } from '@herald/core';
 import type { ClusterName, SealedRecord } from '@herald/core';
 import { optionCheck } from '../option-check.ts';
 import { parseTrustedKeys } from './keys.ts';
-import { signedContent, signedPrefix } from './signed-content.ts';
+import { SignedContent } from './signed-content.ts';
 
 /**
  * Why a record is not accepted.
@@ -22,12 +22,20 @@ import { signedContent, signedPrefix } from './signed-content.ts';
  */
 export type RecordObjection = 'unsigned' | 'unknown-key' | 'bad-signature';
 
+/** Records that an elector has issued together, with one signature over all of them. */
+export interface SignedBatch {
+  readonly records: readonly SealedRecord[];
+  readonly signature: Uint8Array;
+}
+
 /** What stands at every entrance of records. */
 export interface RecordCheck {
   /** Ids of the trusted keys, for metrics. */
   readonly keyIds?: readonly string[];
   /** Why `sealed` is not accepted; `undefined` if it is. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
+  /** @internal The same for a batch. If it is accepted, `objectionTo` accepts its records without another check. */
+  objectionToBatch?(batch: SignedBatch): RecordObjection | undefined;
   /** Calls `listener` each time when accepted records may no longer be acceptable; returns what stops that. */
   onReplaced(listener: () => void): () => void;
 }
@@ -46,13 +54,13 @@ interface KnownKey {
 }
 
 export class TrustSet implements RecordCheck {
-  readonly #prefix: Buffer;
+  readonly #content: SignedContent;
   readonly #listeners = new Set<() => void>();
   #keys: ReadonlyMap<string, KnownKey>;
 
   /** @throws WireError with what is wrong with the keys; InvalidValueError when `cluster` is no name. */
   constructor({ cluster, trustedKeys }: TrustSetOptions) {
-    this.#prefix = signedPrefix(takeName(cluster, 'cluster', parseClusterName));
+    this.#content = new SignedContent(takeName(cluster, 'cluster', parseClusterName));
     this.#keys = keysOf(trustedKeys);
   }
 
@@ -67,9 +75,23 @@ export class TrustSet implements RecordCheck {
     const key = this.#keys.get(keyId);
     if (key === undefined) return 'unknown-key';
     if (key.signed.has(sealed)) return undefined;
-    const content = signedContent(this.#prefix, bytes);
+    const content = this.#content.ofRecord(bytes);
     if (!verify(null, content, key.publicKey, signature)) return 'bad-signature';
     key.signed.add(sealed);
+    return undefined;
+  }
+
+  /** @internal */
+  objectionToBatch({ records, signature }: SignedBatch): RecordObjection | undefined {
+    const keyId = records[0]?.keyId ?? '';
+    if (keyId === '') return 'unsigned';
+    const key = this.#keys.get(keyId);
+    if (key === undefined) return 'unknown-key';
+    // No signature covers the ids. A record under the id of another key would outlive the key that has signed it.
+    if (records.some((sealed) => sealed.keyId !== keyId)) return 'bad-signature';
+    const content = this.#content.ofBatch(records);
+    if (!verify(null, content, key.publicKey, signature)) return 'bad-signature';
+    for (const sealed of records) key.signed.add(sealed);
     return undefined;
   }
 

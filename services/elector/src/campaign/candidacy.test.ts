@@ -76,7 +76,7 @@ const waitForLeader = (contestants: readonly Contestant[]) =>
   eventually('somebody leads', () => leaderAmong(contestants));
 
 const waitForAllInLine = (contestants: readonly { readonly candidacy: Candidacy }[]) =>
-  eventually('all are in line', () =>
+  eventually('all are candidates', () =>
     contestants.every(({ candidacy }) => candidacy.state !== 'joining'),
   );
 
@@ -156,7 +156,7 @@ describe('succession', { concurrency: 4 }, () => {
 });
 
 describe('leadership as a scope', { concurrency: 4 }, () => {
-  test('P1.7: one that is closed while it gets its lease leaves nothing in line', async () => {
+  test('P1.7: one that is closed while it gets its lease leaves no key', async () => {
     await using ground = newGround();
     let onLease = (): void => undefined;
     const etcdCall = (connection: string): void => {
@@ -350,7 +350,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
     await eventually('etcdctl names b', () => listener.stdout.includes('"id":"b"'));
   });
 
-  test('an etcdctl elect candidate in line takes over, is vouched for, and hands back', async () => {
+  test('an etcdctl elect candidate takes over, is vouched for, and hands back', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -362,7 +362,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
       ground.path,
       '10.9.9.9:80',
     ]);
-    await eventually('etcdctl stands in line', async () => {
+    await eventually('etcdctl is a candidate', async () => {
       const keys = await etcdctl(etcd.endpoint, 'get', '--prefix', '--keys-only', ground.path);
       return keys.trim().split('\n\n').length === 2;
     });

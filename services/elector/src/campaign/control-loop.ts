@@ -70,8 +70,13 @@ export class ControlLoop implements LoopHandle {
       ([election, profile]) => new Campaign(election, profile, cache, options, this),
     );
     this.campaigns = new Map(this.#all.map((each) => [each.election, each]));
+    // Random, so that mostly one elector vouches. The same in all elections, so that one pass does it for all.
+    const patience = pace.vouchAfterShare + pace.vouchSpreadShare * options.random();
     this.#reconcilers = new Map(
-      this.#all.map((each) => [each.election, new Reconciler(each, this.#reader, options, this)]),
+      this.#all.map((each) => [
+        each.election,
+        new Reconciler(each, this.#reader, options, this, patience),
+      ]),
     );
     this.#keeper = new LeaseKeeper(this.#all, cache, options);
     history.onChange(() => {
@@ -233,7 +238,7 @@ export class ControlLoop implements LoopHandle {
 
   /** @returns what was read, and the elections that have something to decide */
   async #read(): Promise<{ readonly read: ElectionsRead; readonly due: readonly Reconciler[] }> {
-    const { gossip } = this.#options;
+    const { clock, gossip } = this.#options;
     const due = new Set(this.#due);
     this.#due.clear();
     try {
@@ -243,8 +248,9 @@ export class ControlLoop implements LoopHandle {
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;
-      const isDue = ({ election, silentInMs }: Reconciler): boolean =>
-        hasNewSigningKey || due.has(election) || read.changed.has(election) || silentInMs <= 0;
+      const nowMs = clock.nowMs();
+      const isDue = ({ election, silentAtMs }: Reconciler): boolean =>
+        hasNewSigningKey || due.has(election) || read.changed.has(election) || silentAtMs <= nowMs;
       // These stay due until a read shows them again.
       for (const election of this.#reader.setAside.keys()) this.#due.add(election);
       const shown = [...this.#reconcilers.values()].filter((each) => !this.#isSetAside(each));
@@ -302,11 +308,11 @@ export class ControlLoop implements LoopHandle {
   async #untilDue(hasFailed: boolean): Promise<void> {
     while (!this.#closing.signal.aborted) {
       // A leader whose records arrive costs no pass, however often this looks.
-      let silentInMs = Infinity;
+      let dueAtMs = this.#passAtMs;
       for (const each of hasFailed ? [] : this.#reconcilers.values()) {
-        silentInMs = Math.min(silentInMs, each.silentInMs);
+        dueAtMs = Math.min(dueAtMs, each.silentAtMs);
       }
-      const waitMs = Math.min(silentInMs, this.#passAtMs - this.#options.clock.nowMs());
+      const waitMs = dueAtMs - this.#options.clock.nowMs();
       if (waitMs <= 0) return;
       const woken = new AbortController();
       this.#wake = () => {

@@ -262,7 +262,7 @@ describe('how soon an elector reads the election after a change', () => {
     ['me', 3n],
   ];
 
-  test('at once when it is the next in line', () => {
+  test('at once when it is the first standby', () => {
     assert.equal(ask(view(three), [1n, 2n], 3n), true);
   });
 
@@ -317,7 +317,7 @@ describe('how soon an elector reads the election after a change', () => {
   });
 });
 
-/** A history of one election as etcd could have it: at each revision, who stands in line. */
+/** A history of one election as etcd could have it: at each revision, its candidates. */
 interface Moment {
   readonly revision: bigint;
   readonly line: readonly (readonly [string, bigint, bigint])[];

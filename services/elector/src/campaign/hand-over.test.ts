@@ -28,7 +28,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     leader?: Contestant,
   ): Promise<Contestant> => {
     const one = await newContestant({ name, gossip, prefix, endpoint: etcd.endpoint });
-    await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
+    await eventually(`${name} is a candidate`, () => one.candidacy.epoch > 0n);
     if (leader !== undefined) await untilKnown(leader, name);
     return one;
   };
@@ -48,7 +48,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     const ended = await a.candidacy.stepDown('deploy', { to: 'd' });
     assert.equal(ended?.successor, 'd');
     assert.equal(d.candidacy.epoch, epoch, 'it kept its place');
-    await eventually('all are in line again', () => d.candidacy.line.length === 4);
+    await eventually('all are candidates again', () => d.candidacy.line.length === 4);
     assert.equal(d.candidacy.line[0], 'd');
     const leaders = gossip.published.flatMap((each) =>
       each.kind === 'leader' ? each.leader.id : [],
@@ -71,7 +71,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
       path,
       '10.9.9.9:80',
     ]);
-    await eventually('the foreign one is in line', () => a.candidacy.line.length === 3);
+    await eventually('the foreign one is a candidate', () => a.candidacy.line.length === 3);
     await using c = await joinLine('c', gossip, prefix, a);
     const before = await etcd.keys(path);
     for (const [to, why] of [

@@ -17,7 +17,7 @@ export interface CheckedService {
 }
 
 /**
- * Whether the service can lead. False, or an error, ends its leadership and keeps it out of line.
+ * Whether the service can lead. False, or an error, ends its leadership and its candidacy until it passes again.
  *
  * @param service With a signal that aborts after 1 s, when the answer is no longer awaited.
  */

@@ -47,7 +47,7 @@ test('P1: an elector that every member refuses does not stand until one lets it 
   assert.match(candidacy.trouble, /^the cluster refuses this elector.*: 10\.0\.0\.1:7400: wrong/);
 
   gossip.refusal = undefined;
-  await eventually('it to stand in line', () => candidacy.state === 'waiting');
+  await eventually('it to be a standby', () => candidacy.state === 'waiting');
   assert.equal(candidacy.trouble, '');
   gossip.refusal = '10.0.0.2:7400: a newcomer with the wrong keys';
   await insider.runtime.close();

@@ -25,7 +25,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
       newContestant({ name, gossip, prefix, endpoint: etcd.endpoint, ...more });
     const join = async (name: string): Promise<Contestant> => {
       const one = await start(name);
-      await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
+      await eventually(`${name} is a candidate`, () => one.candidacy.epoch > 0n);
       return one;
     };
     const candidates = async (): Promise<number> =>

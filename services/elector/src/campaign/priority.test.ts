@@ -101,7 +101,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     ): Promise<Contestant> => {
       const settings = { name, priority, gossip, prefix, preemptDelayMs, ...more };
       const one = await newContestant({ ...settings, endpoint: etcd.endpoint });
-      await eventually(`${name} is in line`, () => one.candidacy.epoch > 0n);
+      await eventually(`${name} is a candidate`, () => one.candidacy.epoch > 0n);
       return one;
     };
     return { join, gossip };
@@ -142,7 +142,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
       etcd.endpoint,
       ...['elect', `foreign/${cluster}/${election}`, '10.9.9.9:80'],
     ]);
-    await eventually('the foreign one is in line', () => a.candidacy.line.length === 2);
+    await eventually('the foreign one is a candidate', () => a.candidacy.line.length === 2);
     await using b = await join('b', 10);
     const refusals = (): string[] => lines.filter((line) => line.includes('not handed over'));
     await eventually('it was refused twice', () => refusals().length >= 2);

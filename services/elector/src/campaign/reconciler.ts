@@ -3,7 +3,7 @@
  * leads. `decide.ts` decides, and this does it.
  */
 import { assertNever } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import type { ElectionName, HeldRecord } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Campaign, LoopHandle, CampaignOptions } from './campaign.ts';
 import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
@@ -22,25 +22,28 @@ export class Reconciler {
   readonly #reader: ElectionReader;
   readonly #options: ReconcilerOptions;
   readonly #loop: Pick<LoopHandle, 'inBackground'>;
-  /** Share of a record's validity after which this elector vouches: random, so that mostly one does. */
   readonly #patience: number;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
   /** Not before this time it vouches for a silent leader. */
   #vouchAtMs = 0;
+  /** When the leader counts as silent, for as long as the tier holds that record. The loop asks often, for all elections. */
+  #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
+  /** @param patience Share of a record's validity after which this elector vouches. */
   constructor(
     campaign: Campaign,
     reader: ElectionReader,
     options: ReconcilerOptions,
     loop: Pick<LoopHandle, 'inBackground'>,
+    patience: number,
   ) {
     this.election = campaign.election;
     this.#campaign = campaign;
     this.#reader = reader;
     this.#options = options;
     this.#loop = loop;
-    this.#patience = pace.vouchAfterShare + pace.vouchSpreadShare * options.random();
+    this.#patience = patience;
   }
 
   /** Decides what to do after a read, and ends at once what must not go on. The rest waits for `act`. */
@@ -55,6 +58,7 @@ export class Reconciler {
       gossipBefore: gossipBefore.get(this.election),
     };
     this.#view = view;
+    this.#silence = undefined;
     campaign.findOwnKey(view);
     const [leader] = view.candidates;
     const isNew = leaderBefore?.createRevision !== leader?.createRevision;
@@ -83,11 +87,15 @@ export class Reconciler {
     if (this.#view !== undefined) this.#campaign.publisher.introduce(this.#view);
   }
 
-  /** When the leader that etcd showed has to be vouched for, in milliseconds. */
-  get silentInMs(): number {
+  /** When the leader that etcd showed has to be vouched for, by the elector's clock. */
+  get silentAtMs(): number {
     if (this.#view === undefined) return Infinity;
-    const waitMs = this.#vouchAtMs - this.#options.clock.nowMs();
-    return Math.max(waitMs, silentInMs(this.#situation(this.#view)));
+    const { clock, gossip } = this.#options;
+    const held = gossip.leader(this.election);
+    if (this.#silence === undefined || this.#silence.held !== held) {
+      this.#silence = { held, atMs: silentInMs(this.#situation(this.#view)) + clock.nowMs() };
+    }
+    return Math.max(this.#vouchAtMs, this.#silence.atMs);
   }
 
   /** A successor that the gossip tier knows ends the leadership here and now: etcd has given it to another elector. */

@@ -18,7 +18,8 @@ test('each change of leader is logged once, and renewals and new addresses are n
   const election = parseElectionName('payments');
   const issuer = parseNodeId('a');
   const apply = (record: LeaderRecord): void => {
-    log({ sealed: encodeRecord(record), appliedAtMs: 0, ageAtApplyMs: 0, hops: 1 });
+    const held = { sealed: encodeRecord(record), appliedAtMs: 0, ageAtApplyMs: 0, hops: 1 };
+    log(held, record.version.renewal === 0);
   };
   const lead = (id: string, epoch: bigint, sequence: bigint, renewal: number): void => {
     const version = { lineage: 0, epoch, sequence, renewal };

@@ -3,9 +3,10 @@ import type { ElectionName, HeldRecord, LeaderRecord } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 
 /** Returns a function that has to be called with each record that the node applies. */
-export function createLeaderLog(logger: Logger): (held: HeldRecord) => void {
+export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: boolean) => void {
   const logged = new Map<ElectionName, string>();
-  return ({ sealed: { record } }) => {
+  return ({ sealed: { record } }, isChange) => {
+    if (!isChange) return;
     const { election } = record;
     const { lineage, epoch } = record.version;
     const text = whatIsNew(record);

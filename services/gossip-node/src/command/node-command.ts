@@ -117,7 +117,7 @@ export const nodeCommand = defineCommand({
       observer: {
         applied: (held, isChange) => {
           meter.applied(held, isChange);
-          logLeader(held);
+          logLeader(held, isChange);
         },
       },
       facts: factsOf(options, version),

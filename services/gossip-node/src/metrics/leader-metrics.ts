@@ -50,11 +50,13 @@ export class LeaderMeter {
 
     const { appliedAtMs, sealed } = held;
     const { election, kind: says, version } = sealed.record;
-    const history = this.#histories.get(election) ?? newHistory(appliedAtMs);
-    this.#histories.set(election, history);
-    dropOldest(this.#histories, limits.electionsMax);
+    const known = this.#histories.get(election);
+    const history = known ?? newHistory(appliedAtMs);
     history.missingMs += missingSinceMs(history, appliedAtMs);
     history.validUntilMs = appliedAtMs + validForMs(held, appliedAtMs);
+    if (!isChange && history === known) return;
+    this.#histories.set(election, history);
+    dropOldest(this.#histories, limits.electionsMax);
     const leadership = `${version.lineage}.${version.epoch}`;
     if (says === 'vacancy' || leadership === history.lastLeadership) return;
     history.lastLeadership = leadership;

@@ -91,9 +91,13 @@ class Series<State> {
   }
 
   of(labels: Labels): State {
-    const key = Object.values(labels).join('\n');
-    const state = this.#byLabels.get(key) ?? { ...this.#create(), labels };
-    this.#byLabels.set(key, state);
+    const values = Object.values(labels);
+    const key = values.length === 1 ? String(values[0]) : values.join('\n');
+    let state = this.#byLabels.get(key);
+    if (state === undefined) {
+      state = { ...this.#create(), labels };
+      this.#byLabels.set(key, state);
+    }
     return state;
   }
 }

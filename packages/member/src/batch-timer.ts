@@ -1,0 +1,40 @@
+/**
+ * Decides when a batch of this member's own records is complete. An elector issues many records over several turns of the
+ * event loop, so as not to block its program. Every member pays for each batch, so one stays open until it is full or a turn
+ * has added nothing. A single record waits for nothing.
+ */
+import type { SealedRecord } from '@herald/core';
+import type { Batches } from '@herald/wire';
+
+export class BatchTimer {
+  readonly #batches: Pick<Batches, 'close' | 'issued'>;
+  readonly #onClosed: () => void;
+  /** Records issued since the last quiet turn. */
+  #count = 0;
+
+  constructor(batches: Pick<Batches, 'close' | 'issued'>, onClosed: () => void) {
+    this.#batches = batches;
+    this.#onClosed = onClosed;
+  }
+
+  issued(sealed: SealedRecord): void {
+    this.#batches.issued(sealed);
+    if (this.#count++ > 0) return;
+    queueMicrotask(() => {
+      this.#closeIfStill(1);
+    });
+  }
+
+  #closeIfStill(countBefore: number): void {
+    const count = this.#count;
+    if (count > countBefore) {
+      setImmediate(() => {
+        this.#closeIfStill(count);
+      });
+      return;
+    }
+    this.#count = 0;
+    this.#batches.close();
+    this.#onClosed();
+  }
+}
