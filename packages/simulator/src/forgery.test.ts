@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { seededRandom } from '@herald/core';
+import { parseElectionName, seededRandom } from '@herald/core';
 
 import { BrokenPromise } from './checks/broken-promise.ts';
-import { forgeries, forger } from './forgery.ts';
+import { batchForger, batchLies, forgeries, forger } from './forgery.ts';
 import { electors } from './stage.ts';
 import { simulatedElection, simulatedRecord } from './records.ts';
 import { simulatedTrust } from './signing.ts';
@@ -47,4 +47,27 @@ describe('P7: forged records', () => {
     );
     assert.ok(held.includes(2n ** 63n - 1n));
   });
+});
+
+describe('P7.8: batches', () => {
+  const shards = ['a', 'b'].map((name) => parseElectionName(name));
+  /** These are harmless, and leave the link standing. */
+  const tolerated = ['withholds the signature', 'replays an earlier batch'];
+
+  for (const [what, lie] of Object.entries(batchLies)) {
+    it(`of an elector or node that ${what} mislead nobody`, () => {
+      const stage = new TestStage({ nodes: 8, seed: 1 }).settle();
+      const { etcd, simulation } = stage;
+      etcd.shards = shards;
+      // The first elector is among them, so that some lies are told however the tree runs.
+      simulation.batchForgery = batchForger(new Set([0, 5, 6]), 1, seededRandom(1), [lie]);
+      for (let changes = 0; changes < 3; changes++) stage.elect(electors);
+      simulation.batchForgery = undefined;
+      const isRefused = simulation.batches.refused + simulation.recordsRefused > 0;
+      assert.equal(isRefused, !tolerated.includes(what));
+      stage.wait(2000);
+      stage.elect(electors);
+      stage.expectCurrent(shards);
+    });
+  }
 });

@@ -2,13 +2,17 @@
  * Members that lie: instead of a record they pass on one that they made up. Decides in which ways; each is
  * about an epoch that would win everywhere, and for ever, were it believed.
  */
-import { parseClusterName } from '@herald/core';
+import { parseClusterName, pickOne } from '@herald/core';
 import type { Frame, LeaderRecord, PushFrame, Random, SealedRecord } from '@herald/core';
 import { decodeRecord, encodeRecord } from '@herald/wire';
+import type { PushesFrame, RecordSigner } from '@herald/wire';
 import { electorSigner, simulatedCluster, simulatedSigner } from './signing.ts';
 
 /** What arrives when this member sends `frame`. */
 export type Forgery = (member: number, frame: Frame) => Frame;
+
+/** The same for a message with several records. */
+export type BatchForgery = (member: number, batch: PushesFrame) => PushesFrame;
 
 const liarSigner = simulatedSigner(2, simulatedCluster);
 /** The electors' own key, as it signs for another cluster. */
@@ -45,4 +49,56 @@ function forged(frame: PushFrame, random: Random): PushFrame {
   const lie = { ...record, version: { ...record.version, epoch: lastEpoch } };
   const way = ways[Math.floor(random() * ways.length)];
   return way === undefined ? frame : { ...frame, sealed: way(lie, frame.sealed) };
+}
+
+type BatchLie = (truth: PushesFrame, earlier: PushesFrame, random: Random) => PushesFrame;
+
+/** What a liar makes of a batch. `earlier` is one that it has passed on before. */
+export const batchLies = {
+  'adds a forged record': (truth, _, random) => ({
+    ...truth,
+    pushes: [...truth.pushes, ...truth.pushes.slice(-1).map((push) => forged(push, random))],
+  }),
+  'changes a record': (truth, _, random) => withLast(truth, (push) => forged(push, random)),
+  "damages a record's own signature": (truth) =>
+    withLast(truth, (push) => {
+      const { bytes, keyId, signature } = push.sealed;
+      return { ...push, sealed: decodeRecord(bytes, keyId, Buffer.from(signature).reverse()) };
+    }),
+  'signs it with a key of its own': (truth, _, random) => signedLie(truth, liarSigner, random),
+  'shows a batch of another cluster': (truth, _, random) =>
+    signedLie(truth, elsewhereSigner, random),
+  'withholds a record': (truth) => ({ ...truth, pushes: truth.pushes.slice(1) }),
+  'withholds the signature': ({ kind, pushes }) => ({ kind, pushes }),
+  'replays an earlier batch': (_, earlier) => earlier,
+  'replays the signature of an earlier batch': ({ pushes }, earlier) => ({ ...earlier, pushes }),
+} as const satisfies Record<string, BatchLie>;
+
+/** Each of `liars` lies about this share of the batches that it sends. */
+export function batchForger(
+  liars: ReadonlySet<number>,
+  share: number,
+  random: Random,
+  lies: readonly BatchLie[] = Object.values(batchLies),
+): BatchForgery {
+  const firsts = new Map<number, PushesFrame>();
+  return (member, batch) => {
+    if (!liars.has(member) || batch.signature === undefined) return batch;
+    const earlier = firsts.get(member) ?? batch;
+    firsts.set(member, earlier);
+    if (random() >= share) return batch;
+    return pickOne(lies, random)?.(batch, earlier, random) ?? batch;
+  };
+}
+
+function withLast(batch: PushesFrame, change: (push: PushFrame) => PushFrame): PushesFrame {
+  return {
+    ...batch,
+    pushes: [...batch.pushes.slice(0, -1), ...batch.pushes.slice(-1).map(change)],
+  };
+}
+
+function signedLie(truth: PushesFrame, signer: RecordSigner, random: Random): PushesFrame {
+  const lie = withLast(truth, (push) => forged(push, random));
+  return { ...lie, signature: signer.signBatch(lie.pushes.map(({ sealed }) => sealed)) };
 }

@@ -3,23 +3,26 @@
  * order, one timer, effects carried out as they come. Decides nothing about the protocol; what becomes of a stream is
  * decided in `network.ts`. A process that starts again is another host at the same place.
  */
-import { assertNever } from '@herald/core';
+import { assertNever, recordStatus } from '@herald/core';
 import type {
   Address,
   CloseCause,
   Contact,
   Effect,
+  ElectionName,
   Frame,
   Input,
   LinkId,
   SealedRecord,
 } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
-import type { RecordObjection } from '@herald/wire';
+import { Batches, PushQueue } from '@herald/wire';
+import type { PushesFrame, RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import type { MemberClock } from './member-clock.ts';
 import type { Delivery, EndOwner, Network, StreamEnd } from './network.ts';
 import type { SimulatedMember, SimulationObserver } from './observer.ts';
+import { electorSigner, simulatedTrust } from './signing.ts';
 
 /** Node's timers fire no sooner than this after they were set. */
 const timerMsMin = 1;
@@ -38,6 +41,10 @@ export interface HostEnvironment {
   hostAt(address: Address): Host | undefined;
   /** What arrives of a frame that this member sends; by default itself. */
   corrupt(member: number, frame: Frame): Received;
+  /** The same for a batch. */
+  corruptBatch(member: number, batch: PushesFrame): PushesFrame;
+  /** Whether a batch that arrived is forged, by the check of its receiver. */
+  isForged(batch: PushesFrame, batches: Batches): boolean;
   /** Why a record that arrived is not believed; `undefined` when it is. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
 }
@@ -65,6 +72,9 @@ export class Host implements SimulatedMember {
   readonly inbox: (() => void)[] = [];
   readonly #world: HostEnvironment;
   readonly #clock: MemberClock;
+  readonly #batches = new Batches({ signer: electorSigner, trust: simulatedTrust });
+  /** While it handles several records at once: their pushes, which share messages afterwards. */
+  #queues: Map<LinkId, PushQueue> | undefined;
   /** Dials that nobody answered yet. */
   readonly #dials = new Set<LinkId>();
   /** Where it does not have a thread of its own. */
@@ -110,6 +120,33 @@ export class Host implements SimulatedMember {
       for (const observer of observers) observer.stepped?.(this, next, effects);
     }
     this.#armTimer();
+  }
+
+  isCurrent(election: ElectionName): boolean {
+    const held = this.engine.held(election);
+    const nowMs = this.#clock.readMs(this.#world.nowMs);
+    return held !== undefined && recordStatus(held, nowMs) === 'current';
+  }
+
+  /** Its elector issues these records at one moment. */
+  publish(records: readonly SealedRecord[], ageMs: number): void {
+    for (const sealed of records) this.#batches.issued(sealed);
+    this.#batches.close();
+    this.#feedTogether(records.map((sealed) => ({ kind: 'publish', sealed, ageMs })));
+  }
+
+  #feedTogether(inputs: readonly Input[]): void {
+    const queues = new Map<LinkId, PushQueue>();
+    if (inputs.length > 1) this.#queues = queues;
+    for (const input of inputs) this.feed(input);
+    this.#queues = undefined;
+    const closings: Input[] = [];
+    for (const [link, queue] of queues) {
+      for (let next = queue.take(); next !== undefined; next = queue.take()) {
+        this.#write(link, next, closings);
+      }
+    }
+    for (const input of closings) this.feed(input);
   }
 
   /** The process ends. Its machine ends its links, unless it does so silently. */
@@ -160,14 +197,25 @@ export class Host implements SimulatedMember {
       this.#take(closed(end.link, arrival, arrival));
     } else if (arrival === 'garbled') {
       this.#breakOff(end.link, 'malformed frame');
+    } else if (arrival.kind === 'pushes' && this.#world.isForged(arrival, this.#batches)) {
+      this.#breakOff(end.link, 'record refused: bad-signature');
     } else {
-      // As the gate of `@herald/member`: what nobody signed ends its link, what a stranger signed is dropped.
-      const objection =
-        arrival.kind === 'push' ? this.#world.objectionTo(arrival.sealed) : undefined;
-      if (objection === undefined) this.#take({ kind: 'frame', link: end.link, frame: arrival });
-      else if (objection !== 'unknown-key')
-        this.#breakOff(end.link, `record refused: ${objection}`);
+      this.#admit(end.link, arrival.kind === 'pushes' ? arrival.pushes : [arrival]);
     }
+  }
+
+  /** As the gate of `@herald/member`: what nobody signed ends its link, what a stranger signed is dropped. */
+  #admit(link: LinkId, frames: readonly Frame[]): void {
+    const inputs: Input[] = [];
+    let refusal: RecordObjection | undefined;
+    for (const frame of frames) {
+      const objection = frame.kind === 'push' ? this.#world.objectionTo(frame.sealed) : undefined;
+      if (objection === undefined) inputs.push({ kind: 'frame', link, frame });
+      else if (objection !== 'unknown-key') refusal = objection;
+      if (refusal !== undefined) break;
+    }
+    if (inputs.length > 0) this.#enqueue(() => this.#feedTogether(inputs));
+    if (refusal !== undefined) this.#breakOff(link, `record refused: ${refusal}`);
   }
 
   /** The other end has not answered for so long that the machine gives the stream up. */
@@ -341,14 +389,27 @@ export class Host implements SimulatedMember {
   }
 
   #send(link: LinkId, frame: Frame, inputs: Input[]): void {
+    if (this.#queues === undefined || frame.kind !== 'push') {
+      this.#write(link, frame, inputs);
+      return;
+    }
+    const queue = this.#queues.get(link) ?? new PushQueue(this.#batches);
+    this.#queues.set(link, queue);
+    queue.add(frame);
+  }
+
+  #write(link: LinkId, message: Frame | PushesFrame, inputs: Input[]): void {
     const { network, observers } = this.#world;
     const end = network.end(this.index, link);
     if (end === undefined) return;
-    for (const observer of observers) observer.sent?.(this, frame);
-    const isGreeting =
-      frame.kind === 'hello' || frame.kind === 'welcome' || frame.kind === 'refuse';
+    for (const observer of observers) observer.sent?.(this, message);
+    const { kind } = message;
+    const isGreeting = kind === 'hello' || kind === 'welcome' || kind === 'refuse';
     if (!isGreeting && network.losesFrame()) return;
-    const received = this.#world.corrupt(this.index, frame);
+    const received =
+      message.kind === 'pushes'
+        ? this.#world.corruptBatch(this.index, message)
+        : this.#world.corrupt(this.index, message);
     if (received === 'ignored' || network.write(end, received, this.#sentAtMs())) return;
     network.close(end);
     inputs.push(closed(link, 'the other end does not read', 'ended'));

@@ -5,6 +5,7 @@
  * answers for a process that is gone; one without power answers nothing.
  */
 import type { Frame, LinkId, Random } from '@herald/core';
+import type { PushesFrame } from '@herald/wire';
 import type { Latency } from './latency.ts';
 
 /** Linux gives a connection up after some 15 minutes of unanswered retransmissions (tcp_retries2 = 15). */
@@ -16,8 +17,8 @@ const retransmitMsMax = 120_000;
 /** What a sender's buffers hold of a stream that stalls; beyond, the shell ends the stream. */
 const stalledMax = 256;
 
-/** What arrives at an end of a stream: a frame, bytes that are none, its proper end, or that it broke. */
-export type Delivery = Frame | 'garbled' | 'ended' | 'lost';
+/** What arrives at an end of a stream: a frame or several, bytes that are none, its proper end, or that it broke. */
+export type Delivery = Frame | PushesFrame | 'garbled' | 'ended' | 'lost';
 
 /** Whose end of a stream it is: the member, in this life of it, and its handle of the link. */
 export interface EndOwner {

@@ -1,6 +1,7 @@
 /** What those who check and those who measure see of a simulation. */
 import type { Contact, Effect, Frame, Input } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
+import type { PushesFrame } from '@herald/wire';
 
 export interface SimulatedMember {
   readonly index: number;
@@ -22,5 +23,5 @@ export interface SimulationObserver {
   ended?(member: SimulatedMember): void;
   /** Called after every input that a member took: the place for checks that hold at every step. */
   stepped?(member: SimulatedMember, input: Input, effects: readonly Effect[]): void;
-  sent?(member: SimulatedMember, frame: Frame): void;
+  sent?(member: SimulatedMember, message: Frame | PushesFrame): void;
 }

@@ -1,6 +1,6 @@
 /** Records for simulations, sealed as an elector seals them: what is carried are real bytes and signatures. */
 import { parseElectionName, parseNodeId } from '@herald/core';
-import type { SealedRecord } from '@herald/core';
+import type { ElectionName, SealedRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { electorSigner } from './signing.ts';
 
@@ -12,12 +12,17 @@ export const simulatedLeaseMs = 3000;
 /** What an elector would seal at this version. */
 export function simulatedRecord(
   epoch: number,
-  options: { readonly issuer?: string; readonly renewal?: number; readonly leader?: string } = {},
+  options: {
+    readonly election?: ElectionName;
+    readonly issuer?: string;
+    readonly renewal?: number;
+    readonly leader?: string;
+  } = {},
 ): SealedRecord {
   return encodeRecord(
     {
       kind: 'leader',
-      election: simulatedElection,
+      election: options.election ?? simulatedElection,
       version: {
         lineage: 0,
         epoch: BigInt(epoch),

@@ -4,9 +4,9 @@
  * that is dead, paused or on another side sees nothing and cannot lead.
  */
 import { formatVersion, parseNodeId } from '@herald/core';
-import type { LeaderRecord, SealedRecord, Version } from '@herald/core';
+import type { ElectionName, LeaderRecord, SealedRecord, Version } from '@herald/core';
 import { home } from './network.ts';
-import { simulatedLeaseMs, simulatedRecord } from './records.ts';
+import { simulatedElection, simulatedLeaseMs, simulatedRecord } from './records.ts';
 import type { Simulation } from './simulation.ts';
 
 /** A leader renews every third of its lease. */
@@ -16,9 +16,11 @@ const renewEveryMs = simulatedLeaseMs / 3;
 const watchSpreadMs = 5;
 
 export class SimulatedEtcd {
+  /** Further elections that the leader leads. Their records are issued together with its own, as a batch. */
+  shards: readonly ElectionName[] = [];
   readonly #simulation: Simulation;
   readonly #electors: readonly number[];
-  /** All that was ever sealed, by version and issuer. */
+  /** All that was ever sealed, by election, version and issuer. */
   readonly #sealed = new Map<string, SealedRecord>();
   /** When each version was issued. */
   readonly #issuedAtMs = new Map<string, number>();
@@ -56,8 +58,8 @@ export class SimulatedEtcd {
   }
 
   /** When the leader issued this version, in virtual time. */
-  issuedAtMs({ version }: LeaderRecord): number | undefined {
-    return this.#issuedAtMs.get(formatVersion(version));
+  issuedAtMs({ election, version }: LeaderRecord): number | undefined {
+    return this.#issuedAtMs.get(`${election} ${formatVersion(version)}`);
   }
 
   /** A new leader, which these electors publish at this instant. */
@@ -83,6 +85,19 @@ export class SimulatedEtcd {
       this.#simulation.at(this.#simulation.nowMs + everyMs, step);
     };
     step();
+  }
+
+  /** From now on this elector leads the election of another service, and renews it for as long as it lives. */
+  runService(election: ElectionName, elector: number): void {
+    const issuer = `elector-${elector}`;
+    const renew = (renewal: number): void => {
+      if (!this.#seesEtcd(elector)) return;
+      const sealed = simulatedRecord(1, { election, issuer, renewal });
+      this.#sealed.set(keyOf(sealed.record), sealed);
+      this.#simulation.publish(elector, sealed);
+      this.#simulation.later(renewEveryMs, () => renew(renewal + 1));
+    };
+    renew(0);
   }
 
   #campaign(): void {
@@ -111,7 +126,7 @@ export class SimulatedEtcd {
 
   #recordIssued(): void {
     this.#renewedAtMs = this.#simulation.nowMs;
-    this.#issuedAtMs.set(formatVersion(this.version), this.#renewedAtMs);
+    this.#issuedAtMs.set(`${simulatedElection} ${formatVersion(this.version)}`, this.#renewedAtMs);
   }
 
   #seesEtcd(elector: number): boolean {
@@ -128,21 +143,31 @@ export class SimulatedEtcd {
   #publish(elector: number): void {
     this.#publishedEpochs.set(this.#lifeOf(elector), this.#epoch);
     const ageMs = this.#simulation.nowMs - this.#renewedAtMs;
-    this.#simulation.publish(elector, this.#seal(elector), ageMs);
+    const records = [simulatedElection, ...this.shards].map((each) => this.#seal(each, elector));
+    this.#simulation.host(elector).publish(records, ageMs);
   }
 
-  #seal(elector: number): SealedRecord {
+  #seal(election: ElectionName, elector: number): SealedRecord {
     const issuer = parseNodeId(`elector-${elector}`);
-    const key = keyOf({ version: this.version, issuer });
+    const key = keyOf({ election, version: this.version, issuer });
     const known = this.#sealed.get(key);
     if (known !== undefined) return known;
     const leader = `service-${this.#leader ?? 0}`;
-    const sealed = simulatedRecord(this.#epoch, { issuer, leader, renewal: this.#renewal });
+    const sealed = simulatedRecord(this.#epoch, {
+      election,
+      issuer,
+      leader,
+      renewal: this.#renewal,
+    });
     this.#sealed.set(key, sealed);
     return sealed;
   }
 }
 
-function keyOf({ version, issuer }: Pick<LeaderRecord, 'version' | 'issuer'>): string {
-  return `${formatVersion(version)} by ${issuer}`;
+function keyOf({
+  election,
+  version,
+  issuer,
+}: Pick<LeaderRecord, 'election' | 'issuer' | 'version'>): string {
+  return `${election} ${formatVersion(version)} by ${issuer}`;
 }

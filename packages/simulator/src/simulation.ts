@@ -16,10 +16,10 @@ import type {
   SealedRecord,
 } from '@herald/core';
 import { Engine } from '@herald/core/engine';
-import type { RecordObjection } from '@herald/wire';
+import type { Batches, PushesFrame, RecordObjection } from '@herald/wire';
 import type { Received } from './corruption.ts';
 import { EventQueue } from './event-queue.ts';
-import type { Forgery } from './forgery.ts';
+import type { BatchForgery, Forgery } from './forgery.ts';
 import { Host, closed } from './host.ts';
 import type { HostEnvironment } from './host.ts';
 import { lan } from './latency.ts';
@@ -66,10 +66,13 @@ export class Simulation implements HostEnvironment {
   corruption: ((frame: Frame) => Received) | undefined;
   /** What members say instead of what they know; by themselves all are honest. */
   forgery: Forgery | undefined;
+  batchForgery: BatchForgery | undefined;
   /** Whether members forged states, or frames were garbled: then some states were announced by no member. */
   isLying = false;
   /** Records that arrived and that no elector has signed. */
   recordsRefused = 0;
+  /** Messages that arrived with the signature of a batch. */
+  readonly batches = { accepted: 0, refused: 0 };
   readonly #options: SimulationOptions;
   readonly #startOverMs: number;
   readonly #random: Random;
@@ -136,7 +139,7 @@ export class Simulation implements HostEnvironment {
   }
 
   publish(member: number, sealed: SealedRecord, ageMs = 0): void {
-    this.host(member).feed({ kind: 'publish', sealed, ageMs });
+    this.host(member).publish([sealed], ageMs);
   }
 
   /** Has a member say something that its engine did not. */
@@ -224,6 +227,16 @@ export class Simulation implements HostEnvironment {
     this.isLying ||= this.corruption !== undefined;
     const sent = this.forgery?.(member, frame) ?? frame;
     return this.corruption === undefined ? sent : this.corruption(sent);
+  }
+
+  corruptBatch(member: number, batch: PushesFrame): PushesFrame {
+    return this.batchForgery?.(member, batch) ?? batch;
+  }
+
+  isForged(batch: PushesFrame, batches: Batches): boolean {
+    const isForged = !batches.verify(batch);
+    if (batch.signature !== undefined) this.batches[isForged ? 'refused' : 'accepted']++;
+    return isForged;
   }
 
   objectionTo(sealed: SealedRecord): RecordObjection | undefined {

@@ -4,7 +4,7 @@
  * must reach in time, and that after the last fault all members agree about each other and about the leader.
  */
 import { counted, defaultTuning, isSameChange, pickSome, seededRandom } from '@herald/core';
-import type { Census, Random } from '@herald/core';
+import type { Census, ElectionName, Random } from '@herald/core';
 import { Agreement } from './checks/agreement.ts';
 import { BoundsCheck } from './checks/bounds-check.ts';
 import { BrokenPromise } from './checks/broken-promise.ts';
@@ -51,6 +51,7 @@ export type Figures = Partial<
     | 'spreadMs'
     | 'changeBytesPerNode'
     | 'idleBytesPerNodePerSecond'
+    | 'idleFramesPerNodePerSecond'
     /** From the question who has a change to the answer. */
     | 'countMs'
     | 'detectionMs'
@@ -188,14 +189,16 @@ export class Stage {
   /** What the tier costs when nothing happens but renewals, beats and rounds. */
   measureIdle(): void {
     this.wait(settlesWithinMs);
-    const bytes = this.#bytesPerSecond();
+    const { bytes, frames } = this.#sentPerSecond();
     this.figures.idleBytesPerNodePerSecond = bytes;
-    this.log(`at rest a node sends ${Math.round(bytes)} bytes a second`);
+    this.figures.idleFramesPerNodePerSecond = frames;
+    const messages = `${frames.toFixed(1)} messages`;
+    this.log(`at rest a node sends ${Math.round(bytes)} bytes a second, in ${messages}`);
   }
 
   /** So many times what was measured at rest. */
   expectTrafficBelow(factor: number): void {
-    const bytes = this.#bytesPerSecond();
+    const { bytes } = this.#sentPerSecond();
     const most = factor * (this.figures.idleBytesPerNodePerSecond ?? 0);
     const each = `${Math.round(bytes)} bytes a second`;
     this.log(`a node sends ${each}`);
@@ -203,10 +206,12 @@ export class Stage {
   }
 
   /** Sent by each member. */
-  #bytesPerSecond(): number {
+  #sentPerSecond(): { readonly bytes: number; readonly frames: number } {
     this.wire.start();
     this.wait(idleMs);
-    return (this.wire.stop().bytes * 1000) / idleMs / this.simulation.alive().length;
+    const { bytes, frames } = this.wire.stop();
+    const memberSeconds = (idleMs / 1000) * this.simulation.alive().length;
+    return { bytes: bytes / memberSeconds, frames: frames / memberSeconds };
   }
 
   /** What one change of leader costs beyond that, and what it costs to know who has it. */
@@ -277,6 +282,20 @@ export class Stage {
     this.log(`${share(atOnce)} of them within ${duration(atOnceMs)}`);
     const holds = late <= 1 || atOnce >= atOnceShare;
     this.#expect('P3', holds, () => `only ${share(atOnce)} were reached at once`);
+  }
+
+  /** Every live member holds a current record of each of these elections. */
+  expectCurrent(elections: readonly ElectionName[]): void {
+    const lacking = this.simulation
+      .alive()
+      .filter(
+        ({ index }) => !elections.every((each) => this.simulation.host(index).isCurrent(each)),
+      );
+    const all = counted(elections.length, 'election');
+    this.#expect('P3', lacking.length === 0, () => {
+      return `${counted(lacking.length, 'member')} without a current leader in each of ${all}`;
+    });
+    this.log(`every member knows a current leader in each of ${all}`);
   }
 
   /** Passes time in which nobody may be wrong about anybody for longer than a moment. */

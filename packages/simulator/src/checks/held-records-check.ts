@@ -54,7 +54,8 @@ export class HeldRecordsCheck implements SimulationObserver {
     const { sealed } = held;
     const original = this.#etcd.sealedAs(sealed.record);
     if (original === sealed) return;
-    if (original !== undefined && sameBytes(original.bytes, sealed.bytes)) return;
+    const parts = ['bytes', 'signature'] as const;
+    if (original && parts.every((part) => sameBytes(original[part], sealed[part]))) return;
     const { election, issuer } = sealed.record;
     const about = `a record of "${election}" that ${issuer} never sealed`;
     throw new BrokenPromise('INVENTED', `${nameOf(member)} holds ${about}`);

@@ -2,8 +2,8 @@
  * Measures what frames cost on the wire: the bytes that the codec makes of them, and what gRPC and
  * HTTP/2 put around them. Encoding costs more than simulating does, so only while it is switched on.
  */
-import type { Frame } from '@herald/core';
-import { encodeFrame } from '@herald/wire';
+import { gossipService } from '@herald/wire';
+import type { SentMessage } from '@herald/wire';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 
 /** gRPC's message prefix (1 + 4 bytes) and HTTP/2's DATA frame header (9). TCP/IP's own are not counted. */
@@ -27,9 +27,9 @@ export class WireMeter implements SimulationObserver {
     return { frames: this.#frames, bytes: this.#bytes };
   }
 
-  sent(_member: SimulatedMember, frame: Frame): void {
+  sent(_member: SimulatedMember, message: SentMessage): void {
     if (!this.#isOn) return;
     this.#frames++;
-    this.#bytes += encodeFrame(frame).byteLength + framingBytes;
+    this.#bytes += gossipService.link.requestSerialize(message).byteLength + framingBytes;
   }
 }

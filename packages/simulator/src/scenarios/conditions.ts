@@ -1,5 +1,5 @@
 /** Scenarios in which members are well, or merely stop for a while. */
-import { counted } from '@herald/core';
+import { counted, parseElectionName } from '@herald/core';
 import type { Scenario } from './scenario.ts';
 import { electors, withinOneRoundMs } from '../stage.ts';
 import type { Stage } from '../stage.ts';
@@ -26,6 +26,35 @@ export const calm: Scenario = {
     stage.wait(10_000);
     stage.killAndDetect(stage.someNodes(1), 'machine', detectedByPhiMs);
     stage.recover(10_000);
+  },
+};
+
+const serviceCount = 100;
+const electorsOfService = 2;
+/** Each leader renews once in this time, at a moment of its own. */
+const servicesStartOverMs = 1000;
+
+export const services: Scenario = {
+  summary: `${serviceCount} more services, each with one election and ${electorsOfService} electors of its own`,
+  play: (stage) => {
+    const { etcd, simulation } = stage;
+    const elections = Array.from({ length: serviceCount }, (_, index) =>
+      parseElectionName(`service-${index}`),
+    );
+    const leaders = elections.map(() => {
+      const [leader = 0] = Array.from({ length: electorsOfService }, () =>
+        simulation.join('elector'),
+      );
+      return leader;
+    });
+    stage.recover(20_000);
+    for (const [index, election] of elections.entries()) {
+      simulation.later(servicesStartOverMs * stage.random(), () => {
+        etcd.runService(election, leaders[index] ?? 0);
+      });
+    }
+    stage.measureIdle();
+    stage.expectCurrent(elections);
   },
 };
 

@@ -1,5 +1,5 @@
 /** The scenarios by name. */
-import { calm, pauses } from './conditions.ts';
+import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
 import { liars } from './liars.ts';
 import { random } from './mixture.ts';
@@ -9,6 +9,7 @@ import type { Scenario } from './scenario.ts';
 export const scenarios = {
   calm,
   pauses,
+  services,
   partition,
   zones,
   'crash-third': crashThird,

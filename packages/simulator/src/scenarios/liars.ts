@@ -1,6 +1,6 @@
 /** Scenarios in which members do not obey the protocol. */
-import { counted } from '@herald/core';
-import { forger } from '../forgery.ts';
+import { counted, parseElectionName } from '@herald/core';
+import { batchForger, forger } from '../forgery.ts';
 import { lies, inventMembers, spreadLie } from '../lies.ts';
 import { playChanges } from './conditions.ts';
 import type { Scenario } from './scenario.ts';
@@ -10,6 +10,10 @@ import { duration } from '../wording.ts';
 const forgersShare = 0.05;
 const forgedShare = 0.3;
 const forgingMs = 30_000;
+/** With these, the leader's records travel in batches. */
+const shards = ['a', 'b', 'c', 'd'].map((name) => parseElectionName(`shard-${name}`));
+/** For renewals that a liar has withheld to be repaired, or to come again. */
+const repairMs = 3000;
 
 /** A live member refutes every lie about it within this. */
 const refutedWithinMs = 1000;
@@ -27,7 +31,8 @@ const inventedEachTime = 500;
 const inventedEveryMs = 100;
 
 export const liars: Scenario = {
-  summary: 'nodes forge records; one lies about others, answers for the dead and invents members',
+  summary:
+    'nodes forge records, and forge, withhold and replay batches; one lies about others, answers for the dead and invents members',
   play: (stage) => {
     const { simulation, expected } = stage;
     const forgers = new Set(stage.someNodes(Math.max(1, Math.round(forgersShare * expected))));
@@ -38,6 +43,7 @@ export const liars: Scenario = {
     stage.change();
     simulation.forgery = undefined;
     stage.log(`${counted(simulation.recordsRefused, 'forged record')} were refused`);
+    lieAboutBatches(stage, forgers);
     const [liar = 0, ...others] = stage.someNodes(expected);
     for (const [what, lie] of Object.entries(lies)) {
       const about = others.slice(0, 20);
@@ -67,6 +73,21 @@ export const liars: Scenario = {
     stage.recover(noticedWithinMs);
   },
 };
+
+function lieAboutBatches(stage: Stage, liars: ReadonlySet<number>): void {
+  const { etcd, simulation } = stage;
+  etcd.shards = shards;
+  simulation.batchForgery = batchForger(liars, forgedShare, stage.random);
+  stage.log(`${counted(liars.size, 'node')} forge, withhold and replay batches from now on`);
+  playChanges(stage);
+  stage.wait(forgingMs);
+  simulation.batchForgery = undefined;
+  const { accepted, refused } = simulation.batches;
+  stage.log(`${refused} forged batches were refused, and ${accepted} true ones accepted`);
+  stage.wait(repairMs);
+  stage.expectCurrent(shards);
+  etcd.shards = [];
+}
 
 function repeat(stage: Stage, everyMs: number, forMs: number, action: () => void): void {
   const { simulation } = stage;
