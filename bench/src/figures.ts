@@ -79,3 +79,8 @@ export function grouped(count: number | undefined): string {
 export function withUnit(value: number | undefined, digits: number, unit: string): string {
   return value === undefined ? unknown : `${value.toFixed(digits)} ${unit}`;
 }
+
+/** `2.5 %`, of a share. */
+export function percent(share: number | undefined): string {
+  return withUnit(share === undefined ? share : share * 100, 1, '%');
+}

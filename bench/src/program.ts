@@ -5,7 +5,8 @@ import { changes } from './changes.ts';
 import { client } from './client.ts';
 import { crashes } from './crashes.ts';
 import { deployment } from './deployment/deployment.ts';
-import { elections } from './elections.ts';
+import { elections } from './elections/elections.ts';
+import { services } from './elections/services.ts';
 import { members } from './members.ts';
 import { page } from './page.ts';
 import { projection } from './projection.ts';
@@ -26,6 +27,7 @@ export const program: ProgramDefinition = {
       crashes,
       deployment,
       elections,
+      services,
       changes,
       client,
       start,

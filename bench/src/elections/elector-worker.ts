@@ -1,0 +1,40 @@
+/** A process with electors: one that stands for many elections, as a service with many shards does, or many small ones. */
+import { createElector } from '@herald/elector';
+import type { Elector } from '@herald/elector';
+import { serveWorker } from '@herald/testbed';
+
+export interface ElectorPlan {
+  readonly id: string;
+  readonly etcd: string;
+  readonly seeds: readonly string[];
+  /** Its key folder; undefined for plain text. */
+  readonly keys: string | undefined;
+  readonly elections: readonly string[];
+  readonly ttlSeconds: number;
+  readonly lastWill: boolean;
+}
+
+const electors: Elector[] = [];
+
+const functions = {
+  /** Resolves when it has joined, with its address. */
+  start: async ({ elections, keys, seeds, ...plan }: ElectorPlan): Promise<string> => {
+    const elector = await createElector({
+      ...plan,
+      ...(keys === undefined ? { insecure: true } : { keys }),
+      join: seeds,
+      handleSignals: false,
+      listen: '127.0.0.1:0',
+      elections: Object.fromEntries(elections.map((name) => [name, '127.0.0.1:9'])),
+    });
+    electors.push(elector);
+    return elector.address;
+  },
+  /** How many elections they lead. */
+  leading: (): number =>
+    electors.flatMap(({ elections }) => elections).filter((each) => each.isLeader()).length,
+};
+
+export type ElectorWorker = typeof functions;
+
+serveWorker(functions);

@@ -1,0 +1,103 @@
+/** The processes of a cluster with many elections: electors as a library, and nodes as the program. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { monotonicNowMs } from '@herald/program/clock';
+import { runHerald, startHerald, TestbedError, totalUsage, Worker } from '@herald/testbed';
+import type { Program } from '@herald/testbed';
+import type { ElectorPlan, ElectorWorker } from './elector-worker.ts';
+
+export const ttlSeconds = 3;
+const nodeCount = 3;
+/** What the first moments cost is not measured: the tree settles, and the code is compiled. */
+const warmUpMs = 15_000;
+const restMs = 20_000;
+
+export function electionNames(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, index) => `shard-${index}`);
+}
+
+/** Writes the key folders of a cluster into `folder`, with one for any elector. */
+export async function makeKeys(folder: string): Promise<void> {
+  const { exit, stderr } = await runHerald(['certs', '--cluster', 'bench', '--out', folder]);
+  if (exit !== 0) throw new TestbedError('failed', `herald certs: ${stderr}`);
+}
+
+export class Fleet implements AsyncDisposable {
+  readonly nodes: Program[] = [];
+  readonly #workers: Program[] = [];
+  readonly #seeds: string[] = [];
+  readonly #etcd: string;
+  readonly #keys: string | undefined;
+
+  /** @param keys What `makeKeys` wrote; undefined for plain text. */
+  constructor(etcd: string, keys: string | undefined) {
+    this.#etcd = etcd;
+    this.#keys = keys;
+  }
+
+  /** The log of a thousand elections would cost as much as what is measured, so electors have none. */
+  startWorker(name: string): Worker<ElectorWorker> {
+    const worker = new Worker<ElectorWorker>(name, new URL('./elector-worker.js', import.meta.url));
+    this.#workers.push(worker);
+    return worker;
+  }
+
+  async startElector(
+    worker: Worker<ElectorWorker>,
+    plan: Pick<ElectorPlan, 'elections' | 'id' | 'lastWill'>,
+  ): Promise<void> {
+    const keys = this.#keys && `${this.#keys}/elector`;
+    const seeds = this.#seeds.slice(0, nodeCount);
+    this.#seeds.push(
+      await worker.call('start', { ...plan, etcd: this.#etcd, keys, seeds, ttlSeconds }),
+    );
+  }
+
+  async startNodes(): Promise<void> {
+    const variables =
+      this.#keys === undefined ? {} : { HERALD_INSECURE: '', HERALD_KEYS: `${this.#keys}/node` };
+    const join = this.#seeds.slice(0, nodeCount).join();
+    for (let index = 1; index <= nodeCount; index++) {
+      const words = ['node', '--id', `node-${index}`, '--listen', '127.0.0.1:0', '--join', join];
+      const node = startHerald(words, variables);
+      this.nodes.push(node);
+      await node.logged('node ready');
+    }
+  }
+
+  /** Whether each node has logged so many new leaders since it started. */
+  haveNodesHeardOf(count: number): boolean {
+    return this.nodes.every((node) => node.loggedSoFar('new leader').length >= count);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([...this.#workers, ...this.nodes].map((each) => each[Symbol.asyncDispose]()));
+  }
+}
+
+export interface RestCost {
+  /** Share of a core; undefined where it cannot be read. */
+  readonly cpu: number | undefined;
+  readonly rssMiB: number | undefined;
+}
+
+export function warmUp(signal: AbortSignal): Promise<void> {
+  return delay(warmUpMs, undefined, { signal });
+}
+
+/** What each of these groups of processes costs at rest, on average for one of its processes. */
+export async function costsAtRest(
+  groups: readonly (readonly number[])[],
+  signal: AbortSignal,
+): Promise<readonly RestCost[]> {
+  const startMs = monotonicNowMs();
+  const before = await Promise.all(groups.map(totalUsage));
+  await delay(restMs, undefined, { signal });
+  const seconds = (monotonicNowMs() - startMs) / 1_000;
+  const after = await Promise.all(groups.map(totalUsage));
+  return groups.map(({ length }, index) => {
+    const [first, last] = [before[index], after[index]];
+    if (length === 0 || !first || !last) return { cpu: undefined, rssMiB: undefined };
+    const cpu = (last.cpuSeconds - first.cpuSeconds) / seconds / length;
+    return { cpu, rssMiB: last.rssMiB / length };
+  });
+}
