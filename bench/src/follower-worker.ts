@@ -4,7 +4,7 @@ import { createClient } from '@herald/client';
 import type { Client } from '@herald/client';
 import { parseAddress, parseClusterName, parseNodeId, pickSome } from '@herald/core';
 import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
-import { labNames } from '@herald/lab';
+import { labNames, readKeys } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
 import { createLogger } from '@herald/program/log';
@@ -27,6 +27,8 @@ export interface FollowedCluster {
   readonly etcd: EtcdTarget;
   /** Nodes that clients of Herald are given. */
   readonly nodes?: readonly string[];
+  /** The key folders of their cluster. */
+  readonly keys?: string | undefined;
 }
 
 /** Where a machine has its own node of Herald. */
@@ -76,9 +78,10 @@ async function begin(way: Way, target: FollowedCluster): Promise<void> {
   if (!way.startsWith('herald-')) await following;
 }
 
-function open({ nodes = [] }: FollowedCluster): Client {
+function open({ keys, nodes = [] }: FollowedCluster): Client {
   const seeds = pickSome(nodes, seedsOfClient, Math.random);
-  return createClient({ seeds, election, insecure: true });
+  // Each reads its own, so that no client profits from the checks of another.
+  return createClient({ seeds, election, ...(readKeys(keys, 'client') ?? { insecure: true }) });
 }
 
 async function keepAsking(tell: Tell, ask: () => Promise<string | undefined>): Promise<never> {
@@ -98,7 +101,11 @@ async function askOwnNode(): Promise<string | undefined> {
   return response.ok ? leader?.id : undefined;
 }
 
-async function startNode({ port, advertise, httpPort }: ObserverPlace, seeds: readonly string[]) {
+async function startNode(
+  { port, advertise, httpPort }: ObserverPlace,
+  { keys, nodes: seeds = [] }: FollowedCluster,
+) {
+  const own = readKeys(keys, 'node');
   const logger = createLogger({ name: 'observer', level: 'fatal' });
   const { member } = await createGossipNode({
     cluster: parseClusterName(cluster),
@@ -106,6 +113,7 @@ async function startNode({ port, advertise, httpPort }: ObserverPlace, seeds: re
     listen: { host, port },
     advertise: parseAddress(advertise),
     seeds: seeds.map((seed) => parseAddress(seed)),
+    ...(own && { tls: own.tls, trust: own.trustedKeys }),
     logger,
   });
   const { url } = await startOperationsServer({
@@ -125,7 +133,7 @@ const functions = {
   /** Follows in every way at once, as a machine of its own does. */
   observe: async (place: ObserverPlace, target: FollowedCluster) => {
     dialThrough(place.linePort);
-    await startNode(place, target.nodes ?? []);
+    await startNode(place, target);
     await atLastHost(() => Promise.all(allWays.map((way) => begin(way, target))));
   },
   /** Since when each names this leader; undefined while one does not. */

@@ -1,13 +1,24 @@
+/** What a start costs, for the published program and client of this checkout and, on request, of another one beside it. */
 import { execFile } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { credentials } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
-import { putEtcdOnPath, startEtcd, startHerald, totalUsage } from '@herald/testbed';
-import { channelOptions, NodeClient } from '@herald/wire';
+import { readKeys } from '@herald/lab';
+import { parsedBy } from '@herald/program';
+import {
+  putEtcdOnPath,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+  totalUsage,
+} from '@herald/testbed';
+import { channelOptions, insecureChannel, NodeClient } from '@herald/wire';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { median, unknown, withUnit } from './figures.ts';
+import { keyVariables, makeKeys } from './keys.ts';
 
 const execute = promisify(execFile);
 const election = parseElectionName('payments');
@@ -15,18 +26,39 @@ const watchers = 1_000;
 /** Node writes the most memory that it had, when it ends. */
 const printMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
 
+/** What users load. */
+interface PublishedBuild {
+  /** Follows the names of its rows. */
+  readonly label: string;
+  readonly program: string;
+  /** A URL. */
+  readonly client: string;
+}
+
 export const start = defineBenchmark({
   name: 'start',
   description:
     'what a start of herald costs, beside bare Node and etcdctl; a node at rest, and a watcher',
   options: {
     runs: countOption('runs', 15, 'How often each command is started'),
+    beside: {
+      flag: '--beside <checkout>',
+      schema: parsedBy((folder) => {
+        readFileSync(join(folder, 'scripts/pack.mjs'));
+        return resolve(folder);
+      }),
+      optional: true,
+      description: 'Also measure this built checkout of another version',
+    },
   },
-  run: async ({ options: { runs }, signal, log }) => {
-    const { client, program } = await publishedFiles();
+  run: async ({ options: { beside, runs }, signal, log }) => {
+    const own = await publish(fileURLToPath(new URL('../../', import.meta.url)), '');
+    const builds = beside === undefined ? [own] : [own, await publish(beside, ', beside')];
     await putEtcdOnPath();
     await using etcd = await startEtcd({ signal });
-    const listen = ['--listen', '127.0.0.1:0', '--insecure'];
+    await using folder = await temporaryFolder('herald-bench');
+    const keys = await makeKeys(folder.path);
+    const listen = ['--listen', '127.0.0.1:0'];
     // A service that listens is all that an elector asks for, and etcd does.
     const stands = [
       '--etcd',
@@ -35,48 +67,54 @@ export const start = defineBenchmark({
       `payments=${new URL(etcd.endpoint).host}`,
     ];
     const elects = ['elector', '--id', 'elector', ...listen, ...stands];
-    await using elector = startHerald(elects, {}, { program });
+    await using elector = startHerald(elects, keyVariables(keys, 'elector'), own);
     const address = String((await elector.logged('elector ready'))['address']);
     await elector.logged('leadership started');
 
     const node = process.execPath;
-    const asks = ['leader', '--election', election, '--join', address, '--insecure'];
+    const imports = (url: string) => [
+      node,
+      '--input-type=module',
+      '-e',
+      `import ${JSON.stringify(url)}`,
+    ];
+    const asks = ['leader', '--election', election, '--join', address, '--keys', `${keys}/client`];
     const commands = new Map([
       ['bare Node', [node, '-e', '0']],
       ['`etcdctl version`', ['etcdctl', 'version']],
     ]);
-    for (const words of [['--version'], ['--help'], asks])
-      commands.set(`\`herald ${words[0] ?? ''}\``, [node, program, ...words]);
-    const libraries = {
-      '@herald/client': client,
-      '@grpc/grpc-js': import.meta.resolve('@grpc/grpc-js'),
-    };
-    for (const [name, url] of Object.entries(libraries)) {
-      const script = `import ${JSON.stringify(url)}`;
-      commands.set(`\`import '${name}'\``, [node, '--input-type=module', '-e', script]);
+    for (const words of [['--version'], ['--help'], asks]) {
+      for (const { label, program } of builds)
+        commands.set(`\`herald ${words[0] ?? ''}\`${label}`, [node, program, ...words]);
     }
+    for (const { client, label } of builds)
+      commands.set(`\`import '@herald/client'\`${label}`, imports(client));
+    commands.set("`import '@grpc/grpc-js'`", imports(import.meta.resolve('@grpc/grpc-js')));
     log('starts');
     const rows = [['', 'CPU', 'memory'], ...(await measureStarts(commands, runs, signal))];
-    log('a node');
-    await using served = startHerald(
-      ['node', '--id', 'node', '--join', address, ...listen],
-      {},
-      { program },
-    );
-    const nodeAddress = String((await served.logged('node ready'))['address']);
-    return [...rows, ...(await measureNode(served.pid, nodeAddress, signal))];
+    for (const [index, build] of builds.entries()) {
+      log(`a node${build.label}`);
+      const serves = ['node', '--id', `node-${index}`, '--join', address, ...listen];
+      await using served = startHerald(serves, keyVariables(keys, 'node'), build);
+      const nodeAddress = String((await served.logged('node ready'))['address']);
+      const { eventUs, rssMiB } = await measureNode(served.pid, nodeAddress, keys, signal);
+      rows.push(
+        [`a node at rest${build.label}`, unknown, withUnit(rssMiB, 0, 'MiB')],
+        [`a watch event, for each watcher${build.label}`, withUnit(eventUs, 1, 'µs'), unknown],
+      );
+    }
+    return rows;
   },
 });
 
-/** The path of the program and the URL of the client as they are published, which is what users load. */
-async function publishedFiles(): Promise<{ readonly client: string; readonly program: string }> {
-  const root = new URL('../../', import.meta.url);
-  const cwd = fileURLToPath(root);
-  await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd });
-  return {
-    client: `${root.href}dist/client/library/index.mjs`,
-    program: `${cwd}dist/herald/bin/herald.js`,
-  };
+async function publish(checkout: string, label: string): Promise<PublishedBuild> {
+  await execute(process.execPath, ['scripts/pack.mjs', '--folder'], { cwd: checkout });
+  const [current, former] = [
+    join(checkout, 'dist/client/library/index.mjs'),
+    join(checkout, 'dist/client/dist/index.js'),
+  ];
+  const client = pathToFileURL(existsSync(current) ? current : former).href;
+  return { label, client, program: join(checkout, 'dist/herald/bin/herald.js') };
 }
 
 /** A row for each command. The commands take turns, so that a machine that changes its speed treats all alike. */
@@ -91,7 +129,7 @@ async function measureStarts(
   }
   const rows: string[][] = [];
   for (const { what, words, seconds } of starts) {
-    rows.push([what, withUnit(median(seconds), 2, 's'), await memoryOf(words, signal)]);
+    rows.push([what, withUnit(1_000 * median(seconds), 0, 'ms'), await memoryOf(words, signal)]);
   }
   return rows;
 }
@@ -118,8 +156,9 @@ async function memoryOf(
 async function measureNode(
   pid: number,
   address: string,
+  keys: string,
   signal: AbortSignal,
-): Promise<readonly string[][]> {
+): Promise<{ readonly eventUs: number; readonly rssMiB: number | undefined }> {
   const cpuSeconds = async (): Promise<number> => (await totalUsage([pid]))?.cpuSeconds ?? NaN;
   const over = async (seconds: number): Promise<number> => {
     const before = await cpuSeconds();
@@ -130,7 +169,8 @@ async function measureNode(
   const atRest = await over(10);
   const usage = await totalUsage([pid]);
 
-  const client = new NodeClient(address, credentials.createInsecure(), channelOptions.query);
+  const credentials = readKeys(keys, 'client')?.tls.channel('member') ?? insecureChannel();
+  const client = new NodeClient(address, credentials, channelOptions.query);
   let events = 0;
   const calls = Array.from({ length: watchers }, () => {
     const call = client.watchLeader({ election, includeRenewals: true, minVersion: undefined });
@@ -143,8 +183,5 @@ async function measureNode(
   const eventUs = (1e6 * (busy - atRest) * seconds) / events;
   for (const call of calls) call.cancel();
   client.close();
-  return [
-    ['a node at rest', unknown, withUnit(usage?.rssMiB, 0, 'MiB')],
-    ['a watch event, for each watcher', withUnit(eventUs, 1, 'µs'), unknown],
-  ];
+  return { eventUs, rssMiB: usage?.rssMiB };
 }

@@ -1,6 +1,6 @@
 /**
  * Everybody comes back at once: etcd restarts under N direct watchers, and under Herald with as many clients; then all of
- * Herald's nodes restart under their clients. In plain text.
+ * Herald's nodes restart under their clients. Herald has keys, and etcd speaks plain text.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { labNames } from '@herald/lab';
@@ -65,12 +65,13 @@ export const storm = defineBenchmark({
 
 async function play(bench: BenchContext, way: Way, clients: number): Promise<StormFigures> {
   await using etcd = await startEtcd(bench);
-  await using lab = await bench.startLab({ etcd, nodes, nodesPerProcess: 1, insecure: true });
+  await using lab = await bench.startLab({ etcd, nodes, nodesPerProcess: 1 });
   await using followers = new Followers(followerProcesses);
   const { clusterPath } = lab;
   await followers.follow(way, clients, {
     etcd: { endpoints: etcd.endpoints, clusterPath, election: labNames.election },
     nodes: lab.nodes.live.map(({ address }) => address),
+    keys: lab.keys,
   });
   const storm = new Storm(lab, followers, bench.limits);
   const ofEtcd = await storm.restartEtcd();

@@ -63,7 +63,7 @@ async function withHerald(): Promise<void> {
     etcd,
     elections: { [election]: address },
     listen: `127.0.0.1:${options.electorPort}`,
-    insecure: true,
+    keys: `${options.keys}/elector`,
   });
   const payments = elector.election(election);
   const guard = leaderGuard(elector, election);

@@ -23,7 +23,7 @@ const timeoutMs = 5_000;
 
 function clientOf(copies: readonly CopyOptions[]) {
   const seeds = copies.map(({ electorPort }) => `127.0.0.1:${electorPort}`);
-  return createClient({ seeds, election, insecure: true, timeoutMs });
+  return createClient({ seeds, election, keys: `${copies[0]?.keys ?? ''}/client`, timeoutMs });
 }
 
 async function paid(response: Response): Promise<void> {

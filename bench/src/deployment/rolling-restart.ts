@@ -13,6 +13,7 @@ import {
 } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
+import { makeKeys } from '../keys.ts';
 import { countSpoiled, overlapMs, waitMs } from './costs.ts';
 import type { Span } from './costs.ts';
 import type { Front, OpenFront } from './fronts.ts';
@@ -107,10 +108,11 @@ export async function restartInTurn(
   await using etcd = await startEtcd();
   await using folder = await temporaryFolder('herald-deployment');
   await using copies = new Copies();
+  const shared = { ...service, etcd: etcd.endpoint, keys: await makeKeys(`${folder.path}/keys`) };
   const all: CopyOptions[] = [];
   while (all.length < copyCount) {
     const [port = 0, electorPort = 0] = await takeFreePorts(2);
-    all.push({ ...service, id: `copy-${all.length + 1}`, etcd: etcd.endpoint, port, electorPort });
+    all.push({ ...shared, id: `copy-${all.length + 1}`, port, electorPort });
   }
   for (const options of all) await copies.start(options, limits);
 

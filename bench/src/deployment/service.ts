@@ -26,4 +26,6 @@ export interface CopyOptions {
   readonly protocol: 'http' | 'grpc';
   readonly port: number;
   readonly electorPort: number;
+  /** The key folders of the cluster. */
+  readonly keys: string;
 }

@@ -17,7 +17,8 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { percent, tableOf, unknown, withUnit } from '../figures.ts';
-import { costsAtRest, electionNames, Fleet, makeKeys, ttlSeconds, warmUp } from './fleet.ts';
+import { makeKeys } from '../keys.ts';
+import { costsAtRest, electionNames, Fleet, ttlSeconds, warmUp } from './fleet.ts';
 
 const contenderCount = 3;
 const pollMs = 20;

@@ -1,8 +1,9 @@
 /** The processes of a cluster with many elections: electors as a library, and nodes as the program. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
-import { runHerald, startHerald, TestbedError, totalUsage, Worker } from '@herald/testbed';
+import { startHerald, totalUsage, Worker } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
+import { keyVariables } from '../keys.ts';
 import type { ElectorPlan, ElectorWorker } from './elector-worker.ts';
 
 export const ttlSeconds = 3;
@@ -13,12 +14,6 @@ const restMs = 20_000;
 
 export function electionNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `shard-${index}`);
-}
-
-/** Writes the key folders of a cluster into `folder`, with one for any elector. */
-export async function makeKeys(folder: string): Promise<void> {
-  const { exit, stderr } = await runHerald(['certs', '--cluster', 'bench', '--out', folder]);
-  if (exit !== 0) throw new TestbedError('failed', `herald certs: ${stderr}`);
 }
 
 export class Fleet implements AsyncDisposable {
@@ -53,8 +48,7 @@ export class Fleet implements AsyncDisposable {
   }
 
   async startNodes(): Promise<void> {
-    const variables =
-      this.#keys === undefined ? {} : { HERALD_INSECURE: '', HERALD_KEYS: `${this.#keys}/node` };
+    const variables = this.#keys === undefined ? {} : keyVariables(this.#keys, 'node');
     const join = this.#seeds.slice(0, nodeCount).join();
     for (let index = 1; index <= nodeCount; index++) {
       const words = ['node', '--id', `node-${index}`, '--listen', '127.0.0.1:0', '--join', join];

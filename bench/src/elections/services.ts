@@ -3,7 +3,8 @@ import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, percent, withUnit } from '../figures.ts';
-import { costsAtRest, electionNames, Fleet, makeKeys, warmUp } from './fleet.ts';
+import { makeKeys } from '../keys.ts';
+import { costsAtRest, electionNames, Fleet, warmUp } from './fleet.ts';
 import type { RestCost } from './fleet.ts';
 
 export const services = defineBenchmark({

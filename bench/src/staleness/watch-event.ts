@@ -47,8 +47,7 @@ export async function measureStaleness(
   if (watchedMember === undefined) throw new TestbedError('failed', 'etcd has no members');
   // The electors use the others: it is the observer that is to lose its server.
   const etcdEndpoints = etcd.endpoints.slice(0, -1);
-  const tier = { nodes, nodesPerProcess: 1, insecure: true };
-  await using lab = await bench.startLab({ ...tier, etcd, etcdEndpoints });
+  await using lab = await bench.startLab({ nodes, nodesPerProcess: 1, etcd, etcdEndpoints });
   // Between the observer and whom it dials, and between its node and who dials that.
   await using network = new Switchboard();
   const [port = 0, httpPort = 0] = await takeFreePorts(2);
@@ -96,6 +95,7 @@ async function watchEvent(
   await observer.call('observe', place, {
     etcd: { endpoints, clusterPath, election: labNames.election },
     nodes: lab.nodes.live.map(({ address }) => address),
+    keys: lab.keys,
   });
   const allName = async (): Promise<boolean> => {
     const leaderId = lab.electors.leaderships.current()?.electorId;
