@@ -124,3 +124,21 @@ it('a graceful stop of the only other member causes warnings only if its address
     else assert.deepEqual(logged(), ['debug', 'info']);
   }
 });
+
+it('an address that no operator has given needs no correction if its member is gone', async () => {
+  const causes = new Map<unknown, unknown>();
+  const warn = ({ address, cause }: { address?: string; cause?: string }): void => {
+    causes.set(address, cause);
+  };
+  const killed = await startMember('killed');
+  await killed.close();
+  await using other = await startMember('other');
+  await using survivor = await startMember('survivor', { logger: { ...silentLogger, warn } });
+  survivor.introduce([other.address], 'elector');
+  await eventually('the link', () => survivor.links().length === 1);
+  await other.close();
+  await eventually('the end of the link', () => survivor.links().length === 0);
+  survivor.introduce([killed.address], 'elector');
+  await eventually('the warning', () => causes.has(killed.address));
+  assert.match(String(causes.get(killed.address)), /has stopped without leaving the cluster$/);
+});

@@ -20,6 +20,9 @@ const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 const endedAtOnce =
   'it ended the connection at once, as members do that speak TLS: give --keys, or start that one with --insecure';
 
+/** No operator has given this address, so there is none to correct. */
+const stoppedAbruptly = 'connection refused: that member has stopped without leaving the cluster';
+
 /** How long a refusal counts although the member no longer answers, because it may be restarting. */
 const refusalKeptMs = 120_000;
 
@@ -158,7 +161,9 @@ export class JoinLog {
     if (isAnswered || (!this.#isLinked && isExpected)) {
       const isNormal = !this.#hasJoined && notRunning.test(reason);
       const note = isNormal ? '; normal for the first member of a cluster' : '';
-      this.#logCause(address, (explanation ?? reason) + note);
+      const isLostPeer = this.#hasJoined && !this.#configuredAddresses.has(address);
+      const hasStopped = isLostPeer && reason.includes('ECONNREFUSED');
+      this.#logCause(address, hasStopped ? stoppedAbruptly : (explanation ?? reason) + note);
     } else {
       this.#logger.debug({ address, reason }, 'cannot join');
     }
