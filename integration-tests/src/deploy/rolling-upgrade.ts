@@ -1,7 +1,7 @@
 /**
  * A cluster whose members are replaced one by one by those of another build, while callers of both builds call. When half of
  * it is replaced, each elector has to lead once, so that each build is told of leaders by the other. In the end all of it goes
- * back, as after an upgrade that was regretted.
+ * back, as after an upgrade that was regretted. One more elector leads several elections, so its records travel in batches.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -27,6 +27,7 @@ import type { Service } from './service.ts';
 
 const electorCount = 3;
 const nodeCount = 4;
+const shards = ['shard-1', 'shard-2', 'shard-3'];
 /** The default lease. No answer is valid for longer than the leader's lease can live (P4). */
 const ttlMs = 3_000;
 /** Tests run in plain text, unless they say otherwise. */
@@ -58,9 +59,9 @@ export async function upgradeWhileCalled(
   await using folder = await temporaryFolder('herald-upgrade');
   await using etcd = await startEtcd();
   await using cluster = await UpgradedCluster.lay(folder.path, etcd.endpoints);
-  const { electors, nodes } = cluster;
-  const all = [...electors, ...nodes];
-  const half = all.filter((_, index) => index % 2 === 0);
+  const { electors, nodes, sharded } = cluster;
+  const all = [...electors, ...nodes, sharded];
+  const half = all.filter((each, index) => index % 2 === 0 || each === sharded);
 
   for (const place of all) await cluster.replace(place, before);
   for (const build of [before, after]) cluster.call(build);
@@ -68,6 +69,7 @@ export async function upgradeWhileCalled(
   say(`all members are of ${before.name}`);
   for (const place of half) await cluster.replace(place, after);
   for (const elector of electors) await cluster.letLead(elector, [before, after]);
+  await cluster.untilShardsAreKnown();
   say(`half of them are of ${after.name}, and each elector has led`);
   for (const place of all.filter((each) => !half.includes(each)))
     await cluster.replace(place, after);
@@ -82,6 +84,7 @@ export async function upgradeWhileCalled(
 class UpgradedCluster implements AsyncDisposable {
   readonly electors: readonly MemberSlot[];
   readonly nodes: readonly MemberSlot[];
+  readonly sharded: MemberSlot;
   readonly #keys: string;
   readonly #services: readonly Service[];
   /** By their places, the newest last: those that were replaced are kept for what they logged. */
@@ -94,11 +97,13 @@ class UpgradedCluster implements AsyncDisposable {
     services: readonly Service[],
     electors: readonly MemberSlot[],
     nodes: readonly MemberSlot[],
+    sharded: MemberSlot,
   ) {
     this.#keys = keys;
     this.#services = services;
     this.electors = electors;
     this.nodes = nodes;
+    this.sharded = sharded;
   }
 
   /** Gives each member its place. None runs yet. */
@@ -109,9 +114,9 @@ class UpgradedCluster implements AsyncDisposable {
       cluster: parseClusterName('prod'),
       etcd: [],
       validForMs: 3_600_000,
-      electors: ids.map((id) => parseNodeId(id)),
+      electors: [...ids, 'sharded'].map((id) => parseNodeId(id)),
     });
-    const ports = await takeFreePorts(2 * (electorCount + nodeCount));
+    const ports = await takeFreePorts(2 * (electorCount + nodeCount + 1));
     const takeAddress = (): string => `127.0.0.1:${ports.pop() ?? 0}`;
     const listens = ids.map(takeAddress);
     const join = (holder: string, listen: string, http: string): string[] => [
@@ -133,7 +138,20 @@ class UpgradedCluster implements AsyncDisposable {
       const words = ['node', '--id', id, ...join('node', address, http)];
       return { id, url: `http://${http}`, address, words };
     });
-    return new UpgradedCluster(keys, services, electors, nodes);
+    const [address, http] = [takeAddress(), takeAddress()];
+    const words = [
+      ...[
+        'elector',
+        ...join('sharded', address, http),
+        '--etcd',
+        String(etcd[0]),
+        '--check',
+        'off',
+      ],
+      ...shards.flatMap((shard) => ['--election', shard]),
+    ];
+    const sharded = { id: 'sharded', url: `http://${http}`, address, words };
+    return new UpgradedCluster(keys, services, electors, nodes, sharded);
   }
 
   /** Ends the member that stands there, if one does, and starts one of this build. Resolves when it is ready. */
@@ -180,6 +198,16 @@ class UpgradedCluster implements AsyncDisposable {
     await eventually('a call', () => this.#calls > calls, soon);
   }
 
+  /** Waits until each node can name the leader of each shard. */
+  async untilShardsAreKnown(): Promise<void> {
+    for (const { id, url } of this.nodes) {
+      for (const shard of shards) {
+        const knows = (): Promise<boolean> => isOk(`${url}/v1/elections/${shard}/leader`);
+        await eventually(`${id} to know the leader of ${shard}`, knows, soon);
+      }
+    }
+  }
+
   /** Has leaders step down until this elector leads, by the commands of all these builds. */
   async letLead(elector: MemberSlot, builds: readonly Build[]): Promise<void> {
     const operator = ['--keys', join(this.#keys, 'operator'), '--join', elector.address];
@@ -197,8 +225,13 @@ class UpgradedCluster implements AsyncDisposable {
 
   judge(): UpgradeOutcome {
     const leaderships = new Leaderships();
+    const refusals: string[] = [];
     for (const [{ id }, programs] of this.#programs) {
       for (const line of programs.flatMap(({ lines }) => lines)) {
+        const isRefusal =
+          line.msg === 'record refused' || String(line['reason']).startsWith('malformed');
+        if (isRefusal) refusals.push(`${id} refused a message: ${JSON.stringify(line)}`);
+        if (id === this.sharded.id) continue;
         // No elector is paused here, so a leadership counts until its end is logged, even past its deadline.
         leaderships.read(id, { ...line, leaderUntilMs: Infinity });
       }
@@ -206,6 +239,7 @@ class UpgradedCluster implements AsyncDisposable {
     const broken = leaderships
       .overlaps()
       .map(([one, other]) => `${one.electorId} and ${other.electorId} led at the same time`);
+    broken.push(...refusals);
     const newest = new Map<string, bigint>();
     for (const report of this.#reports) {
       if (report.kind === 'failed') {
