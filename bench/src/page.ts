@@ -24,7 +24,7 @@ const shutdownTimeoutMs = 15_000;
 const command = defineCommand({
   name: 'page',
   description:
-    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes some hours.',
+    'Runs the benchmarks that a page names, and writes their figures into it. All of docs/BENCHMARKS.md takes about an hour.',
   operands: '[table…]',
   options: {
     page: {

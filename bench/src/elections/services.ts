@@ -10,7 +10,11 @@ import type { RestCost } from './fleet.ts';
 export const services = defineBenchmark({
   name: 'services',
   description: 'what many services with one election and an elector of their own cost a node',
-  options: { services: countOption('services', 100, 'How many services', { max: 200 }) },
+  options: {
+    services: countOption('services', 30, 'How many services; all their electors share a process', {
+      max: 100,
+    }),
+  },
   run: async (bench) => {
     await using folder = await temporaryFolder('herald-bench');
     const keys = `${folder.path}/keys`;
