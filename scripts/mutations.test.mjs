@@ -18,8 +18,8 @@ test('an edit is refused if its text is missing or ambiguous', () => {
   assert.throws(() => mutate({ ...mutation, from: '"' }), /occurs \d\d+ times/);
 });
 
-test('each safety rule of the elector has an edit', () => {
+test('each safety rule of the elector, and of batches, has an edit', () => {
   const spec = readFileSync('docs/SPEC.md', 'utf8');
-  const rules = spec.match(/(?<=^- \*\*)P(?:(?:1|8|11|12)\.\d+|2\.4|4\.3)(?=\*\*)/gm);
+  const rules = spec.match(/(?<=^- \*\*)P(?:(?:1|8|11|12)\.\d+|2\.4|4\.3|7\.[28])(?=\*\*)/gm);
   assert.deepEqual(new Set(mutations.map(({ rule }) => rule)), new Set(rules));
 });
