@@ -91,8 +91,7 @@ class Series<State> {
   }
 
   of(labels: Labels): State {
-    const values = Object.values(labels);
-    const key = values.length === 1 ? String(values[0]) : values.join('\n');
+    const key = Object.values(labels).join('\n');
     let state = this.#byLabels.get(key);
     if (state === undefined) {
       state = { ...this.#create(), labels };
