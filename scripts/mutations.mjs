@@ -40,6 +40,20 @@ const batches = ['packages/wire/src/signing/batches'];
 const gate = ['packages/member/src/record-gate'];
 
 export const mutations = [
+  editsOf('packages/wire/src/record-messages.ts', gate, [
+    [
+      'P7.2',
+      'a copy that names another key is decoded as the true record',
+      'known.keyId === keyId',
+      'true',
+    ],
+    [
+      'P7.2',
+      'a copy with another signature is decoded as the true record',
+      'Buffer.compare(known.signature, signature) === 0',
+      'true',
+    ],
+  ]),
   editsOf('packages/wire/src/signing/trust-set.ts', batches, [
     ['P7.8', 'a batch covers records that name another key', 'sealed.keyId !== keyId', 'false'],
     [
@@ -72,6 +86,7 @@ export const mutations = [
     ],
   ]),
   editsOf('packages/wire/src/push-queue.ts', batches, [
+    ['P7.8', 'a batch that is too large is sent', 'sealed || !fitsOneMessage(bytes)', 'sealed'],
     [
       'P7.8',
       'a batch is sent with a newer record in it',
@@ -80,6 +95,7 @@ export const mutations = [
     ],
   ]),
   editsOf('packages/member/src/record-gate.ts', gate, [
+    ['P7.2', 'a copy that names another key passes', 'a.keyId === b.keyId', 'true'],
     [
       'P7.8',
       'a forged batch leaves its link standing',

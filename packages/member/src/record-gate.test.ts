@@ -327,6 +327,17 @@ describe('P7.8: batches on links', () => {
 });
 
 describe('P7: a copy of a record that is held', () => {
+  it('is refused if it names another key', async () => {
+    await using b = await startMember('b', { trust: trusting(oldKey) });
+    using liar = new Liar(b.address);
+    await eventually('welcome', () => liar.isWelcome);
+    liar.push(signed);
+    liar.push({ ...signed, keyId: strange.keyId });
+    liar.push(encodeRecord(leaderRecord(100), signerOf(oldKey)));
+    await eventually('the last record', () => epochOf(b) === 100n);
+    assert.equal(b.stats().recordsRefused['unknown-key'], 1);
+  });
+
   const lies = {
     signature: decodeRecord(signed.bytes, signed.keyId, Buffer.from(signed.signature).reverse()),
     content: decodeRecord(encodeRecord(leaderRecord(100)).bytes, signed.keyId, signed.signature),

@@ -200,6 +200,16 @@ describe('the pushes that wait for a link', () => {
     fc.assert(property, { numRuns: 20 });
   });
 
+  it('go without the signature of a batch that is too large for one message', () => {
+    const records = Array.from({ length: 30 }, (_, index) => record(index, { padding: 3 }));
+    const batches = new Batches({ trust: trustBoth() });
+    assert.ok(batches.verify(message(records, signer.signBatch(records))));
+    const queue = new PushQueue(batches);
+    for (const sealed of records) queue.add(push(sealed));
+    const isSigned = takeAll(queue).map((each) => 'signature' in each);
+    assert.deepEqual(isSigned, [false, false]);
+  });
+
   it('fill few batches, all of them signed, even if the records are large', () => {
     const batches = new Batches({ signer });
     const queue = new PushQueue(batches);
