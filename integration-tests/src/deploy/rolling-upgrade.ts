@@ -24,11 +24,12 @@ import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
 import { isOk, startService } from './service.ts';
 import type { Service } from './service.ts';
+import { findWrongAnswers } from './wrong-answers.ts';
 
 const electorCount = 3;
 const nodeCount = 4;
 const shards = ['shard-1', 'shard-2', 'shard-3'];
-/** The default lease. No answer is valid for longer than the leader's lease can live (P4). */
+/** The default lease. */
 const ttlMs = 3_000;
 /** Tests run in plain text, unless they say otherwise. */
 const withKeys = { HERALD_INSECURE: '' };
@@ -226,6 +227,7 @@ class UpgradedCluster implements AsyncDisposable {
   judge(): UpgradeOutcome {
     const leaderships = new Leaderships();
     const refusals: string[] = [];
+    const vouchings: { epoch: bigint; atMs: number }[] = [];
     for (const [{ id }, programs] of this.#programs) {
       for (const line of programs.flatMap(({ lines }) => lines)) {
         const isRefusal =
@@ -234,27 +236,18 @@ class UpgradedCluster implements AsyncDisposable {
         if (id === this.sharded.id) continue;
         // No elector is paused here, so a leadership counts until its end is logged, even past its deadline.
         leaderships.read(id, { ...line, leaderUntilMs: Infinity });
+        if (line.msg === 'leader record published' && line['leaderId'] !== id)
+          vouchings.push({ epoch: BigInt(String(line['epoch'])), atMs: Number(line.monotonicMs) });
       }
     }
     const broken = leaderships
       .overlaps()
       .map(([one, other]) => `${one.electorId} and ${other.electorId} led at the same time`);
     broken.push(...refusals);
-    const newest = new Map<string, bigint>();
-    for (const report of this.#reports) {
-      if (report.kind === 'failed') {
-        broken.push(`a call failed: ${report.why}`);
-        continue;
-      }
-      const { atMs, caller, leaderId } = report;
-      const epoch = BigInt(report.epoch);
-      const answer = `${caller} was told that ${leaderId} leads in epoch ${epoch}`;
-      if (!leaderships.led(leaderId, epoch, atMs - ttlMs, atMs))
-        broken.push(`${answer}: it does not`);
-      const known = newest.get(caller) ?? 0n;
-      if (epoch < known) broken.push(`${answer}, after epoch ${known}`);
-      newest.set(caller, epoch);
-    }
+    for (const report of this.#reports)
+      if (report.kind === 'failed') broken.push(`a call failed: ${report.why}`);
+    const answers = this.#reports.filter((report) => report.kind === 'answer');
+    broken.push(...findWrongAnswers(answers, { leaderships: leaderships.all, vouchings, ttlMs }));
     return { broken, calls: this.#calls, leaderships: leaderships.all.length };
   }
 
