@@ -10,15 +10,15 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { parseArgs } from 'node:util';
-import { putEtcdOnPath } from '@herald/testbed';
+import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import ts from 'typescript';
 import { mutate, mutations } from './mutations.mjs';
 
 /** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
 const TIMEOUT_MS = 5 * 60_000;
 
-const { positionals: filters } = parseArgs({ allowPositionals: true });
+const usage = 'npm run mutate -- [FILTER …]';
+const { positionals: filters } = readFlags(usage, { allowPositionals: true });
 const isChosen = ({ rule, name, file }) =>
   filters.some((filter) =>
     /^P[\d.]+$/.test(filter)

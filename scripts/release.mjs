@@ -6,11 +6,12 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseArgs } from 'node:util';
+import { readFlags } from '@herald/testbed';
 
 const OUT = 'dist-packages';
 const { published, version } = JSON.parse(readFileSync('package.json', 'utf8'));
-const { values } = parseArgs({
+const usage = 'npm run release -- [--no-image]';
+const { values } = readFlags(usage, {
   options: { image: { type: 'boolean', default: true } },
   allowNegative: true,
 });

@@ -16,8 +16,7 @@ import { dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
-import { parseArgs } from 'node:util';
-import { putEtcdOnPath } from '@herald/testbed';
+import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { assemblePackage } from './pack.mjs';
 
 /** Most files wait half of their time or more. Slow ones start whole clusters and compilers. */
@@ -50,7 +49,8 @@ const options = {
   slow: { type: 'boolean' },
   except: { type: 'string', multiple: true, default: [] },
 };
-const { values, positionals: filters } = parseArgs({ options, allowPositionals: true });
+const usage = 'npm test -- [--slow | --all] [--except FILTER] [FILTER …]';
+const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
 
 const isFast = !values.all && !values.slow;
 // The fast tests download nothing, and each of their processes would parse these certificates at its start.

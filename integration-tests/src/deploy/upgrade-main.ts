@@ -2,12 +2,14 @@
  * `npm run upgrade -- --from COMMIT`: builds that commit, and upgrades a cluster of it to this build and back, while callers
  * call. Ends with 1 if a call failed or somebody was told of a wrong leader.
  */
-import { parseArgs } from 'node:util';
-import { temporaryFolder } from '@herald/testbed';
+import { readFlags, temporaryFolder } from '@herald/testbed';
 import { buildCommit, previousCommit, ownBuild } from './earlier-build.ts';
 import { upgradeWhileCalled } from './rolling-upgrade.ts';
 
-const { values } = parseArgs({ options: { from: { type: 'string', default: previousCommit } } });
+const usage = 'npm run upgrade -- [--from COMMIT]';
+const { values } = readFlags(usage, {
+  options: { from: { type: 'string', default: previousCommit } },
+});
 await using folder = await temporaryFolder('herald-build');
 console.log(`building ${values.from}, which takes minutes`);
 const before = await buildCommit(values.from, folder.path);

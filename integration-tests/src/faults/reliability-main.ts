@@ -6,15 +6,16 @@
  *   npm run reliability -- --row leader-killed --row partition --repeat 10
  */
 import { readFile, writeFile } from 'node:fs/promises';
-import { parseArgs } from 'node:util';
 import { circumstancesOf } from '@herald/bench';
+import { readFlags } from '@herald/testbed';
 import { Cluster, clusterKinds, ttlSeconds } from '../support/cluster.ts';
 import { describeOutcome, runRow } from './fault-row.ts';
 import type { RowOutcome } from './fault-row.ts';
 import { faultRows } from './fault-rows.ts';
 import { withTable } from './reliability-table.ts';
 
-const { values } = parseArgs({
+const usage = 'npm run reliability -- [--row ID]… [--repeat N] [--electors N] [--nodes N]';
+const { values } = readFlags(usage, {
   options: {
     row: { type: 'string', multiple: true, default: faultRows.map(({ id }) => id) },
     repeat: { type: 'string', default: '3' },

@@ -15,6 +15,7 @@ export {
 } from './program/processes.ts';
 export type { ProcessUsage } from './program/processes.ts';
 export { runProgram, startProgram } from './program/program.ts';
+export { readFlags } from './program/read-flags.ts';
 export { Output } from './program/output.ts';
 export type { LogLine, ProgramExit } from './program/output.ts';
 export type { EndedProgram, Program, ProgramOptions } from './program/program.ts';

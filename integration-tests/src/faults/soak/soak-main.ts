@@ -6,9 +6,9 @@
  *   npm run soak -- --minutes 5 --seed 42
  */
 import { randomInt } from 'node:crypto';
-import { parseArgs } from 'node:util';
 import { pickOne, seededRandom } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
+import { readFlags } from '@herald/testbed';
 import { UsageMeter } from '../../fixtures/process-usage.ts';
 import { Cluster } from '../../support/cluster.ts';
 import type { TestProcess } from '../../support/test-process.ts';
@@ -17,7 +17,8 @@ import { faultRows } from '../fault-rows.ts';
 import { growthOf, isGrowing, measures } from './growth.ts';
 import type { Reading } from './growth.ts';
 
-const { values } = parseArgs({
+const synopsis = 'npm run soak -- [--minutes N] [--seed N] [--nodes N]';
+const { values } = readFlags(synopsis, {
   options: {
     minutes: { type: 'string', default: '30' },
     seed: { type: 'string', default: String(randomInt(1_000_000)) },

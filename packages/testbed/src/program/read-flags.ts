@@ -1,0 +1,22 @@
+/** The command line of the repository's own tools. */
+import { parseArgs } from 'node:util';
+import type { ParseArgsConfig } from 'node:util';
+
+/** As `parseArgs`. It prints the usage and ends the process for `--help`, and with 1 for a mistake. */
+export function readFlags<Config extends ParseArgsConfig>(
+  usage: string,
+  config: Config,
+): ReturnType<typeof parseArgs<Config>> {
+  if (process.argv.includes('--help')) {
+    console.log(`Usage: ${usage}`);
+    process.exit(0);
+  }
+  try {
+    return parseArgs(config);
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    // What follows the first sentence is advice for positional arguments.
+    console.error(`${error.message.replace(/\. .*/s, '')}\nUsage: ${usage}`);
+    process.exit(1);
+  }
+}
