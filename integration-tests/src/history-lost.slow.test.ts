@@ -33,7 +33,10 @@ test('P2: etcd was replaced: electors refuse, one command, and all goes on', asy
 
   const [node = ''] = cluster.seeds;
   const raise = ['lineage', 'raise', '--elector', elector, '--join', node, '--yes'];
-  const { exit, stdout, stderr } = await runHerald(raise);
+  const { exit, stdout, stderr } = await runHerald(
+    [...raise, '--keys', cluster.keysOf('operator')],
+    { HERALD_INSECURE: '' },
+  );
   assert.equal(exit, 0, stderr);
   assert.match(stdout, /raised to lineage 1/);
   assert.equal((await cluster.settled()).lineage, 1);

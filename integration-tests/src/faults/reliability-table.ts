@@ -36,7 +36,7 @@ export function withTable(document: string, outcomes: readonly RowOutcome[], tri
 }
 
 function caption({ machine, date, electors, nodes, repeats, ttlSeconds }: Trial): string {
-  const tier = `${electors} electors, ${nodes} nodes in plain text, three members of etcd, a lease of ${ttlSeconds} s`;
+  const tier = `${electors} electors, ${nodes} nodes, keys, three members of etcd, a lease of ${ttlSeconds} s`;
   const times = repeats === 1 ? 'each row once' : `each row ${repeats} times: median, worst`;
   return `Measured on ${date}: ${machine}; ${tier}; ${times}.`;
 }

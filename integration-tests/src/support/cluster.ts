@@ -1,16 +1,25 @@
 /**
  * What tests of the whole stand on: an etcd of three members, electors with a service beside them that
- * writes, gossip nodes and a client under load, each in a process and on a line of its own. Decides when all
- * is well (one leader, every node says so, all others are on standby, writes come through), and how everything is
+ * writes, gossip nodes and a client under load, each with keys, in a process and on a line of its own. Decides
+ * when all is well (one leader, every node says so, all others are on standby, writes come through), and how everything is
  * brought back after whatever was done.
  */
 import { randomBytes } from 'node:crypto';
-import { joinAddress, messageOf } from '@herald/core';
+import { join } from 'node:path';
+import { writeClusterKeys } from '@herald/certs';
+import { joinAddress, messageOf, parseClusterName, parseNodeId } from '@herald/core';
 import { createClient, createOperator, HeraldClientError } from '@herald/client';
+import type { Operator } from '@herald/client';
 import { compareTokens } from '@herald/elector';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, startEtcd, Switchboard, takeFreePorts } from '@herald/testbed';
-import type { EtcdServer, EtcdUser } from '@herald/testbed';
+import {
+  eventually,
+  startEtcd,
+  Switchboard,
+  takeFreePorts,
+  temporaryFolder,
+} from '@herald/testbed';
+import type { EtcdServer, EtcdUser, TemporaryFolder } from '@herald/testbed';
 import type { ElectionStatus, StepDownResponse } from '@herald/wire';
 import { connectEtcdPersistently } from '../fixtures/etcd-client.ts';
 import type { EtcdClient } from '../fixtures/etcd-client.ts';
@@ -24,6 +33,8 @@ export const ttlMs = ttlSeconds * 1_000;
 /** For what takes seconds on an idle machine, and a minute where ten others want its two cores. */
 const patienceMs = 120_000;
 const askMs = 2_000;
+/** Longer than any soak. */
+const keysValidForMs = 30 * 24 * 3_600_000;
 /** Lines of each elector's log that a failure quotes. */
 const quotedLinesMax = 20;
 /** Of etcd: filled in a second, and far more than any test writes. */
@@ -81,6 +92,7 @@ export class Cluster implements AsyncDisposable {
   readonly network: Switchboard;
   readonly witness: Witness;
   readonly #askEtcd: EtcdClient;
+  readonly #keys: TemporaryFolder;
   readonly #kind: ClusterKind;
   readonly #etcdUser: EtcdUser | undefined;
   readonly #name: string;
@@ -95,8 +107,9 @@ export class Cluster implements AsyncDisposable {
   readonly #buried: TestProcess[] = [];
   #client: TestProcess | undefined;
 
-  private constructor(etcd: EtcdServer, name: string, kind: ClusterKind) {
+  private constructor(etcd: EtcdServer, keys: TemporaryFolder, name: string, kind: ClusterKind) {
     this.etcd = etcd;
+    this.#keys = keys;
     this.#kind = kind;
     this.#etcdUser = kind === 'etcd-users' ? etcdUser : undefined;
     this.#askEtcd = connectEtcdPersistently(etcd.endpoints, this.#etcdUser);
@@ -116,10 +129,11 @@ export class Cluster implements AsyncDisposable {
       ...(kind === 'ipv6' && { host: '::1' }),
     });
     const name = `faults-${randomBytes(4).toString('hex')}`;
-    const cluster = new Cluster(etcd, name, kind);
+    const cluster = new Cluster(etcd, await temporaryFolder('herald-faults'), name, kind);
     try {
       if (kind === 'etcd-users') await etcd.admitOnly(etcdUser);
       await cluster.#layOut(electors, nodes);
+      await cluster.#writeKeys();
       await Promise.all(cluster.nodeIds.map((id) => cluster.startNode(id)));
       await Promise.all(cluster.electorIds.map((id) => cluster.startElector(id)));
       await cluster.#startClient();
@@ -153,6 +167,19 @@ export class Cluster implements AsyncDisposable {
     return known(this.#nodes, id);
   }
 
+  /** @param holder `node`, `client`, `operator`, or the id of an elector */
+  keysOf(holder: string): string {
+    return join(this.#keys.path, holder);
+  }
+
+  /** The caller disposes of it. */
+  operatorAt(electorId: string): Operator {
+    return createOperator({
+      keys: this.keysOf('operator'),
+      elector: this.elector(electorId).address,
+    });
+  }
+
   isEtcd(name: string): boolean {
     return this.etcd.members.some((member) => member.name === name);
   }
@@ -173,6 +200,7 @@ export class Cluster implements AsyncDisposable {
       ttlSeconds,
       ...traits,
       id,
+      keys: this.keysOf(id),
       cluster: this.#name,
       prefix: this.#prefix,
       ...known(this.#electorPlaces, id),
@@ -193,7 +221,8 @@ export class Cluster implements AsyncDisposable {
   /** @param descriptorsMax how many files and sockets it may have open */
   async startNode(id: string, descriptorsMax?: number): Promise<void> {
     const place = known(this.#nodePlaces, id);
-    const plan = { id, cluster: this.#name, election, ...this.#joining, ...place };
+    const keys = this.keysOf('node');
+    const plan = { id, keys, cluster: this.#name, election, ...this.#joining, ...place };
     const life = lifeOf(id);
     const onReport = (report: Report): void => {
       this.witness.receive(life, report, id);
@@ -242,15 +271,14 @@ export class Cluster implements AsyncDisposable {
 
   /** What that elector says of the election; undefined when it does not answer in time. */
   async status(electorId: string): Promise<ElectionStatus | undefined> {
-    const elector = this.elector(electorId).address;
-    await using operator = createOperator({ insecure: true, elector });
+    await using operator = this.operatorAt(electorId);
     return (await answerOf(operator.status({ election, timeoutMs: askMs })))?.elections[0];
   }
 
   /** Members that node finds unreachable; undefined when it does not answer in time. */
   async unreachableFor(nodeId: string): Promise<readonly string[] | undefined> {
     const seeds = [this.node(nodeId).address];
-    await using client = createClient({ insecure: true, seeds, election });
+    await using client = createClient({ keys: this.keysOf('client'), seeds, election });
     const answer = await answerOf(client.listMembers({ timeoutMs: askMs }));
     return answer?.members
       .filter(({ facts }) => facts?.reachability === 'unreachable')
@@ -337,6 +365,7 @@ export class Cluster implements AsyncDisposable {
     await Promise.all(this.processes.map((fixture) => fixture[Symbol.asyncDispose]()));
     await this.network[Symbol.asyncDispose]();
     await this.etcd[Symbol.asyncDispose]();
+    await this.#keys[Symbol.asyncDispose]();
   }
 
   /** Ports are taken from below those that are given to whoever dials, so that they can be had again. */
@@ -364,9 +393,20 @@ export class Cluster implements AsyncDisposable {
     }
   }
 
+  async #writeKeys(): Promise<void> {
+    await writeClusterKeys({
+      folder: this.#keys.path,
+      cluster: parseClusterName(this.#name),
+      electors: this.electorIds.map((id) => parseNodeId(id)),
+      etcd: [],
+      validForMs: keysValidForMs,
+    });
+  }
+
   async #startClient(): Promise<void> {
     const linePort = await this.network.line('client');
-    const plan = { id: 'client', election, seeds: this.seeds, linePort, host: this.#host };
+    const keys = this.keysOf('client');
+    const plan = { id: 'client', keys, election, seeds: this.seeds, linePort, host: this.#host };
     this.#client = await TestProcess.start('client', plan, (report) => {
       this.witness.receive('client', report);
     });
@@ -393,8 +433,7 @@ export class Cluster implements AsyncDisposable {
     { electorId }: SeenLeadership,
     to: { to?: string } = {},
   ): Promise<StepDownResponse | undefined> {
-    const elector = this.elector(electorId).address;
-    await using operator = createOperator({ insecure: true, elector });
+    await using operator = this.operatorAt(electorId);
     const call = { election, reason: 'the test', timeoutMs: askMs, ...to };
     return await answerOf(operator.stepDown(call));
   }

@@ -1,6 +1,5 @@
 /** What befalls etcd. */
 import assert from 'node:assert/strict';
-import { createOperator } from '@herald/client';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { EtcdMember } from '@herald/testbed';
 import type { SeenLeadership } from '../../fixtures/protocol.ts';
@@ -213,7 +212,7 @@ function cutFromEtcd(cluster: Cluster): void {
 
 async function raiseLineage(cluster: Cluster): Promise<void> {
   const [id = ''] = cluster.electorIds;
-  await using operator = createOperator({ insecure: true, elector: cluster.elector(id).address });
+  await using operator = cluster.operatorAt(id);
   await cluster.until('the lineage to be raised', async () => {
     // Refused until the last leader cannot live any more.
     const { outcome } = await operator.raiseLineage({ timeoutMs: raiseMs });
