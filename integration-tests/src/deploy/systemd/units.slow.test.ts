@@ -149,6 +149,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
           await eventually('a successor', async () => (await serves(second)) || serves(earlier));
         });
         assert.deepEqual(notes, ['SIGTERM', 'finished']);
+        // In a container, systemd can miss that any unit's last process has ended. Then it waits for `TimeoutStopSec`.
         await first.ready();
       });
     },
