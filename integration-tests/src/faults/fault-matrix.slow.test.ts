@@ -12,6 +12,7 @@ const titles: Readonly<Record<ClusterKind, string>> = {
   'etcd-users': ', where etcd wants to know who calls',
   ipv6: ', where all is reached by IPv6 alone',
   'one-name': ', where members join by one name for all of them',
+  'small-etcd': ', where etcd has little space',
 };
 for (const kind of clusterKinds) {
   const rows = faultRows.filter(({ on = 'usual' }) => on === kind);

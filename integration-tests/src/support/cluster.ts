@@ -37,6 +37,7 @@ const askMs = 2_000;
 const keysValidForMs = 30 * 24 * 3_600_000;
 /** Lines of each elector's log that a failure quotes. */
 const quotedLinesMax = 20;
+const quotedFailuresMax = 4;
 /** Of etcd: filled in a second, and far more than any test writes. */
 const quotaBytes = 16 * 1024 * 1024;
 /** Whom everything in the tests is to etcd, where it wants to know: electors, services and the tests themselves. */
@@ -55,9 +56,10 @@ export interface ClusterOptions {
 /**
  * usual: members know each other by IPv4 addresses, and etcd asks nobody who calls. etcd-users: it does. ipv6: there are
  * IPv6 addresses alone. one-name: members join by one name, which stands for all nodes; that needs Linux, where one machine has
- * many addresses.
+ * many addresses. small-etcd: etcd can be filled. No member may be added to it later, since that one would replay the ballast
+ * and raise the alarm again.
  */
-export const clusterKinds = ['usual', 'etcd-users', 'ipv6', 'one-name'] as const;
+export const clusterKinds = ['usual', 'etcd-users', 'ipv6', 'one-name', 'small-etcd'] as const;
 export type ClusterKind = (typeof clusterKinds)[number];
 
 /** What all nodes are called together. */
@@ -125,7 +127,7 @@ export class Cluster implements AsyncDisposable {
     const { electors = 3, nodes = 6, kind = 'usual' } = options;
     const etcd = await startEtcd({
       members: 3,
-      flags: [`--quota-backend-bytes=${quotaBytes}`],
+      ...(kind === 'small-etcd' && { flags: [`--quota-backend-bytes=${quotaBytes}`] }),
       ...(kind === 'ipv6' && { host: '::1' }),
     });
     const name = `faults-${randomBytes(4).toString('hex')}`;
@@ -473,7 +475,10 @@ export class Cluster implements AsyncDisposable {
       const { status, record } = node.lastAnswer ?? {};
       return `${stateOf(node)}, says ${String(status)} at ${String(record?.version.epoch)}`;
     });
-    return ['how things stood:', ...electors, ...nodes].join('\n');
+    const failures = this.witness.failures
+      .slice(-quotedFailuresMax)
+      .map(({ kind, code, message }) => `a call (${kind}) failed with ${code}: ${message}`);
+    return ['how things stood:', ...electors, ...nodes, ...failures].join('\n');
   }
 }
 

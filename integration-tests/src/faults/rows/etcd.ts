@@ -169,6 +169,7 @@ export const etcdRows: readonly FaultRow[] = [
     id: 'etcd-full',
     fault: 'etcd has no space left (NOSPACE alarm), and the leader is killed meanwhile',
     isCountedFromEnd: true,
+    on: 'small-etcd',
     run: async (cluster) => {
       try {
         await fillUp(cluster.etcd);
