@@ -161,6 +161,11 @@ export class Engine {
     return Array.from(this.#context.members.records(), (record) => this.#membership.view(record));
   }
 
+  /** While this is the same, so are the members, their states, and which of them are reachable. */
+  get membersRevision(): number {
+    return this.#context.members.revision;
+  }
+
   member(nodeId: NodeId): MemberView | undefined {
     const record = this.#context.members.get(nodeId);
     return record && this.#membership.view(record);

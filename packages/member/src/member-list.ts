@@ -1,43 +1,150 @@
-/** The lists of members that a member answers with. */
-import type { ClusterName, MemberView } from '@herald/core';
+/** The lists of members that a member answers with: all, a page, or a sample. */
+import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 
 /** Members in one page, whatever its reader asks for: usually some 50 kB, and at most 300 kB. */
 export const membersPerPageMax = 500;
 
+/** Members in one sample that are chosen at random, whatever its reader asks for. */
+export const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
+
 /** Members that left are listed for this time. */
 const leftShownMs = 3_600_000;
 
-/** This member and all others that it knows. */
-export function listMembers(cluster: ClusterName, engine: Engine, nowMs: number): MemberList {
-  const links = new Map(engine.links().map((link) => [link.peer.nodeId, link]));
-  const members = engine.members().flatMap((view): MemberInfo[] => {
-    const { linked, self, state } = view;
-    const { contact, status } = state;
-    const facts = standingOf(view, nowMs);
-    if (status === 'left' && facts.unreachableForMs > leftShownMs) return [];
-    const { eager: inTree = false, roundTripMs = 0 } = links.get(contact.nodeId) ?? {};
-    return [{ contact, linked, self, roundTripMs, inTree, facts }];
-  });
-  return { cluster, members };
-}
+type MemberSource = Pick<Engine, 'links' | 'member' | 'members' | 'membersRevision' | 'self'>;
 
 /**
- * One page of a list, ordered by node id. The token is the last id of the previous page, so no member is listed twice
- * if others join or leave between two pages.
+ * Finds members without looking at all of them. It holds only ids, so what an answer says of a member is read at the
+ * time of the question.
  */
-export function pageOf(
-  { cluster, members }: MemberList,
-  { pageSize = membersPerPageMax, pageToken = '' }: ListMembersRequest,
-): MemberList {
-  const rest = members
-    .filter(({ contact }) => contact.nodeId > pageToken)
-    .sort((a, b) => (a.contact.nodeId < b.contact.nodeId ? -1 : 1));
-  const page = rest.slice(0, Math.min(pageSize, membersPerPageMax));
-  const last = page.at(-1);
-  if (last === undefined || page.length === rest.length) return { cluster, members: page };
-  return { cluster, members: page, nextPageToken: last.contact.nodeId };
+interface Index {
+  readonly revision: number;
+  readonly idsByAddress: ReadonlyMap<Address, readonly NodeId[]>;
+  /** Those that are reachable. */
+  readonly nodes: NodeId[];
+  readonly electors: NodeId[];
+  /** All ids. Only pages need them in order. */
+  readonly ids: NodeId[];
+  isSorted: boolean;
+}
+
+export class MemberLists {
+  readonly #cluster: ClusterName;
+  readonly #source: MemberSource;
+  readonly #random: Random;
+  #index: Index | undefined;
+
+  constructor(cluster: ClusterName, source: MemberSource, random: Random) {
+    this.#cluster = cluster;
+    this.#source = source;
+    this.#random = random;
+  }
+
+  /** This member and all others that it knows. */
+  all(nowMs: number): MemberList {
+    return this.#listOf(
+      this.#source.members().filter((view) => isListed(view, nowMs)),
+      nowMs,
+    );
+  }
+
+  /** The cost depends on the size of the answer, unless the members have changed since the last one. */
+  answer(request: ListMembersRequest, nowMs: number): MemberList {
+    const { addresses = [], pageSize = membersPerPageMax, pageToken = '' } = request;
+    const { sampleSize = 0 } = request;
+    return sampleSize > 0
+      ? this.#sample(Math.min(sampleSize, sampleBounds.nodesMax), addresses, nowMs)
+      : this.#page(Math.min(pageSize, membersPerPageMax), pageToken, nowMs);
+  }
+
+  #sample(size: number, addresses: readonly Address[], nowMs: number): MemberList {
+    const { electors, idsByAddress, nodes } = this.#currentIndex();
+    const ids = new Set([
+      this.#source.self.nodeId,
+      ...addresses.flatMap((address) => idsByAddress.get(address) ?? []),
+      ...draw(nodes, size, this.#random),
+      ...draw(electors, sampleBounds.electorsMax, this.#random),
+    ]);
+    return this.#listOf(this.#listed(ids, membersPerPageMax, nowMs), nowMs);
+  }
+
+  /**
+   * Pages are ordered by node id. The token is the last id of the previous page, so no member is listed twice if others
+   * join or leave between two pages.
+   */
+  #page(size: number, token: string, nowMs: number): MemberList {
+    const index = this.#currentIndex();
+    if (!index.isSorted) index.ids.sort();
+    index.isSorted = true;
+    const rest = index.ids.filter((id) => id > token);
+    const views = this.#listed(rest, size + 1, nowMs);
+    const page = this.#listOf(views.slice(0, size), nowMs);
+    const last = page.members.at(-1);
+    if (last === undefined || views.length <= size) return page;
+    return { ...page, nextPageToken: last.contact.nodeId };
+  }
+
+  #listed(ids: Iterable<NodeId>, countMax: number, nowMs: number): MemberView[] {
+    const views: MemberView[] = [];
+    for (const id of ids) {
+      if (views.length === countMax) break;
+      const view = this.#source.member(id);
+      if (view !== undefined && isListed(view, nowMs)) views.push(view);
+    }
+    return views;
+  }
+
+  #listOf(views: readonly MemberView[], nowMs: number): MemberList {
+    const links = new Map(this.#source.links().map((link) => [link.peer.nodeId, link]));
+    const members = views.map((view): MemberInfo => {
+      const { linked, self, state } = view;
+      const { contact } = state;
+      const { eager: inTree = false, roundTripMs = 0 } = links.get(contact.nodeId) ?? {};
+      return { contact, linked, self, roundTripMs, inTree, facts: standingOf(view, nowMs) };
+    });
+    return { cluster: this.#cluster, members };
+  }
+
+  #currentIndex(): Index {
+    const revision = this.#source.membersRevision;
+    if (this.#index?.revision !== revision) this.#index = indexOf(this.#source.members(), revision);
+    return this.#index;
+  }
+}
+
+function indexOf(views: readonly MemberView[], revision: number): Index {
+  const idsByAddress = new Map<Address, NodeId[]>();
+  const index: Index = {
+    revision,
+    idsByAddress,
+    nodes: [],
+    electors: [],
+    ids: [],
+    isSorted: false,
+  };
+  for (const { reachability, state } of views) {
+    const { address, nodeId, role } = state.contact;
+    index.ids.push(nodeId);
+    const others = idsByAddress.get(address);
+    if (others === undefined) idsByAddress.set(address, [nodeId]);
+    else others.push(nodeId);
+    if (reachability === 'reachable') index[role === 'node' ? 'nodes' : 'electors'].push(nodeId);
+  }
+  return index;
+}
+
+/** Up to `count` different ids at random. Unlike `pickSome` it shuffles `ids` in place, so it costs only `count` steps. */
+function draw(ids: NodeId[], count: number, random: Random): NodeId[] {
+  for (let place = 0; place < Math.min(count, ids.length); place++) {
+    const other = place + Math.floor(random() * (ids.length - place));
+    [ids[place], ids[other]] = [ids[other], ids[place]] as [NodeId, NodeId];
+  }
+  return ids.slice(0, count);
+}
+
+function isListed({ state, unreachableSinceMs }: MemberView, nowMs: number): boolean {
+  return state.status !== 'left' || nowMs - (unreachableSinceMs ?? nowMs) <= leftShownMs;
 }
 
 function standingOf(view: MemberView, nowMs: number): MemberStanding {

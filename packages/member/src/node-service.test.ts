@@ -6,17 +6,11 @@ import type { AddressInfo, Socket } from 'node:net';
 import { test } from 'node:test';
 import { credentials, status } from '@grpc/grpc-js';
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
-import { parseAddress, parseNodeId } from '@herald/core';
+import { parseAddress } from '@herald/core';
 import type { parseElectionName } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { addNodeService, channelOptions, NodeClient } from '@herald/wire';
-import type {
-  GetLeaderRequest,
-  LeaderAnswer,
-  ListMembersRequest,
-  MemberInfo,
-  MemberList,
-} from '@herald/wire';
+import type { GetLeaderRequest, LeaderAnswer, ListMembersRequest, MemberList } from '@herald/wire';
 import type { Member } from './member.ts';
 import { nodeServiceHandlers, watchSilenceMs } from './node-service.ts';
 import type { NodeServiceOptions } from './node-service.ts';
@@ -134,40 +128,20 @@ test('ListMembers lists the member itself and those it knows', async () => {
   );
 });
 
-test('ListMembers returns pages, and lists nobody twice while members come and go', async () => {
-  const info = (id: string): MemberInfo => ({
-    contact: { nodeId: parseNodeId(id), generation: 1, address: anyAddress, role: 'node' },
-    linked: false,
-    self: false,
-    roundTripMs: 0,
-    inTree: false,
-  });
-  const ids = Array.from({ length: 1_200 }, (_, index) => `m-${String(index).padStart(4, '0')}`);
-  let known = ids.toReversed();
-  const handlers = nodeServiceHandlers({
-    members: () => ({ cluster: testCluster, members: known.map(info) }),
-  } as unknown as Member);
-  const ask = (request: ListMembersRequest): Promise<MemberList> =>
-    new Promise((resolve) => {
-      const call = { request } as unknown as Parameters<typeof handlers.listMembers>[0];
-      handlers.listMembers(call, (_error, page) => {
-        if (page) resolve(page);
-      });
-    });
-  const listed: string[] = [];
-  const sizes: number[] = [];
-  let page = await ask({ pageSize: 10_000 });
-  for (;;) {
-    listed.push(...page.members.map(({ contact }) => contact.nodeId));
-    sizes.push(page.members.length);
-    if (page.nextPageToken === undefined) break;
-    // The last one of the page leaves, and somebody comes whose place would have been on it.
-    known = ['m-0000-new', ...known.filter((id) => id !== page.nextPageToken)];
-    page = await ask({ pageToken: page.nextPageToken });
-  }
-  assert.deepEqual(sizes, [500, 500, 200]);
-  assert.deepEqual(listed, ids);
-  assert.equal((await ask({ pageSize: 7 })).members.length, 7);
+test('ListMembers answers a request for a sample that names 64 long addresses', async () => {
+  await using first = await startAsked('node-a');
+  await using second = await startAsked('node-b', { seeds: [first.member] });
+  await eventually('both are known', () => second.member.members().members.length === 2);
+  const addresses = Array.from({ length: 64 }, (_, index) =>
+    parseAddress(`${`${'a'.repeat(60)}.`.repeat(4)}example:${index + 1}`),
+  );
+  const sample = await listMembers(second.client, { pageSize: 1, sampleSize: 32, addresses });
+  assert.equal(sample.members.length, 2);
+  assert.equal(sample.nextPageToken, undefined);
+  await assert.rejects(
+    listMembers(second.client, { sampleSize: 1, addresses: [...addresses, anyAddress] }),
+    /addresses.*at most 64/,
+  );
 });
 
 test('WatchLeader sends the present answer and each change, and renewals on request', async () => {

@@ -8,9 +8,15 @@ import { limits } from '@herald/core';
 const leaderAnswerBytesMax =
   limits.recordBytesMax + limits.contactsPerFrameMax * (limits.addressBytesMax + 3) + 1024;
 
+const addressesToCheckMax = 64;
+
 export const wireBounds = {
   /** A request is two names, a version and flags, at most 128 + 128 + 40 bytes, or a name and a reason. */
   requestBytesMax: 1024,
+  /** Addresses that one request for a sample of members may name. */
+  addressesToCheckMax,
+  /** A request for members, with those addresses. Older members accept only `requestBytesMax`. */
+  listRequestBytesMax: addressesToCheckMax * (limits.addressBytesMax + 3) + 1024,
   leaderAnswerBytesMax,
   /** What is found of a history: two texts for people, a name, an id and numbers. */
   raiseAnswerBytesMax: 2 * limits.detailBytesMax + 1024,

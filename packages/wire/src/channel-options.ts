@@ -33,7 +33,7 @@ export const channelOptions = {
   query: {
     ...common,
     'grpc.max_receive_message_length': wireBounds.answerBytesMax,
-    'grpc.max_send_message_length': wireBounds.requestBytesMax,
+    'grpc.max_send_message_length': wireBounds.listRequestBytesMax,
     // A balancer that forgot a connection tells nobody, and TCP goes on trying for a quarter of an hour. So a connection
     // in use is pinged, and replaced after 20 s. Members answer pings however often they come, as all servers of grpc-js.
     'grpc.keepalive_time_ms': 10_000,

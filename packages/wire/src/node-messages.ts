@@ -1,5 +1,7 @@
 /** What clients ask a gossip member, and its answers (`node.proto`). */
 import { limits } from '@herald/core';
+import type { Address } from '@herald/core';
+import { wireBounds } from './bounds.ts';
 import {
   address,
   asIs,
@@ -14,7 +16,7 @@ import {
 } from './fields.ts';
 import { censusEntry, contact, memberFacts, memberStatus } from './gossip-messages.ts';
 import { carriedRecord, version } from './record-messages.ts';
-import { listOf, message, named, optional, sparse } from './schema.ts';
+import { converted, listOf, message, named, optional, sparse } from './schema.ts';
 import type { Field, ValueOf } from './schema.ts';
 
 export const getLeaderRequest = message({
@@ -77,13 +79,24 @@ export type LeaderAnswer = ValueOf<typeof leaderAnswer>;
 /** The id of the last member on a page. */
 const pageToken: Field<string> = { ...nodeId, write: (token) => token };
 
-/** Asks for one page of the members, in the order of their ids. */
+/** Protobuf does not tell an empty list from none. */
+const addressesToCheck = converted<readonly Address[] | undefined, readonly Address[]>(
+  listOf(address, wireBounds.addressesToCheckMax),
+  (addresses = []) => addresses,
+  (addresses) => (addresses.length > 0 ? addresses : undefined),
+);
+
+/** Asks for one page of the members, in the order of their ids, or for a sample of them. */
 export const listMembersRequest = sparse(
   message({
     /** Members in the answer at the most; the member that answers decides when absent, and may send fewer. */
     pageSize: optional(uint32, 0),
     /** `nextPageToken` of the page before; absent for the first. */
     pageToken: optional(pageToken, ''),
+    /** Asks for a sample with up to this many reachable nodes instead of a page. Older members send a page. */
+    sampleSize: optional(uint32, 0),
+    /** The members at these addresses are in the sample too, reachable or not. At most 64. */
+    addresses: addressesToCheck,
   }),
 );
 export type ListMembersRequest = ValueOf<typeof listMembersRequest>;

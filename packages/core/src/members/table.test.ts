@@ -48,6 +48,25 @@ const arbitrarySteps = fc.array(
 );
 
 describe('member table', () => {
+  it('has a new revision whenever a member, its state or its presence has changed', () => {
+    const contents = (table: MemberTable): unknown[] =>
+      [...table.records()].map((record) => [record.state.hash, table.presenceOf(record)]).sort();
+    fc.assert(
+      fc.property(arbitrarySteps, (steps) => {
+        const table = new MemberTable();
+        for (const step of steps) {
+          const [revision, before] = [table.revision, contents(table)];
+          const record = table.get(contact(step.name).nodeId);
+          if (step.kind === 'set') table.set(member(contact(step.name), step));
+          else if (record === undefined) continue;
+          else if (step.kind === 'remove') table.remove(record);
+          else table.setAbsent(record, step.absence);
+          if (table.revision === revision) assert.deepEqual(contents(table), before);
+        }
+      }),
+    );
+  });
+
   it('P3: has the hashes and counts of one made anew, whatever was changed, collisions included', () => {
     assert.equal(hashOf(twin), hashOf(otherTwin));
     fc.assert(

@@ -26,10 +26,16 @@ export class MemberTable {
   #size = 0;
   #unreachable = 0;
   #hash = 0;
+  #revision = 0;
 
   /** Of all members but those that left and the long dead. */
   get hash(): number {
     return this.#hash;
+  }
+
+  /** Grows when a member is added or removed, has a new state, or becomes absent or live. Suspicions do not count. */
+  get revision(): number {
+    return this.#revision;
   }
 
   get size(): number {
@@ -100,6 +106,7 @@ export class MemberTable {
     const { idHash, contact } = record.state;
     const before = this.get(contact.nodeId, idHash);
     const isCompared = this.#absent.get(contact.nodeId)?.isCompared ?? true;
+    if (before?.state !== record.state) this.#revision++;
     if (before === undefined) this.#size++;
     else if (isCompared) this.#toggle(before);
     const isAlone = this.#records.get(idHash) === before; // as a rule, and then it costs little
@@ -111,6 +118,7 @@ export class MemberTable {
   setAbsent(record: MemberRecord, absence: Absence | undefined): void {
     const { nodeId } = record.state.contact;
     const before = this.#absent.get(nodeId);
+    if (before?.reason !== absence?.reason) this.#revision++;
     if (before?.reason === 'unreachable') this.#unreachable--;
     if (absence?.reason === 'unreachable') this.#unreachable++;
     if ((before?.isCompared ?? true) !== (absence?.isCompared ?? true)) this.#toggle(record);
@@ -123,6 +131,7 @@ export class MemberTable {
     this.setAbsent(record, undefined);
     this.#toggle(record);
     this.#size--;
+    this.#revision++;
     const [first, ...others] = this.#others(record);
     if (first === undefined) this.#records.delete(idHash);
     else this.#records.set(idHash, withOthers(first, others));

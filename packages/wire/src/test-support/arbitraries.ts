@@ -321,6 +321,8 @@ export const leaderAnswer: fc.Arbitrary<LeaderAnswer> = fc.oneof(
 export const listMembersRequest: fc.Arbitrary<ListMembersRequest> = plain({
   pageSize: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   pageToken: optional(nodeId),
+  sampleSize: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
+  addresses: optional(fc.array(address, { minLength: 1, maxLength: 64 })),
 });
 
 const facts = plain({
