@@ -7,14 +7,14 @@ import { ask } from './question.ts';
 import type { TransportCall } from './transport.ts';
 
 /**
- * @param attemptTimeoutMs For each node but the last one, which may take as long as the call has.
+ * @param attemptTimeoutMs For each node but the last one, which may take as long as the call has. Default: by the pace.
  * @returns `undefined` when nobody answered.
  */
 export async function askInTurn<Answer extends object>(
-  { clock, endpoints }: ClientParts,
+  { clock, endpoints, pace }: ClientParts,
   call: PendingCall,
   what: Attempt['what'],
-  attemptTimeoutMs: number,
+  attemptTimeoutMs: number | undefined,
   send: (endpoint: Address, sent: TransportCall) => Promise<Answer>,
 ): Promise<Answer | undefined> {
   const asked = new Set<Address>();
@@ -30,7 +30,7 @@ export async function askInTurn<Answer extends object>(
       what,
       signal: call.signal,
       log: call.log,
-      timeoutMs: isLast ? call.timeoutMs : attemptTimeoutMs,
+      timeoutMs: isLast ? call.timeoutMs : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
       ask: (sent) => send(endpoint, sent),
     });
     if (end.kind === 'answered') return end.answer;

@@ -55,7 +55,7 @@ export async function atLeader<Result>(
       continue;
     }
     // The node that named this leader may be behind, or may not speak the truth.
-    monitor.avoidNext(tried.source.endpoint);
+    monitor.leaderFailed();
     await untilDue(followed, call, next.delayMs, () => next.endsWithNews && isOvertaken());
     known = await monitor.wait(call);
     if (known !== undefined) call.log.retries++;

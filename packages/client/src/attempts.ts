@@ -71,7 +71,7 @@ export class AttemptLog {
   }
 
   add(attempt: Attempt): void {
-    this.#keep(attempt);
+    this.note(attempt);
     this.#onAttempt?.(attempt);
   }
 
@@ -81,11 +81,12 @@ export class AttemptLog {
     if (this.attempts.length > 0) this.retries++;
     this.redirects += shared.redirects;
     this.retries += shared.retries;
-    for (const attempt of shared.attempts) this.#keep(attempt);
-    for (const pending of shared.open) this.#keep(pending());
+    for (const attempt of shared.attempts) this.note(attempt);
+    for (const pending of shared.open) this.note(pending());
   }
 
-  #keep(attempt: Attempt): void {
+  /** Takes over an attempt that was made for others. */
+  note(attempt: Attempt): void {
     this.isAnswered ||= !(withoutAnswer as readonly string[]).includes(attempt.outcome);
     this.attempts.push(attempt);
     if (this.attempts.length > clientLimits.attemptsKeptMax) this.attempts.shift();

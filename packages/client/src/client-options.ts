@@ -37,9 +37,15 @@ export interface ClientOptions extends SecurityOptions {
    * each time. While calls are made, a watched node confirms it every second. Default: 1500.
    */
   readonly cacheMs?: number;
-  /** How long one node may take to answer, in milliseconds. Default: 1000. */
+  /**
+   * How long one node may take to answer, in milliseconds. Default: 1000, and up to 8000 while no other node answers
+   * sooner.
+   */
   readonly attemptTimeoutMs?: number;
-  /** After how long a second node is asked because the first is slow, in milliseconds. Default: 50. */
+  /**
+   * After how long a second node is asked because the first is slow, in milliseconds. Default: 50, 500 for a new
+   * connection, and more while nodes are far away or slow.
+   */
   readonly hedgeDelayMs?: number;
   /** First back-off between questions, in milliseconds. Default: 20. */
   readonly backoffBaseMs?: number;

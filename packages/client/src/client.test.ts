@@ -89,8 +89,8 @@ test('P6: during a failover 1000 waiting calls cause one lookup per back-off ste
   const calls = Array.from({ length: 1_000 }, () => f.client.getLeader());
   await f.clock.advance(3_000);
   const asked = lookups(f.network.questions);
-  // The node that is watched tells of the successor; others are asked about once a second, in case it is cut off.
-  assert.ok(asked >= 3 && asked <= 8, `${String(asked)} lookups`);
+  // The node that is watched tells of the successor; others are asked now and then, in case it is cut off.
+  assert.ok(asked >= 2 && asked <= 3, `${String(asked)} lookups`);
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(9));
   await f.clock.advance(501);
   const leaders = await Promise.all(calls);
@@ -267,6 +267,7 @@ test('P4: a valid record is served while no node answers', async () => {
   const asked = lookups(f.network.questions);
   assert.equal((await f.client.getLeader()).epoch, 7n);
   assert.equal(lookups(f.network.questions), asked);
+  for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).dropWatches();
   await f.clock.advance(3_000);
   const error = failureOf(f.client.getLeader({ timeoutMs: 100 }));
   await f.clock.advance(100);

@@ -16,9 +16,10 @@ import { readRequestFailure } from './http/fetch.ts';
 import { parseHttpOptions } from './http/http-options.ts';
 import { MemberLists } from './member-lists.ts';
 import { abort } from './on-abort.ts';
+import { Pace } from './pace.ts';
 import { ClientCounters } from './parts.ts';
 import type { ClientParts } from './parts.ts';
-import { RetryBudget } from './retry-budget.ts';
+import { SecondOpinions } from './second-opinions.ts';
 import { parseAllowTargets, Targets } from './targets.ts';
 import type { Transport } from './transport.ts';
 import { clientLimits } from './tuning.ts';
@@ -153,15 +154,16 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     readFailure: ifAny(options.readFailure, 'readFailure', takeFunction),
     trust: ifGiven(options.trustedKeys, 'trustedKeys', takeRecordCheck),
   }));
-  const { clock, random, readFailure } = given;
+  const { random, readFailure } = given;
   const seeds = parseSeeds(options.seeds);
+  const delays = parseDelays(options);
   const parts = {
     ...given,
     closing,
-    delays: parseDelays(options),
+    delays,
+    pace: new Pace(delays, options, random),
     endpoints: new EndpointPool(seeds, random),
     targets: new Targets(seeds, parseAllowTargets(options.allowTargets)),
-    budget: new RetryBudget(clock.nowMs()),
     counters: new ClientCounters(),
     hooks: harmlessHooks(options.hooks),
     http: parseHttpOptions(options.http),
@@ -171,5 +173,6 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
       readSocketFailure,
     ),
   };
-  return { ...parts, lists: new MemberLists(parts) };
+  const lists = new MemberLists(parts);
+  return { ...parts, lists, opinions: new SecondOpinions({ ...parts, lists }) };
 }

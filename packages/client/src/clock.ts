@@ -25,6 +25,35 @@ export const systemClock: Clock = {
   },
 };
 
+/** A timer that is later than this was held up by this process, and not by the platform's rounding. */
+const lateAfterMs = 20;
+const excusesMax = 3;
+const excuseMaxMs = 1_000;
+
+/**
+ * P13.3: a timer that judges others. If it fires late, this process was paused or busy, and answers may wait in its
+ * sockets. It then waits again for as long, a few times at most.
+ */
+export function startPatientTimer(
+  clock: Clock,
+  delayMs: number,
+  callback: () => void,
+): CancelTimer {
+  let cancel: CancelTimer;
+  const wait = (forMs: number, excusesLeft: number): void => {
+    const dueMs = clock.nowMs() + forMs;
+    cancel = clock.startTimer(forMs, () => {
+      const lateMs = clock.nowMs() - dueMs;
+      if (lateMs < lateAfterMs || excusesLeft === 0) callback();
+      else wait(Math.min(lateMs, excuseMaxMs), excusesLeft - 1);
+    });
+  };
+  wait(Math.max(0, delayMs), excusesMax);
+  return () => {
+    cancel();
+  };
+}
+
 /** Resolves when `delayMs` have passed or `signal` aborts, whichever comes first. */
 export function sleep(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {

@@ -27,7 +27,7 @@ export async function confirm(
   known: KnownRecord,
 ): Promise<Confirmed | Retry> {
   const { belief, name: election, parts } = followed;
-  const { clock, counters, delays, lists, transport, trust } = parts;
+  const { clock, counters, lists, pace, transport, trust } = parts;
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeader(known, call);
@@ -41,7 +41,7 @@ export async function confirm(
   const end = await ask({
     ...facts,
     clock,
-    timeoutMs: delays.attemptTimeoutMs,
+    timeoutMs: pace.attemptTimeoutMs(call.log),
     signal: call.signal,
     log: call.log,
     ask: async (sent) => {

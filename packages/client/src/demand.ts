@@ -36,12 +36,10 @@ export class Demand {
     this.#askedAtMs = nowMs;
   }
 
-  /** @returns Removes the follower; to be called once. */
-  addFollower(): () => void {
+  /** @returns Removes the follower, and tells whether it was the last one; to be called once. */
+  addFollower(): () => boolean {
     this.#followers++;
-    return () => {
-      this.#followers--;
-    };
+    return () => --this.#followers === 0;
   }
 
   /**
@@ -81,15 +79,18 @@ export class Demand {
   minVersion(belief: Belief): Version | undefined {
     const known = belief.known?.sealed.record.version;
     let version = known && { ...known, renewal: 0 };
-    const raiseTo = (epoch: bigint, lineage = belief.lineageOf(epoch) ?? 0): void => {
-      const wanted = { lineage, epoch, sequence: 0n, renewal: 0 };
-      if (epoch > 0n && isNewer(wanted, version)) version = wanted;
-    };
-    for (const { requirement, work } of this.#waiting.keys()) {
-      raiseTo(requirement.minEpoch, requirement.lineage);
-      raiseTo(work.hintedEpoch);
+    for (const call of this.#waiting.keys()) {
+      const wanted = wantedBy(call, belief);
+      if (wanted !== undefined && isNewer(wanted, version)) version = wanted;
     }
     return version;
+  }
+
+  /** The time limit of the most hurried call; infinite if none waits. */
+  get shortestTimeoutMs(): number {
+    let shortestMs = Infinity;
+    for (const { timeoutMs } of this.#waiting.keys()) shortestMs = Math.min(shortestMs, timeoutMs);
+    return shortestMs;
   }
 
   /** No call may be led through more hints than it is allowed, so the most led one decides. */
@@ -98,4 +99,15 @@ export class Demand {
     for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);
     return Math.max(0, clientLimits.redirectsMax - most);
   }
+}
+
+/** The first version of the epoch that `call` requires or got a hint of, whichever is newer. */
+export function wantedBy({ requirement, work }: PendingCall, belief: Belief): Version | undefined {
+  const firstOf = (epoch: bigint, lineage?: number): Version | undefined =>
+    epoch > 0n
+      ? { lineage: lineage ?? belief.lineageOf(epoch) ?? 0, epoch, sequence: 0n, renewal: 0 }
+      : undefined;
+  const required = firstOf(requirement.minEpoch, requirement.lineage);
+  const hinted = firstOf(work.hintedEpoch);
+  return hinted !== undefined && isNewer(hinted, required) ? hinted : required;
 }

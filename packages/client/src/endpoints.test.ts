@@ -12,11 +12,13 @@ function addresses(count: number, host = 'n'): Address[] {
   return Array.from({ length: count }, (_, index) => parseAddress(`${host}${String(index)}:1`));
 }
 
+const nodes = (all: Address[]) => all.map((each) => ({ address: each, role: 'node' as const }));
+
 test('an endpoint is picked even if all have failed, unless all were asked already', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),
-      fc.array(fc.tuple(fc.nat(9), fc.constantFrom('failed', 'answered', 'prefer'), fc.nat(5_000))),
+      fc.array(fc.tuple(fc.nat(9), fc.constantFrom('failed', 'answered', 'moveTo'), fc.nat(5_000))),
       (count, events) => {
         const seeds = addresses(count);
         const pool = new EndpointPool(seeds, seededRandom(count));
@@ -25,7 +27,7 @@ test('an endpoint is picked even if all have failed, unless all were asked alrea
           const address = seeds[index % count]!;
           if (event === 'failed') pool.failed(address, nowMs);
           else if (event === 'answered') pool.answered(address, 1);
-          else pool.prefer(address);
+          else pool.moveTo(address);
           nowMs += passedMs;
           assert.ok(pool.pick(nowMs) !== undefined);
           assert.equal(pool.pick(nowMs, new Set(seeds)), undefined);
@@ -49,26 +51,30 @@ test('a failed endpoint is avoided, for longer each time, until it answers', () 
   assert.equal(pool.pick(0), second);
   const once = ejectedForMs(0);
   pool.failed(first, 0);
-  const twice = ejectedForMs(0);
+  assert.ok(ejectedForMs(0) <= 650, 'the same failure in another election does not count');
+  pool.failed(first, 1_000);
+  const twice = ejectedForMs(1_000);
   assert.ok(once >= 400 && once <= 650, String(once));
   assert.ok(twice >= 800 && twice <= 1_250, String(twice));
-  for (let failure = 0; failure < 30; failure++) pool.failed(first, 0);
-  assert.ok(ejectedForMs(0) <= endpointTuning.ejectCapMs * (1 + endpointTuning.ejectJitter) + 50);
+  for (let minute = 1; minute <= 30; minute++) pool.failed(first, minute * 60_000);
+  const longestMs = ejectedForMs(30 * 60_000);
+  assert.ok(longestMs > 20_000);
+  assert.ok(longestMs <= endpointTuning.ejectCapMs * (1 + endpointTuning.ejectJitter) + 50);
   pool.answered(first, 1);
   assert.equal(ejectedForMs(0), 0);
 });
 
-test('the endpoint that named a leader is asked first, unless it shall be avoided', () => {
+test('the home is asked first, unless it shall be avoided', () => {
   const seeds = addresses(8);
   const pool = new EndpointPool(seeds, seededRandom(1));
   const preferred = seeds[5]!;
-  pool.prefer(preferred);
+  pool.moveTo(preferred);
   for (let index = 0; index < 20; index++) assert.equal(pool.pick(0), preferred);
   for (let index = 0; index < 20; index++) {
-    assert.notEqual(pool.pick(0, new Set(), new Set([preferred])), preferred);
+    assert.notEqual(pool.pick(0, new Set(), preferred), preferred);
   }
   assert.equal(
-    pool.pick(0, new Set(seeds.slice(0, 5).concat(seeds.slice(6))), new Set([preferred])),
+    pool.pick(0, new Set(seeds.slice(0, 5).concat(seeds.slice(6))), preferred),
     preferred,
   );
 });
@@ -92,19 +98,18 @@ test('P6: learnt endpoints are bounded, seeds stay, and former members are forgo
       .list(0)
       .filter(({ isSeed }) => !isSeed)
       .map(({ address }) => address);
-  pool.replaceLearnt(addresses(100, 'x'));
+  pool.learn(nodes(addresses(100, 'x')));
   assert.equal(learnt().length, clientLimits.learntEndpointsMax);
   const kept = learnt()[0]!;
-  pool.prefer(kept);
-  pool.replaceLearnt([...addresses(100, 'y'), kept, ...seeds]);
-  assert.equal(learnt().length, clientLimits.learntEndpointsMax);
+  pool.moveTo(kept);
+  pool.learn(nodes([...addresses(100, 'y'), kept, ...seeds]));
+  assert.ok(learnt().length <= clientLimits.learntEndpointsMax + 1);
   assert.ok(learnt().includes(kept));
   assert.ok(learnt().every((address) => address === kept || address.startsWith('y')));
-  pool.replaceLearnt([]);
-  assert.deepEqual(learnt(), []);
+  pool.learn(nodes([]));
   assert.deepEqual(
     pool.list(0).map(({ address }) => address),
-    seeds,
+    [...seeds, kept],
   );
 });
 
@@ -116,6 +121,8 @@ test('round trips are smoothed', () => {
   assert.equal(pool.roundTripMs(first), 10);
   pool.answered(first, 20);
   assert.equal(pool.roundTripMs(first), 12);
+  pool.answered(first, 2);
+  assert.equal(pool.roundTripMs(first), 2, 'a quicker one counts at once');
 });
 
 test('a busy node is not asked before the time that it asked for', () => {
@@ -143,7 +150,7 @@ test('no node is avoided for longer than the longest ejection', () => {
 
 test('if learnt endpoints have failed, a seed is asked', () => {
   const pool = new EndpointPool([address('a:1')], seededRandom(1));
-  pool.replaceLearnt(addresses(30));
-  assert.equal(pool.pick(0, undefined, undefined, true), 'a:1');
-  assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, true), undefined);
+  pool.learn(nodes(addresses(30)));
+  assert.equal(pool.pick(0, undefined, undefined, 1), 'a:1');
+  assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, 1), undefined);
 });

@@ -1,16 +1,20 @@
 /**
- * Decides whom to ask: seeds, which are never forgotten, and endpoints learnt from members. One that
- * answered with a leader is asked again, so that few connections are open; one that failed is left
- * alone for a while, longer each time, and for as long as it asked for. Somebody can always be asked:
- * when all have failed, the one whose time is up first; only those who asked to be left alone are.
+ * What a client knows of the members that it may ask, for all of its elections: seeds, which are never forgotten, and
+ * members of a sample. Two connections stand: to the home, which is watched, and to the spare. The others are asked in
+ * a random order that stays the same, so that many elections in the same trouble share one new connection.
  */
-import { jittered, pickOne, pickSome } from '@herald/core';
-import type { Address, Random } from '@herald/core';
+import { jittered, pickSome } from '@herald/core';
+import type { Address, Random, Role } from '@herald/core';
 import { clientLimits, endpointTuning as tuning } from './tuning.ts';
 
-interface EndpointState {
+interface Endpoint {
   readonly address: Address;
   readonly isSeed: boolean;
+  /** Its place in the order, lowest first. */
+  turn: number;
+  /** False until a sample says otherwise. */
+  isElector: boolean;
+  /** Ejections since its last answer. */
   failures: number;
   /** Not asked before this, unless nobody else is left; 0 when it is in good standing. */
   ejectedUntilMs: number;
@@ -19,8 +23,6 @@ interface EndpointState {
   /** Smoothed; `undefined` until it answered. */
   roundTripMs: number | undefined;
 }
-
-const nobody: ReadonlySet<Address> = new Set();
 
 export interface EndpointInfo {
   /** `host:port` of the node. */
@@ -32,73 +34,119 @@ export interface EndpointInfo {
   readonly roundTripMs: number | undefined;
 }
 
+const nobody: ReadonlySet<string> = new Set();
+
 export class EndpointPool {
-  readonly #endpoints = new Map<Address, EndpointState>();
+  readonly #endpoints = new Map<Address, Endpoint>();
   readonly #random: Random;
-  #preferred: Address | undefined;
+  #home: Endpoint | undefined;
+  #spare: Endpoint | undefined;
+  /** Above every turn so far. New endpoints get a turn below 1. */
+  #lastTurn = 1;
   /** Times an endpoint was ejected. */
   ejections = 0;
 
   constructor(seeds: readonly Address[], random: Random) {
     this.#random = random;
-    for (const address of seeds) this.#endpoints.set(address, newEndpoint(address, true));
+    for (const address of seeds) this.#add(address, true);
+  }
+
+  get size(): number {
+    return this.#endpoints.size;
+  }
+
+  get home(): Address | undefined {
+    return this.#home?.address;
+  }
+
+  /** Home and spare, as far as there are any. */
+  get standing(): readonly Address[] {
+    return [this.#home, this.#spare].flatMap((endpoint) => endpoint?.address ?? []);
   }
 
   /**
-   * Whom to ask next.
+   * Whom to ask next: home, spare, other nodes, electors, `avoid`, and last the ejected ones.
    *
-   * @param exclude Never these: they were asked already.
-   * @param avoid Rather not these: their last answer did not help.
-   * @param preferSeeds Those that were learnt have failed: rather a seed, which a user chose.
+   * @param exclude Never these.
+   * @param unanswered Questions that brought no answer so far. After one, seeds come before other nodes, because
+   *   their user can reach them. After a few, so do electors.
    * @returns `undefined` when all are excluded, or have asked to be left alone.
    */
-  pick(
-    nowMs: number,
-    exclude: ReadonlySet<Address> = nobody,
-    avoid: ReadonlySet<string> = nobody,
-    preferSeeds = false,
-  ): Address | undefined {
-    const preferred = this.#preferred && this.#endpoints.get(this.#preferred);
-    if (preferred !== undefined && preferred.ejectedUntilMs <= nowMs) {
-      const { address } = preferred;
-      // As nearly always: there is no need to look at the others.
-      if (!exclude.has(address) && !avoid.has(address)) return address;
-    }
-    const candidates = [...this.#endpoints.values()].filter(
-      ({ address, pushedBackUntilMs }) => pushedBackUntilMs <= nowMs && !exclude.has(address),
-    );
-    const standing = candidates.filter(({ ejectedUntilMs }) => ejectedUntilMs <= nowMs);
-    const fresh = preferably(standing, ({ address }) => !avoid.has(address));
-    const best = preferSeeds ? preferably(fresh, ({ isSeed }) => isSeed) : fresh;
-    if (best.length === 0) {
-      return candidates.reduce<EndpointState | undefined>(
-        (first, each) =>
-          first === undefined || each.ejectedUntilMs < first.ejectedUntilMs ? each : first,
-        undefined,
-      )?.address;
-    }
-    const isBest = preferred !== undefined && best.includes(preferred);
-    return (isBest ? preferred : pickOne(best, this.#random))?.address;
+  pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
+    return this.#best(nowMs, (endpoint) => {
+      const { address, ejectedUntilMs, isElector, isSeed } = endpoint;
+      if (exclude.has(address)) return undefined;
+      if (ejectedUntilMs > nowMs) return 8;
+      if (address === avoid) return 7;
+      if (endpoint === this.#home) return 0;
+      if (endpoint === this.#spare) return 1;
+      if (isElector) return unanswered >= tuning.electorsAfter ? 3 : 5;
+      return isSeed && unanswered > 0 ? 2 : 4;
+    });
   }
 
-  /** It answered, whatever the answer was. */
+  /** The next member of that role to which no connection stands. */
+  pickNew(nowMs: number, role: Role): Address | undefined {
+    return this.#best(nowMs, (endpoint) => {
+      const isNew = endpoint !== this.#home && endpoint !== this.#spare;
+      const hasRole = endpoint.isElector === (role === 'elector');
+      return isNew && hasRole && endpoint.ejectedUntilMs <= nowMs ? 0 : undefined;
+    });
+  }
+
+  isElector(address: Address): boolean {
+    return this.#endpoints.get(address)?.isElector === true;
+  }
+
+  isEjected(address: Address, nowMs: number): boolean {
+    return (this.#endpoints.get(address)?.ejectedUntilMs ?? 0) > nowMs;
+  }
+
+  /** Whether a question to it needs no handshake, as far as the client can know. */
+  isConnected(address: Address): boolean {
+    const endpoint = this.#endpoints.get(address);
+    return endpoint?.failures === 0 && (endpoint === this.#home || endpoint === this.#spare);
+  }
+
+  /** Smoothed round trip to an endpoint; 0 while it is not known. */
+  roundTripMs(address: Address): number {
+    return this.#endpoints.get(address)?.roundTripMs ?? 0;
+  }
+
+  /** It answered, whatever the answer was. Its connection is the newest, so it becomes the spare. */
   answered(address: Address, roundTripMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint === undefined) return;
     endpoint.failures = 0;
     endpoint.ejectedUntilMs = 0;
     endpoint.pushedBackUntilMs = 0;
-    const before = endpoint.roundTripMs ?? roundTripMs;
+    // A quicker one counts at once, because the first one includes a handshake.
+    const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
     endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
+    endpoint.turn = ++this.#lastTurn;
+    this.#home ??= endpoint;
+    const hasSpareNode = this.#spare?.failures === 0 && !this.#spare.isElector;
+    if (endpoint !== this.#home && !(endpoint.isElector && hasSpareNode)) this.#spare = endpoint;
   }
 
-  /** It answered with a leader: asked first from now on. */
-  prefer(address: Address): void {
-    if (this.#endpoints.has(address)) this.#preferred = address;
+  /** Its watch has brought an answer, so its connection stands. */
+  heardFrom(address: Address, nowMs: number): void {
+    const endpoint = this.#endpoints.get(address);
+    if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
+  }
+
+  /** Makes it the home. The former home becomes the spare. */
+  moveTo(address: Address): void {
+    // A hint can lead to a member that the sample does not have.
+    const endpoint = this.#endpoints.get(address) ?? this.#add(address, false);
+    if (endpoint === this.#home) return;
+    this.#spare = this.#home;
+    this.#home = endpoint;
   }
 
   /**
-   * It did not answer, or what it answered was of no use.
+   * It did not answer, or what it answered was of no use. Failures during an ejection do not prolong it, because they
+   * are the same failure in other elections.
    *
    * @param retryAfterMs For how long it asked to be left alone; 0 when it did not.
    */
@@ -109,10 +157,12 @@ export class EndpointPool {
     const pushbackMs = Math.min(tuning.ejectCapMs, retryAfterMs);
     const spread = 1 + tuning.ejectJitter * this.#random();
     endpoint.pushedBackUntilMs = pushbackMs > 0 ? nowMs + pushbackMs * spread : 0;
-    const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** endpoint.failures);
-    if (ejectMs < tuning.ejectCapMs) endpoint.failures++;
+    if (endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
+    const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
     endpoint.ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
-    if (this.#preferred === address) this.#preferred = undefined;
+    endpoint.turn = ++this.#lastTurn;
+    // The first failure may be a pause, after which its connection still stands.
+    if (endpoint === this.#spare && endpoint.failures > 1) this.#spare = undefined;
     this.ejections++;
   }
 
@@ -128,23 +178,24 @@ export class EndpointPool {
     return Math.max(0, firstMs - nowMs);
   }
 
-  /** Smoothed round trip to an endpoint; 0 while it is not known. */
-  roundTripMs(address: Address): number {
-    return this.#endpoints.get(address)?.roundTripMs ?? 0;
-  }
-
-  /** Replaces what was learnt by a random choice of `addresses`; keeps what it knew of each. */
-  replaceLearnt(addresses: readonly Address[]): void {
-    const listed = addresses.filter((address) => this.#endpoints.get(address)?.isSeed !== true);
-    const kept = listed.filter((address) => address === this.#preferred).slice(0, 1);
-    const others = listed.filter((address) => address !== this.#preferred);
-    const room = clientLimits.learntEndpointsMax - kept.length;
-    const chosen = new Set([...kept, ...pickSome(others, room, this.#random)]);
-    for (const { address } of this.#learnt()) {
-      if (!chosen.has(address)) this.#forget(address);
+  /** Replaces what was learnt by a random choice of `members`. Seeds, home and spare stay. */
+  learn(members: readonly { readonly address: Address; readonly role: Role }[]): void {
+    const some = (role: Role, max: number): readonly Address[] => {
+      const all = members.filter((member) => member.role === role).map(({ address }) => address);
+      return pickSome(all, max, this.#random);
+    };
+    const chosen = new Set([
+      ...this.standing,
+      ...some('node', clientLimits.learntEndpointsMax),
+      ...some('elector', tuning.electorsMax),
+    ]);
+    for (const { address, isSeed } of this.#endpoints.values()) {
+      if (!isSeed && !chosen.has(address)) this.#endpoints.delete(address);
     }
-    for (const address of chosen) {
-      if (!this.#endpoints.has(address)) this.#endpoints.set(address, newEndpoint(address, false));
+    for (const { address, role } of members) {
+      let endpoint = this.#endpoints.get(address);
+      if (chosen.has(address)) endpoint ??= this.#add(address, false);
+      if (endpoint !== undefined) endpoint.isElector = role === 'elector';
     }
   }
 
@@ -159,32 +210,32 @@ export class EndpointPool {
     );
   }
 
-  #learnt(): EndpointState[] {
-    return [...this.#endpoints.values()].filter(({ isSeed }) => !isSeed);
+  /** The endpoint with the lowest rank, and of those the one whose turn it is. */
+  #best(nowMs: number, rankOf: (endpoint: Endpoint) => number | undefined): Address | undefined {
+    let best: Endpoint | undefined;
+    let bestRank = Infinity;
+    for (const endpoint of this.#endpoints.values()) {
+      const rank = endpoint.pushedBackUntilMs > nowMs ? undefined : rankOf(endpoint);
+      if (rank === undefined || rank > bestRank) continue;
+      if (rank === bestRank && best !== undefined && best.turn <= endpoint.turn) continue;
+      best = endpoint;
+      bestRank = rank;
+    }
+    return best?.address;
   }
 
-  #forget(address: Address): void {
-    this.#endpoints.delete(address);
-    if (this.#preferred === address) this.#preferred = undefined;
+  #add(address: Address, isSeed: boolean): Endpoint {
+    const endpoint: Endpoint = {
+      address,
+      isSeed,
+      turn: this.#random(),
+      isElector: false,
+      failures: 0,
+      ejectedUntilMs: 0,
+      pushedBackUntilMs: 0,
+      roundTripMs: undefined,
+    };
+    this.#endpoints.set(address, endpoint);
+    return endpoint;
   }
-}
-
-/** Those of `all` that are as wished, or all when none is. */
-function preferably(
-  all: readonly EndpointState[],
-  wish: (endpoint: EndpointState) => boolean,
-): readonly EndpointState[] {
-  const wished = all.filter(wish);
-  return wished.length > 0 ? wished : all;
-}
-
-function newEndpoint(address: Address, isSeed: boolean): EndpointState {
-  return {
-    address,
-    isSeed,
-    failures: 0,
-    ejectedUntilMs: 0,
-    pushedBackUntilMs: 0,
-    roundTripMs: undefined,
-  };
 }

@@ -188,7 +188,8 @@ export class FollowedElection implements Election {
 
   /** Resolves when nothing is asked any longer; the closing signal has ended it. */
   stopped(): Promise<void> {
-    return this.#followed.monitor.stopped();
+    this.#followed.monitor.stop();
+    return Promise.resolve();
   }
 
   /** Asks what any node can answer. */
@@ -196,7 +197,7 @@ export class FollowedElection implements Election {
     { about, what }: { readonly what: 'members' | 'convergence'; readonly about: string },
     options: CallOptions,
     send: (endpoint: Address, sent: TransportCall) => Promise<Answer>,
-    attemptTimeoutMs = this.#parts.delays.attemptTimeoutMs,
+    attemptTimeoutMs?: number,
   ): Promise<Answer> {
     using call = this.#begin(what === 'members' ? 'listMembers' : what, options, anyLeader);
     return await call.observe(async () => {

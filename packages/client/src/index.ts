@@ -44,7 +44,7 @@ export type {
 } from './operator.ts';
 export { clientLimits, defaults } from './tuning.ts';
 export { createGrpcTransport } from './grpc/grpc-transport.ts';
-export type { OperatorTransport, Transport, TransportCall } from './transport.ts';
+export type { MemberSample, OperatorTransport, Transport, TransportCall } from './transport.ts';
 export { systemClock } from './clock.ts';
 export type { CancelTimer, Clock } from './clock.ts';
 export { MemoryEndpoint, MemoryNetwork, VirtualClock } from './memory/index.ts';

@@ -1,24 +1,26 @@
 /**
- * Learns from the list of members that any node has: further endpoints, so that a client outlives its seeds, and whom
- * it may let itself be led to. The list is asked for beside a search that succeeded, now and then, and sooner when
- * somebody is named who is not on it; never by a timer of its own.
+ * Learns from samples of the members: further endpoints, so that a client outlives its seeds, and the addresses that it
+ * may be led to. Older members and custom transports answer with all members, which serves as well.
  */
 import type { Address } from '@herald/core';
+import type { MemberInfo } from '@herald/wire';
 import { AttemptLog } from './attempts.ts';
-import { ask } from './question.ts';
 import type { Clock } from './clock.ts';
 import type { EndpointPool } from './endpoints.ts';
 import type { ClientHooks } from './hooks.ts';
+import type { Pace } from './pace.ts';
+import { ask } from './question.ts';
 import type { Targets } from './targets.ts';
-import type { Transport } from './transport.ts';
-import { endpointTuning } from './tuning.ts';
+import type { MemberSample, OwnTransport } from './transport.ts';
+import { clientLimits, endpointTuning as tuning } from './tuning.ts';
 import type { Delays } from './tuning.ts';
 
-/** What it takes to ask for a list, and whom it tells. */
+/** What it takes to ask for a sample, and whom it tells. */
 export interface ListParts {
   readonly clock: Clock;
   readonly delays: Delays;
-  readonly transport: Transport;
+  readonly pace: Pace;
+  readonly transport: OwnTransport;
   readonly endpoints: EndpointPool;
   readonly targets: Targets;
   readonly hooks: ClientHooks;
@@ -26,82 +28,117 @@ export interface ListParts {
   readonly closing: AbortSignal;
 }
 
+/** Members that are asked in turn about an address, because one of them may not have heard of it. */
+const checkersMax = 3;
+
 export class MemberLists {
   readonly #parts: ListParts;
-  #running: Promise<void> | undefined;
-  #askedAtMs = -Infinity;
-  #askedAgainAtMs = -Infinity;
+  #sampling: Promise<void> | undefined;
+  #sampled = { from: '', atMs: -Infinity, lastsMs: 0 };
+  #checking: Promise<void> | undefined;
+  #checkAllowedAtMs = -Infinity;
+  /** The checks since the last one that found a member. */
+  #failedChecks: AttemptLog;
 
   constructor(parts: ListParts) {
     this.#parts = parts;
+    this.#failedChecks = new AttemptLog(parts.hooks.onAttempt);
   }
 
-  /**
-   * Asks if it is time.
-   *
-   * @param leaderNamedBy The node that has just named a leader.
-   * @param unlistedNamedBy The node that has just named an address which is not on the list.
-   */
-  refreshIfDue(leaderNamedBy: Address | undefined, unlistedNamedBy: string | undefined): void {
-    const { clock, endpoints } = this.#parts;
+  /** P13.4: asks the client's home for a sample if that is a new one, or the last sample is old. */
+  refreshIfDue(): void {
+    const { clock, closing, endpoints } = this.#parts;
     const nowMs = clock.nowMs();
-    if (leaderNamedBy !== undefined && nowMs - this.#askedAtMs >= endpointTuning.listEveryMs) {
-      this.#ask(leaderNamedBy, nowMs);
-    }
-    if (unlistedNamedBy === undefined || this.#running !== undefined) return;
-    if (nowMs - this.#askedAgainAtMs < endpointTuning.listAgainMs) return;
-    this.#askedAgainAtMs = nowMs;
-    const other = endpoints.pick(nowMs, undefined, new Set([unlistedNamedBy]));
-    if (other !== undefined) this.#ask(other, nowMs);
-  }
-
-  /**
-   * Whether `address`, which `namedBy` names, may be asked. One that is not listed may have joined just now: then
-   * somebody else than `namedBy`, if there is, is asked for the list first.
-   */
-  async mayAsk(address: string, namedBy: string): Promise<boolean> {
-    const { targets } = this.#parts;
-    if (targets.mayAsk(address)) return true;
-    this.refreshIfDue(undefined, namedBy);
-    await this.#running;
-    return targets.mayAsk(address);
-  }
-
-  /** Waits for a question that is under way; the closing signal has ended it. */
-  async settled(): Promise<void> {
-    await this.#running;
-  }
-
-  #ask(endpoint: Address, nowMs: number): void {
-    if (this.#running !== undefined || this.#parts.closing.aborted) return;
-    this.#askedAtMs = nowMs;
-    this.#running = this.#learn(endpoint).finally(() => {
-      this.#running = undefined;
+    const endpoint = endpoints.standing.find((each) => endpoints.isConnected(each));
+    if (endpoint === undefined || this.#sampling !== undefined || closing.aborted) return;
+    const { atMs, from, lastsMs } = this.#sampled;
+    if (nowMs - atMs < (from === endpoint ? lastsMs : tuning.sampleAgainMs)) return;
+    this.#sampling = this.#learnFrom(endpoint).finally(() => {
+      this.#sampling = undefined;
     });
   }
 
-  async #learn(endpoint: Address): Promise<void> {
-    const { clock, closing, delays, endpoints, hooks, targets, transport } = this.#parts;
-    const result = await ask({
+  /**
+   * Whether `address`, which `namedBy` names, may be asked. If it is not in the sample, another member than `namedBy`
+   * has to confirm that it is a member, unless there is no other.
+   */
+  async mayAsk(address: Address, namedBy: string): Promise<boolean> {
+    const { clock, closing, targets } = this.#parts;
+    while (!targets.mayAsk(address)) {
+      if (closing.aborted || clock.nowMs() < this.#checkAllowedAtMs) return false;
+      this.#checking ??= this.#check(address, namedBy).finally(() => {
+        this.#checking = undefined;
+      });
+      await this.#checking;
+    }
+    return true;
+  }
+
+  /** Waits for questions that are under way; the closing signal has ended them. */
+  async settled(): Promise<void> {
+    await Promise.all([this.#sampling, this.#checking]);
+  }
+
+  async #learnFrom(endpoint: Address): Promise<void> {
+    const { clock, endpoints, hooks, pace, targets } = this.#parts;
+    const sample = { sampleSize: clientLimits.learntEndpointsMax };
+    const log = new AttemptLog(hooks.onAttempt);
+    const members = await this.#ask(endpoint, sample, log, pace.openTimeoutMs);
+    const lastsMs = members === undefined ? tuning.ejectCapMs : tuning.upkeepMs;
+    this.#sampled = { from: endpoint, atMs: clock.nowMs(), lastsMs };
+    if (members === undefined) return;
+    targets.setMembers(members.map(({ contact }) => contact.address));
+    const reachable = members.filter(({ facts }) => facts?.reachability !== 'unreachable');
+    // A seed can be another name of the member that answers.
+    const own = members.filter(({ self }) => self).slice(0, 1);
+    endpoints.learn([
+      ...reachable.map(({ contact }) => contact),
+      ...own
+        .filter(({ contact }) => contact.address !== endpoint)
+        .map(({ contact }) => ({ address: endpoint, role: contact.role })),
+    ]);
+  }
+
+  async #check(address: Address, namedBy: string): Promise<void> {
+    const { clock, endpoints, hooks, pace, targets } = this.#parts;
+    const log = this.#failedChecks;
+    const askedLately = log.attempts.slice(1 - checkersMax).map(({ endpoint }) => endpoint);
+    const endpoint =
+      endpoints.pick(clock.nowMs(), new Set([namedBy, ...askedLately])) ??
+      endpoints.pick(clock.nowMs(), undefined, namedBy);
+    const sample = { sampleSize: 1, addresses: [address] };
+    const members =
+      endpoint && (await this.#ask(endpoint, sample, log, pace.attemptTimeoutMs(log)));
+    if (members?.some(({ contact }) => contact.address === address) === true) {
+      targets.addMember(address);
+      this.#failedChecks = new AttemptLog(hooks.onAttempt);
+    } else if (members !== undefined || !endpoint || log.attempts.length >= checkersMax) {
+      this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
+    }
+  }
+
+  /** @returns `undefined` if it did not answer. */
+  async #ask(
+    endpoint: Address,
+    sample: MemberSample,
+    log: AttemptLog,
+    timeoutMs: number,
+  ): Promise<readonly MemberInfo[] | undefined> {
+    const { clock, closing, endpoints, transport } = this.#parts;
+    const end = await ask({
       clock,
       endpoint,
       what: 'members',
-      timeoutMs: delays.attemptTimeoutMs,
+      timeoutMs,
       signal: closing,
-      log: new AttemptLog(hooks.onAttempt),
-      ask: (call) => transport.members(endpoint, call),
+      log,
+      ask: (call) => transport.members(endpoint, call, sample),
     });
-    if (result.kind === 'failed') {
-      // Without the list the client has its seeds; the next time another node is asked.
-      if (!closing.aborted) endpoints.failed(endpoint, clock.nowMs());
-      return;
+    if (end.kind === 'answered') {
+      endpoints.answered(endpoint, end.roundTripMs);
+      return end.answer.members;
     }
-    const { members } = result.answer;
-    targets.setMembers(members.map(({ contact }) => contact.address));
-    const reachable = members.filter(({ facts }) => facts?.reachability !== 'unreachable');
-    const nodes = reachable.filter(({ contact }) => contact.role === 'node');
-    // Electors answer too, but have better things to do where there are nodes.
-    const chosen = nodes.length > 0 ? nodes : reachable;
-    endpoints.replaceLearnt(chosen.map(({ contact }) => contact.address));
+    if (!closing.aborted) endpoints.failed(endpoint, clock.nowMs(), end.error.retryAfterMs);
+    return undefined;
   }
 }

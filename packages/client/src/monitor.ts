@@ -1,25 +1,28 @@
 /**
- * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Decides which
- * nodes are asked, and when the watched one is left for another. However many calls wait, there is one search at a time,
- * and one pause between two (`search-pace.ts`), which calls that arrive later have to wait for as well.
+ * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Calls wait for that
+ * watch, and cause a question only if it cannot tell them what they need. However many calls wait, there is one search at
+ * a time. `second-opinions.ts` decides when others are asked although the node answers.
  *
- *   nothing to watch ──search──► watching ──silent: search beside it─────────► the first that answers
- *       ▲    ▲                    │    │
- *       │    └──ended, lied───────┘    └──no leader, or no renewals: ask others─► left, if others know more
+ *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
+ *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
+ *       │    └──ended, lied─────┘  └──────overdue: second opinions───────► left, if others know more
  *       └──nobody asked for a while
  */
-import type { ElectionName } from '@herald/core';
-import { afterSearch } from './after-search.ts';
+import { Backoff, isNewer, isSameChange } from '@herald/core';
+import type { Address, ElectionName, Version } from '@herald/core';
+import type { LeaderAnswer } from '@herald/wire';
 import { shortfall } from './belief.ts';
 import type { Belief, KnownRecord } from './belief.ts';
 import type { AttemptLog } from './attempts.ts';
 import type { PendingCall } from './call.ts';
-import { Demand } from './demand.ts';
+import type { CancelTimer } from './clock.ts';
+import { Demand, wantedBy } from './demand.ts';
 import { NodeWatch } from './node-watch.ts';
 import type { ClientParts } from './parts.ts';
 import { endStream, Search } from './search.ts';
-import type { OpenWatch, SearchOutcome } from './search.ts';
-import { SearchPace } from './search-pace.ts';
+import type { Found, SearchPlan } from './search.ts';
+import type { Subject } from './second-opinions.ts';
+import { monitorTuning as tuning } from './tuning.ts';
 
 /** One election that a client follows. */
 export interface Followed {
@@ -29,28 +32,47 @@ export interface Followed {
   readonly monitor: Monitor;
 }
 
+/**
+ * - `find`: a node to watch, because there is none that speaks.
+ * - `ask`: the watched node, for calls that need a confirmation or know of something newer.
+ * - `reopen`: a better watch.
+ */
+type Task = 'find' | 'ask' | 'reopen';
+
 export class Monitor {
   readonly #election: ElectionName;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
   readonly #demand = new Demand();
-  readonly #pace: SearchPace;
-  #watch: NodeWatch | undefined;
-  #search: Search | undefined;
+  readonly #backoff: Backoff;
+  readonly #reopenBackoff: Backoff;
+  readonly #opinions = new Set<Search>();
+  #subject: Subject | undefined;
+  #running: { readonly task: Task; readonly search: Search } | undefined;
   /** What the last search did; calls that arrive during the back-off after it have that in common. */
   #lastLog: AttemptLog | undefined;
-  #isRunning = false;
-  #running: Promise<void> | undefined;
-  #avoid: ReadonlySet<string> = new Set();
+  /** Since when searches have brought no answer. */
+  #unansweredSinceMs: number | undefined;
+  #pausedUntilMs = 0;
+  #reopenAtMs = 0;
+  #overdueAtMs = -Infinity;
+  #shouldAsk = false;
+  /** The last version that a call wanted and the client did not know. Once asked for, it is left to the watch. */
+  #askedFor: Version | undefined;
   /** Nobody could be watched: the next search asks for a single answer, which a node with too many watches gives. */
   #hasFailedToWatch = false;
+  #isActive = false;
+  #cancelTimer: CancelTimer = () => undefined;
   #trouble: string | undefined;
 
   constructor(election: ElectionName, parts: ClientParts, belief: Belief) {
+    const { delays, random } = parts;
     this.#election = election;
     this.#parts = parts;
     this.#belief = belief;
-    this.#pace = new SearchPace(parts);
+    const { backoffBaseMs: baseMs, backoffCapMs: capMs } = delays;
+    this.#backoff = new Backoff({ baseMs, capMs, random });
+    this.#reopenBackoff = new Backoff({ ...tuning.reopen, random });
     belief.onChange(() => {
       this.#answerCalls();
     });
@@ -71,7 +93,7 @@ export class Monitor {
   /** Keeps the belief up to date for a while, because a call was made. */
   keepFresh(nowMs: number): void {
     this.#demand.addQuestion(nowMs);
-    if (!this.#isRunning) this.#start();
+    if (!this.#isActive) this.#advance();
   }
 
   /**
@@ -81,178 +103,316 @@ export class Monitor {
    */
   follow(): () => void {
     const release = this.#demand.addFollower();
-    this.#start();
+    if (!this.#isActive) this.#advance();
     return () => {
-      release();
-      this.#pace.wake();
+      if (release()) this.#advanceAfter(0);
     };
   }
 
   /**
-   * Waits for a record that meets the call's requirement: one that is newer than what is known, or what a search finds
-   * that ends after this moment. While there is a back-off, because the last search brought nothing, what is known is
-   * good enough: a record within its validity is not withheld because nodes are in trouble.
+   * Waits for a record that meets the call's requirement. What is known is good enough if a node has confirmed it
+   * lately, or if nodes do not answer: a record within its validity is not withheld because they are in trouble.
    *
    * @returns `undefined` when the call ended first.
    */
   wait(call: PendingCall): Promise<KnownRecord | undefined> {
-    const nowMs = this.#parts.clock.nowMs();
+    const { clock, delays } = this.#parts;
+    const nowMs = clock.nowMs();
     if (call.endReason !== undefined) return Promise.resolve(undefined);
-    if (nowMs < this.#pace.pausedUntilMs) {
-      const { known } = this.#belief;
-      if (shortfall(known, call.requirement, nowMs) === undefined) return Promise.resolve(known);
-      // What the last search found is what this call has to wait for: it counts as asked with it.
-      if (this.#lastLog !== undefined && call.log.attempts.length === 0)
-        call.log.append(this.#lastLog);
+    const { confirmedAtMs, known } = this.#belief;
+    const isEnough = shortfall(known, call.requirement, nowMs) === undefined;
+    const isNews = this.#isNews(wantedBy(call, this.#belief));
+    const isFresh = nowMs - confirmedAtMs < delays.cacheMs && !isNews;
+    const isPaused = nowMs < this.#searchAllowedAtMs;
+    if (isEnough && (isFresh || isPaused || nowMs >= this.#stalledAtMs)) {
+      this.keepFresh(nowMs);
+      return Promise.resolve(known);
     }
+    // During a back-off, what the last search found is what this call has to wait for: it counts as asked with it.
+    const last = this.#parts.pace.failedSearch ?? this.#lastLog;
+    if (isPaused && last !== undefined && call.log.attempts.length === 0) call.log.append(last);
     const found = this.#demand.wait(call, () => {
-      // What the search under way has done so far belongs to the call, too.
-      if (this.#search !== undefined) call.log.append(this.#search.log);
+      this.#tell(call);
+      if (this.#demand.waiting === 0) this.#advanceAfter(0);
     });
-    this.keepFresh(nowMs);
-    this.#pace.wake();
+    this.#shouldAsk ||= isEnough || isNews;
+    this.#demand.addQuestion(nowMs);
+    this.#advance();
     return found;
   }
 
-  /** Adds to `log` what the last search did, and what the one under way has done so far. */
+  /** Adds to `log` what the last search did, what the one under way has done so far, and the watch's last answer. */
   copySearchesTo(log: AttemptLog): void {
-    for (const each of [this.#lastLog, this.#search?.log]) if (each !== undefined) log.append(each);
+    const last = this.#lastLog ?? this.#parts.pace.failedSearch;
+    for (const each of [last, this.#running?.search.log]) if (each !== undefined) log.append(each);
+    if (this.#speaking !== undefined) log.note(this.#speaking.attempt);
   }
 
-  /** The answer of `endpoint` was of no use: the next search prefers others. */
-  avoidNext(endpoint: string): void {
-    this.#avoid = new Set([endpoint]);
+  /** A call has failed at the leader that the node names, so the node may be behind, or lie. */
+  leaderFailed(): void {
+    if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
   }
 
-  /** Resolves when nothing is asked any longer, after the client's closing signal has ended all calls and readers. */
-  async stopped(): Promise<void> {
-    this.#search?.abort();
-    this.#pace.wake();
-    await this.#running;
-  }
-
-  #start(): void {
-    if (this.#isRunning || this.#parts.closing.aborted) return;
-    this.#isRunning = true;
-    this.#running = this.#run();
-  }
-
-  async #run(): Promise<void> {
-    const { clock, closing } = this.#parts;
-    while (!closing.aborted) {
-      const nowMs = clock.nowMs();
-      const leftMs = this.#demand.endsAtMs - nowMs;
-      if (leftMs <= 0) break;
-      const pauseMs = Math.min(leftMs, this.#nextSearchAtMs() - nowMs);
-      if (pauseMs <= 0) await this.#searchNodes();
-      else await this.#pace.sleep(pauseMs);
-    }
-    this.#isRunning = false;
+  /** Asks nothing any longer, until there is demand again. */
+  stop(): void {
+    this.#isActive = false;
+    this.#unansweredSinceMs = undefined;
+    this.#cancelTimer();
+    this.#abortSearch();
+    for (const search of this.#opinions) search.abort();
     this.#leaveNode();
   }
 
-  #nextSearchAtMs(): number {
-    const watch = this.#watch;
-    const isDue = watch === undefined || this.#demand.waiting > 0;
-    return Math.max(isDue ? 0 : watch.healthyUntilMs, this.#pace.pausedUntilMs);
+  /** The watch, unless its node is silent. */
+  get #speaking(): NodeWatch | undefined {
+    const watch = this.#subject?.watch;
+    return watch?.isSilent === false ? watch : undefined;
   }
 
-  async #searchNodes(): Promise<void> {
-    const watch = this.#watch;
-    const node = watch?.stateAt(this.#parts.clock.nowMs());
-    const isWatching = node?.isSilent === false;
-    const how = isWatching || this.#hasFailedToWatch ? 'lookup' : 'watch';
-    const search = new Search(this.#parts, this.#belief, {
+  get #searchAllowedAtMs(): number {
+    const forAllMs = this.#speaking === undefined ? this.#parts.pace.pausedUntilMs : 0;
+    return Math.max(this.#pausedUntilMs, forAllMs);
+  }
+
+  /** From then on, calls no longer wait for a confirmation. */
+  get #stalledAtMs(): number {
+    return (this.#unansweredSinceMs ?? Infinity) + this.#parts.delays.attemptTimeoutMs;
+  }
+
+  #isNews(wanted: Version | undefined): boolean {
+    if (wanted === undefined || !isNewer(wanted, this.#belief.known?.sealed.record.version))
+      return false;
+    const askedFor = this.#askedFor;
+    this.#askedFor = wanted;
+    return askedFor === undefined || !isSameChange(wanted, askedFor);
+  }
+
+  /** Gives a call that ends its waiting the attempts that it has waited for. */
+  #tell({ endReason, log }: PendingCall): void {
+    if (this.#running !== undefined) log.append(this.#running.search.log);
+    const watch = this.#speaking;
+    if (watch && (log.attempts.length === 0 || endReason !== undefined)) log.note(watch.attempt);
+  }
+
+  /** Begins the search that is due, and sets the timer for what comes next. */
+  #advance(): void {
+    const { clock, closing } = this.#parts;
+    const nowMs = clock.nowMs();
+    const { endsAtMs } = this.#demand;
+    if (closing.aborted || nowMs >= endsAtMs) {
+      this.stop();
+      return;
+    }
+    this.#isActive = true;
+    const task = this.#running === undefined ? this.#nextTask(nowMs) : undefined;
+    const dueAtMs =
+      task === 'reopen' ? this.#reopenAtMs : task ? this.#searchAllowedAtMs : Infinity;
+    if (task !== undefined && dueAtMs <= nowMs) void this.#run(task, nowMs);
+    const future = [dueAtMs, this.#stalledAtMs].filter((atMs) => atMs > nowMs);
+    this.#advanceAfter(Math.min(endsAtMs, ...future) - nowMs);
+  }
+
+  #advanceAfter(delayMs: number): void {
+    this.#cancelTimer();
+    if (delayMs === Infinity || !this.#isActive) return;
+    this.#cancelTimer = this.#parts.clock.startTimer(delayMs, () => {
+      if (this.#parts.clock.nowMs() >= this.#stalledAtMs) this.#answerCalls();
+      this.#advance();
+    });
+  }
+
+  #nextTask(nowMs: number): Task | undefined {
+    const watch = this.#speaking;
+    if (watch === undefined) return 'find';
+    this.#shouldAsk &&= this.#demand.waiting > 0;
+    if (this.#shouldAsk) return 'ask';
+    const isBetter = watch.isProvisional || this.#betterPlace(watch, nowMs) !== watch.endpoint;
+    return isBetter ? 'reopen' : undefined;
+  }
+
+  /** P13.4: the client's home, if that is a node and `watch` is at an elector. */
+  #betterPlace({ endpoint }: NodeWatch, nowMs: number): Address {
+    const { endpoints } = this.#parts;
+    const { home = endpoint } = endpoints;
+    const isNode = !endpoints.isElector(home) && !endpoints.isEjected(home, nowMs);
+    return isNode && endpoints.isElector(endpoint) ? home : endpoint;
+  }
+
+  #plan(task: Task, nowMs: number): Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan> {
+    const watch = this.#subject?.watch;
+    if (task === 'find' || watch === undefined) {
+      const how = this.#hasFailedToWatch ? 'lookup' : 'watch';
+      return { how, hedgesMax: Infinity, avoid: watch?.endpoint };
+    }
+    if (task === 'reopen') {
+      const first = this.#betterPlace(watch, nowMs);
+      return { how: 'watch', hedgesMax: 0, redirectsMax: 0, first };
+    }
+    const isEjected = this.#parts.endpoints.isEjected(watch.endpoint, nowMs);
+    return { how: 'lookup', hedgesMax: 1, first: isEjected ? undefined : watch.endpoint };
+  }
+
+  #newSearch(plan: Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan>): Search {
+    return new Search(this.#parts, this.#belief, {
       election: this.#election,
-      how,
       minVersion: this.#demand.minVersion(this.#belief),
       redirectsMax: this.#demand.redirectsLeft(),
-      // A healthy node may well be asked: its connection stands.
-      avoid:
-        watch === undefined || node?.isHealthy === true
-          ? this.#avoid
-          : new Set([...this.#avoid, watch.endpoint]),
+      sinceMs: this.#unansweredSinceMs ?? this.#parts.clock.nowMs(),
+      timeoutMs: this.#demand.shortestTimeoutMs,
+      ...plan,
     });
-    this.#search = search;
-    const outcome = await search.run();
-    this.#search = undefined;
-    this.#hasFailedToWatch = how === 'watch' && outcome === 'failed';
-    this.#lastLog = search.log;
-    this.#demand.shareLog(search.log);
-    const useless = search.log.attempts.findLast(({ detail }) => detail !== undefined);
-    if (useless !== undefined) this.#trouble = `${useless.endpoint}: ${String(useless.detail)}`;
-    if (search.watch !== undefined) this.#switchTo(search.watch);
-    this.#answerCalls();
-    this.#parts.lists.refreshIfDue(search.leaderNamedBy, search.unlistedNamedBy);
-    this.#schedule(search, outcome);
   }
 
-  /** Decides when nodes are asked again, and which of them rather not. */
-  #schedule({ asked }: Search, outcome: SearchOutcome): void {
-    const { clock, endpoints } = this.#parts;
-    const nowMs = clock.nowMs();
-    const hasSucceeded = outcome === 'leader' && this.#demand.waiting === 0;
-    const known = this.#belief.known?.sealed.record.version;
-    this.#pace.resume(nowMs);
-    this.#avoid = asked;
-    switch (afterSearch(this.#watch?.stateAt(nowMs), known, hasSucceeded)) {
-      case 'back-off':
-        this.#pace.backOff(nowMs, endpoints.pushbackMs(nowMs));
-        break;
-      case 'leave-node':
-        this.#leaveNode('others know more');
-        break;
-      case 'watch':
-        this.#avoid = new Set();
-        break;
-      case 'ask-seldom':
-        this.#pace.slowDown(nowMs);
+  async #run(task: Task, startedAtMs: number): Promise<void> {
+    const { clock, endpoints, lists, pace } = this.#parts;
+    if (task === 'find') pace.searchBegins(startedAtMs);
+    this.#unansweredSinceMs ??= startedAtMs;
+    this.#shouldAsk = false;
+    const plan = this.#plan(task, startedAtMs);
+    const search = this.#newSearch(plan);
+    this.#running = { task, search };
+    const found = await search.run();
+    if (!this.#isRunning(search)) {
+      if (found !== undefined) endStream(found);
+      return;
     }
+    const nowMs = clock.nowMs();
+    const { log } = search;
+    this.#running = undefined;
+    this.#lastLog = log;
+    this.#demand.shareLog(log);
+    const useless = log.attempts.findLast(({ detail }) => detail !== undefined);
+    if (useless !== undefined) this.#trouble = `${useless.endpoint}: ${String(useless.detail)}`;
+    this.#hasFailedToWatch = task === 'find' && plan.how === 'watch' && found === undefined;
+    if (found !== undefined || task !== 'find') this.#unansweredSinceMs = undefined;
+    if (found !== undefined) pace.reachedSomebody();
+    if (found?.answers !== undefined) this.#switchTo(found);
+    this.#answerCalls();
+    if (plan.how === 'watch') this.#reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
+    const leastMs = Math.max(search.pushbackMs, found ? 0 : endpoints.pushbackMs(nowMs));
+    const isRefused = log.attempts.some(({ outcome }) => /^(rejected|untrusted)$/.test(outcome));
+    if (task === 'find' && found === undefined && !isRefused) {
+      pace.reachedNobody(log, leastMs, nowMs);
+    } else if (this.#speaking === undefined || (task === 'ask' && found?.isBehind !== false)) {
+      this.#pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
+    }
+    if (found !== undefined) lists.refreshIfDue();
+    this.#advance();
   }
 
-  /** Goes on with `found`, unless the node watched so far has spoken again meanwhile. */
-  #switchTo(found: OpenWatch): void {
-    const { clock, endpoints } = this.#parts;
-    const nowMs = clock.nowMs();
-    const before = this.#watch;
-    if (before?.stateAt(nowMs).isSilent === false) {
-      before.extendPatience();
+  #isRunning(search: Search): boolean {
+    return this.#running?.search === search;
+  }
+
+  #abortSearch(): void {
+    const search = this.#running?.search;
+    if (search === undefined) return;
+    this.#running = undefined;
+    search.abort();
+    this.#demand.shareLog(search.log);
+  }
+
+  /** Goes on with `found`, unless the node that is watched speaks and has more to tell. */
+  #switchTo(found: Found): void {
+    const { clock, endpoints, opinions } = this.#parts;
+    const before = this.#subject?.watch;
+    if (before?.isSilent === false && !isAsGood(found, before)) {
       endStream(found);
       return;
     }
-    if (before !== undefined) endpoints.failed(before.endpoint, nowMs);
-    this.#leaveNode('fell silent');
-    this.#watch = new NodeWatch(this.#parts, this.#belief, found);
-    void this.#read(this.#watch);
+    if (before?.isSilent === true && before.endpoint !== found.endpoint) {
+      endpoints.failed(before.endpoint, clock.nowMs());
+    }
+    const isReopened = before?.isSilent === false;
+    const former = this.#subject;
+    if (before?.isSilent === true) this.#trouble = `${before.endpoint}: fell silent`;
+    before?.leave();
+    const subject = this.#watch(found);
+    this.#subject = subject;
+    opinions.add(subject);
+    if (former !== undefined) opinions.remove(former);
+    if (!isReopened) opinions.moveTo(found.endpoint);
+    if (!subject.watch.isProvisional) this.#reopenBackoff.reset();
   }
 
-  async #read(watch: NodeWatch): Promise<void> {
-    const trouble = await watch.read(() => {
-      if (watch.isStable) this.#pace.resetBackoff();
-      // It may have lost its leader: sooner than the loop expects.
-      this.#pace.wake();
+  #watch(found: Found): Subject {
+    const { clock, endpoints, opinions } = this.#parts;
+    const watch = new NodeWatch(this.#parts, this.#belief, found, {
+      onSilenceChanged: () => {
+        // Whatever was being asked, it was for the former state.
+        this.#abortSearch();
+        this.#unansweredSinceMs = undefined;
+        this.#advance();
+      },
+      onOverdue: () => {
+        const nowMs = clock.nowMs();
+        if (nowMs - this.#overdueAtMs >= tuning.sameTroubleMs) opinions.suspect(subject);
+        this.#overdueAtMs = nowMs;
+      },
+      onStable: () => {
+        this.#backoff.reset();
+      },
+      onEnd: (trouble) => {
+        const nowMs = clock.nowMs();
+        endpoints.failed(watch.endpoint, nowMs);
+        this.#leaveNode(trouble);
+        if (this.#running?.task !== 'find') this.#abortSearch();
+        this.#pausedUntilMs = nowMs + this.#backoff.nextMs();
+        this.#advance();
+      },
     });
-    if (this.#watch !== watch) return;
-    const nowMs = this.#parts.clock.nowMs();
-    this.#parts.endpoints.failed(watch.endpoint, nowMs);
-    this.#leaveNode(trouble);
-    this.#pace.backOff(nowMs);
-    this.#pace.wake();
+    const subject: Subject = {
+      watch,
+      ask: (endpoint) => this.#askForOpinion(watch, endpoint),
+      onMove: () => {
+        this.#advanceAfter(0);
+      },
+    };
+    return subject;
+  }
+
+  async #askForOpinion(watch: NodeWatch, first: Address): Promise<void> {
+    const { endpoints, opinions } = this.#parts;
+    const avoid = watch.endpoint;
+    const search = this.#newSearch({ how: 'lookup', hedgesMax: 0, redirectsMax: 0, first, avoid });
+    this.#opinions.add(search);
+    const found = await search.run();
+    this.#opinions.delete(search);
+    this.#demand.shareLog(search.log);
+    if (found === undefined || found.endpoint === avoid || watch !== this.#speaking) return;
+    const { endpoint } = found;
+    if (watch.isOverdue && knowsMore(found.answer, watch.answer)) {
+      this.#leaveNode('others know more');
+      this.#abortSearch();
+      opinions.moveTo(endpoint);
+      this.#advance();
+    } else if (endpoints.isElector(avoid) && !endpoints.isElector(endpoint)) {
+      if (isAsGood(found, watch)) opinions.moveTo(endpoint);
+    }
   }
 
   /** @param trouble Why the node is left; `undefined`: nobody asks any longer. */
   #leaveNode(trouble?: string): void {
-    const watch = this.#watch;
-    if (watch === undefined) return;
-    this.#watch = undefined;
-    watch.leave();
-    if (trouble === undefined) return;
-    this.#trouble = `${watch.endpoint}: ${trouble}`;
-    this.#avoid = new Set([watch.endpoint]);
+    const subject = this.#subject;
+    if (subject === undefined) return;
+    this.#subject = undefined;
+    this.#parts.opinions.remove(subject);
+    subject.watch.leave();
+    if (trouble !== undefined) this.#trouble = `${subject.watch.endpoint}: ${trouble}`;
   }
 
   /** Lets those go whose requirement is met. */
   #answerCalls(): void {
     this.#demand.answerCalls(this.#belief.known, this.#parts.clock.nowMs());
   }
+}
+
+function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
+  const version = carried?.sealed.record.version;
+  return version !== undefined && isNewer(version, other.carried?.sealed.record.version);
+}
+
+/** Renewals are not compared, because a node hears of each a moment after an elector. */
+function isAsGood({ answer, isBehind }: Found, watch: NodeWatch): boolean {
+  return !isBehind && (answer.status === 'current' || watch.answer.status !== 'current');
 }

@@ -1,129 +1,162 @@
 /**
- * The watch of one node, which feeds the belief. Decides for how long the node counts as healthy: a node that says
- * nothing hangs, or the way to it does; one whose leader nobody renews may be cut off, or the leader dead.
+ * The watch of one node, which feeds the belief. Decides when the node is *silent*: it hangs, or the way to it does. And
+ * when its leader is *overdue*: the node may be cut off, or nobody leads. Only a timer decides either, so that a pause of
+ * this process is no evidence against the node.
  */
-import { ageMs, isBehind, jittered, messageOf } from '@herald/core';
+import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import type { WatchedNode } from './after-search.ts';
+import type { Attempt } from './attempts.ts';
 import type { Belief } from './belief.ts';
+import { startPatientTimer } from './clock.ts';
+import type { CancelTimer } from './clock.ts';
 import type { ClientParts } from './parts.ts';
 import { endStream } from './search.ts';
-import type { OpenWatch } from './search.ts';
+import type { Found } from './search.ts';
 import { monitorTuning as tuning } from './tuning.ts';
+
+export interface WatchListener {
+  /** `isSilent` has changed. */
+  onSilenceChanged(): void;
+  onOverdue(): void;
+  /** It has lasted, and not only been opened. */
+  onStable(): void;
+  /** @param trouble Why, for people. */
+  onEnd(trouble: string): void;
+}
 
 export class NodeWatch {
   readonly endpoint: Address;
+  /** Whether a new watch would serve better: this one began slowly, or with a version that its node may never reach. */
+  readonly isProvisional: boolean;
+  isSilent = false;
+  isOverdue = false;
+  /** The node's last answer. */
+  answer: LeaderAnswer;
+  /** When the last leader that it named expires, or when it stopped naming one. */
+  leaderlessAtMs: number;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
-  readonly #stream: OpenWatch;
-  /** Of its last answer. */
-  #answeredVersion: Version | undefined;
-  readonly #openedAtMs: number;
-  #answeredAtMs: number;
-  #patienceMs: number;
-  #namesLeader = true;
-  /** When the leader should have been renewed, or others are asked because there is none. */
-  #leaderDueAtMs = 0;
+  readonly #found: Found;
+  readonly #listener: WatchListener;
+  readonly #linkClock = new LinkClock();
+  /** How long an answer is on its way if it does not wait anywhere. */
+  readonly #oneWayMs: number;
+  readonly #silenceMs: number;
+  #heardAtMs = 0;
+  #overdueAtMs = Infinity;
+  /** The version of the leader that it names; `undefined` while it names none. */
+  #named: Version | undefined;
+  #cancelTimer: CancelTimer = () => undefined;
+  #isLeft = false;
 
-  constructor(parts: ClientParts, belief: Belief, stream: OpenWatch) {
-    this.endpoint = stream.endpoint;
+  constructor(parts: ClientParts, belief: Belief, found: Found, listener: WatchListener) {
+    const { answer, endpoint, receivedAtMs, roundTripMs, usualMs } = found;
+    this.endpoint = endpoint;
+    this.isProvisional = answer.behind || roundTripMs > tuning.slowStartMs;
+    this.answer = answer;
+    this.leaderlessAtMs = receivedAtMs;
     this.#parts = parts;
     this.#belief = belief;
-    this.#stream = stream;
-    this.#openedAtMs = parts.clock.nowMs();
-    this.#answeredAtMs = this.#openedAtMs;
-    this.#patienceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
-    this.#assess(stream.first);
+    this.#found = found;
+    this.#listener = listener;
+    this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
+    this.#oneWayMs = Math.min(roundTripMs, usualMs || Infinity) / 2;
+    // The first answer may have waited, too. Later ones are compared with when it should have come.
+    const waitedMs = roundTripMs - (usualMs === 0 ? 1 : 2) * this.#oneWayMs;
+    this.#linkClock.delayMs(answer.sentAtMs, receivedAtMs - waitedMs);
+    this.#assess(0, parts.clock.nowMs());
+    void this.#read().then((trouble) => {
+      if (!this.#isLeft) listener.onEnd(trouble);
+    });
   }
 
-  /** Others are asked from then on. */
-  get healthyUntilMs(): number {
-    return Math.min(this.#silentAtMs, this.#leaderDueAtMs);
-  }
-
-  /** Nodes repeat their answer after a second without news: from then on this one counts as silent. */
-  get #silentAtMs(): number {
-    return this.#answeredAtMs + this.#patienceMs;
-  }
-
-  /** It has lasted, and not only been opened. */
-  get isStable(): boolean {
-    return this.#answeredAtMs - this.#openedAtMs >= tuning.stableAfterMs;
-  }
-
-  stateAt(nowMs: number): WatchedNode {
-    return {
-      answeredVersion: this.#answeredVersion,
-      isSilent: nowMs >= this.#silentAtMs,
-      isHealthy: nowMs < this.healthyUntilMs,
-    };
-  }
-
-  /** The node was only slow, as this process may be itself: it gets more time from here on. */
-  extendPatience(): void {
-    this.#patienceMs = Math.min(tuning.silenceMaxMs, this.#patienceMs * 1.5);
+  /** Its last answer, as the log of a call shows it. */
+  get attempt(): Attempt {
+    const outcome = this.answer.behind ? 'behind' : this.answer.status;
+    return { endpoint: this.endpoint, what: 'lookup', durationMs: 0, outcome };
   }
 
   leave(): void {
-    endStream(this.#stream);
+    this.#isLeft = true;
+    this.#cancelTimer();
+    endStream(this.#found);
   }
 
-  /**
-   * Takes what the node tells until the watch ends, for a reason that is returned for people.
-   *
-   * @param onAnswer Called after each answer.
-   */
-  async read(onAnswer: () => void): Promise<string> {
+  /** Takes what the node tells until the watch ends, for a reason that is returned for people. */
+  async #read(): Promise<string> {
     try {
       for (;;) {
-        const step = await this.#stream.answers.next();
-        if (step.done === true) return 'the watch ended';
-        const objection = this.#receive(step.value);
-        if (objection !== undefined) return objection;
-        onAnswer();
+        const step = await this.#found.answers?.next();
+        if (step === undefined || step.done === true || this.#isLeft) return 'the watch ended';
+        const { carried } = step.value;
+        const objection = carried && this.#belief.objectionTo(carried.sealed);
+        if (objection !== undefined) return objection.detail;
+        this.#receive(step.value);
       }
     } catch (error) {
       return messageOf(error);
     }
   }
 
-  /** @returns Why the answer is not accepted. */
-  #receive(answer: LeaderAnswer): string | undefined {
-    const { clock, endpoints } = this.#parts;
+  #receive(answer: LeaderAnswer): void {
+    const { clock, endpoints, pace } = this.#parts;
     const { carried, nodeId, sentAtMs } = answer;
-    const { endpoint } = this;
-    const objection = carried && this.#belief.objectionTo(carried.sealed);
-    if (objection !== undefined) return objection.detail;
+    const { endpoint, isSilent: wasSilent } = this;
     const receivedAtMs = clock.nowMs();
-    this.#answeredAtMs = receivedAtMs;
     // What it took above the quickest answer it has waited: in the network, or in our socket while we were paused.
-    const waitedMs = this.#stream.linkClock.delayMs(sentAtMs, receivedAtMs);
-    if (carried !== undefined) {
-      const transitMs = endpoints.roundTripMs(endpoint) / 2 + waitedMs;
-      const source = { endpoint, nodeId, via: 'watch' } as const;
-      this.#belief.observe({ carried, receivedAtMs, transitMs, source });
-    }
-    this.#assess(answer);
-    return undefined;
+    const waitedMs = this.#linkClock.delayMs(sentAtMs, receivedAtMs);
+    this.answer = answer;
+    this.isSilent = false;
+    endpoints.heardFrom(endpoint, receivedAtMs);
+    if (wasSilent) pace.falseAlarm(receivedAtMs - this.#heardAtMs - this.#silenceMs, receivedAtMs);
+    this.#assess(waitedMs, receivedAtMs);
+    if (receivedAtMs - this.#found.receivedAtMs >= tuning.stableAfterMs) this.#listener.onStable();
+    if (wasSilent) this.#listener.onSilenceChanged();
+    if (carried === undefined) return;
+    const source = { endpoint, nodeId, via: 'watch' } as const;
+    this.#belief.observe({ carried, receivedAtMs, transitMs: this.#oneWayMs + waitedMs, source });
   }
 
-  #assess({ behind, carried, status }: LeaderAnswer): void {
-    const { clock, random } = this.#parts;
-    const { known } = this.#belief;
+  #assess(waitedMs: number, nowMs: number): void {
+    const { random } = this.#parts;
+    const { carried, status } = this.answer;
     const record = carried?.sealed.record;
-    const nowMs = clock.nowMs();
-    const hadLeader = this.#namesLeader;
-    this.#answeredVersion = record?.version;
-    const isLate = behind || isBehind(this.#answeredVersion, known?.sealed.record.version);
-    this.#namesLeader = status === 'current' && !isLate;
-    if (this.#namesLeader && known !== undefined && record?.kind === 'leader') {
+    const isLate = isBehind(record?.version, this.#belief.known?.sealed.record.version);
+    if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
+      // Further answers without a leader do not move these.
+      this.#named = undefined;
+      this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
+      const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
+      this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
+    } else if (isNewer(record.version, this.#named)) {
       // Renewed every third of its validity: two are overdue by then. Spread, since they are for all clients.
       const share = tuning.overdueShare + tuning.overdueSpread * random();
-      this.#leaderDueAtMs = nowMs + record.validityMs * share - ageMs(known, nowMs);
-    } else if (hadLeader) {
-      // Further answers without a leader do not renew the patience.
-      this.#leaderDueAtMs = nowMs + jittered(tuning.askBesideMs, 0.5, random);
+      const issuedAtMs = nowMs - carried.ageMs - waitedMs;
+      this.#named = record.version;
+      this.leaderlessAtMs = issuedAtMs + record.validityMs;
+      this.#overdueAtMs = issuedAtMs + record.validityMs * share;
+      this.isOverdue &&= this.#overdueAtMs <= nowMs;
     }
+    this.#heardAtMs = nowMs;
+    this.#armTimer(nowMs);
+  }
+
+  #armTimer(nowMs: number): void {
+    const silenceMs = this.#silenceMs + this.#parts.pace.slackMs(nowMs);
+    const silentAtMs = this.#heardAtMs + Math.min(tuning.silenceMaxMs, silenceMs);
+    const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
+    const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;
+    this.#cancelTimer();
+    this.#cancelTimer = startPatientTimer(this.#parts.clock, atMs - nowMs, () => {
+      if (isOverdueFirst) {
+        this.isOverdue = true;
+        this.#armTimer(this.#parts.clock.nowMs());
+        this.#listener.onOverdue();
+      } else {
+        this.isSilent = true;
+        this.#listener.onSilenceChanged();
+      }
+    });
   }
 }

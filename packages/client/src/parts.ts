@@ -3,14 +3,14 @@ import type { Random } from '@herald/core';
 import type { BeliefParts } from './belief.ts';
 import type { HttpOptions } from './http/http-options.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
-import type { RetryBudget } from './retry-budget.ts';
+import type { SecondOpinions } from './second-opinions.ts';
 import type { Reader } from './work-failure.ts';
 
 /** What all elections that one client follows have in common. */
 export interface ClientParts extends ListParts, BeliefParts {
   readonly random: Random;
   readonly lists: MemberLists;
-  readonly budget: RetryBudget;
+  readonly opinions: SecondOpinions;
   readonly counters: ClientCounters;
   readonly http: HttpOptions;
   readonly readFailure: Reader;

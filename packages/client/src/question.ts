@@ -1,5 +1,6 @@
 /** One question to one endpoint: ends with an answer, a failure or its time-out, and is in the log either way. */
 import type { Attempt, AttemptLog, AttemptOutcome } from './attempts.ts';
+import { startPatientTimer } from './clock.ts';
 import type { Clock } from './clock.ts';
 import { HeraldClientError } from './errors.ts';
 import { abort, onAbort } from './on-abort.ts';
@@ -53,7 +54,7 @@ export async function ask<Answer>(question: Question<Answer>): Promise<QuestionE
     abort(asking);
   };
   log.open.add(pending);
-  const cancelTimeout = clock.startTimer(question.timeoutMs, endWith('timeout'));
+  const cancelTimeout = startPatientTimer(clock, question.timeoutMs, endWith('timeout'));
   const stopListening = onAbort(signal, endWith(whenEnded));
   try {
     const answer = await question.ask({ signal: asking.signal });

@@ -141,14 +141,14 @@ test('P2: a node that hides that it is behind is found out', async () => {
   assert.equal(leader.attempts[0]?.outcome, 'behind');
 });
 
-test('P6: with an empty retry budget questions are paced', async () => {
+test('P6: while all nodes refuse, questions are paced by the back-off', async () => {
   await using f = fixture({ backoffBaseMs: 100, backoffCapMs: 100 });
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).behaviour = 'refuses';
   const error = failureOf(f.client.getLeader({ timeoutMs: 10_000 }));
   await f.clock.advance(10_000);
   await error;
   const { lookups, retries } = f.client.stats();
-  // The bucket holds 10, and earns one every two seconds.
+  // A node that has failed lately is not retried at once.
   assert.ok(retries <= 16, `${String(retries)} retries`);
   assert.ok(lookups > 100 && lookups < 400, `${String(lookups)} lookups`);
 });

@@ -1,9 +1,9 @@
 /**
- * One hedged question to the nodes: who leads? Decides whom to ask, when a second node is asked as well, which hint is
- * followed, and when there is an answer. All calls that wait share it. It ends with the first answer that tells
- * something, or when asking on at once makes no sense; the monitor decides when to try again.
+ * One hedged question to the nodes: who leads? Decides when another node is asked as well, which hint is followed, and
+ * when there is an answer. All calls that wait share it. It ends with the first answer that is not behind, or when
+ * asking on at once makes no sense; the monitor decides when to try again.
  */
-import { isBehind, LinkClock } from '@herald/core';
+import { isBehind } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
 import { transitMs } from './belief.ts';
@@ -11,115 +11,122 @@ import type { Belief } from './belief.ts';
 import { AttemptLog } from './attempts.ts';
 import { ask } from './question.ts';
 import type { QuestionEnd } from './question.ts';
+import { startPatientTimer } from './clock.ts';
 import type { CancelTimer } from './clock.ts';
 import { HeraldClientError } from './errors.ts';
 import { abort, onAbort } from './on-abort.ts';
 import type { ClientParts } from './parts.ts';
-import { clientLimits } from './tuning.ts';
+import { clientLimits, paceTuning } from './tuning.ts';
 
 export interface SearchPlan {
   readonly election: ElectionName;
-  /** `watch`: the node that answers goes on telling; its stream is `watch` when the search is over. */
+  /** `watch`: the node that answers goes on telling, over the stream of `found`. */
   readonly how: 'lookup' | 'watch';
   /** The newest version that is known or hinted at; a node that holds an older one answers *behind*. */
   readonly minVersion: Version | undefined;
   /** Hints that may still be followed. */
   readonly redirectsMax: number;
-  /** Endpoints that are asked only if there is nobody else. */
-  readonly avoid: ReadonlySet<string>;
+  /** Further members that may be asked because others are slow, busy or behind. One that fails is always replaced. */
+  readonly hedgesMax: number;
+  /** The member to ask first. Default: the best one. */
+  readonly first?: Address | undefined;
+  /** A member that is asked only if all others have failed. */
+  readonly avoid?: Address | undefined;
+  /** Since when nobody has answered, earlier searches included. */
+  readonly sinceMs: number;
+  /** The time limit of the most hurried call that waits. */
+  readonly timeoutMs: number;
 }
 
-/**
- * - `leader`: a node that is not behind names a leader.
- * - `no-leader`: a node that is not behind knows none, or one whose record has expired.
- * - `behind`: all that answered know less than the client.
- * - `failed`: nobody answered.
- */
-export type SearchOutcome = 'leader' | 'no-leader' | 'behind' | 'failed';
-
-/** The stream of a node that is watched. */
-export interface WatchStream {
+/** One question, which goes on as a stream if it is a watch. */
+export interface Stream {
   readonly endpoint: Address;
   readonly controller: AbortController;
   answers?: AsyncIterator<LeaderAnswer>;
 }
 
-/** A watch that has brought its first answer. */
-export interface OpenWatch extends Required<WatchStream> {
-  /** Tells how long later answers were on their way. */
-  readonly linkClock: LinkClock;
-  readonly first: LeaderAnswer;
+/** The answer that a search ends with. */
+export interface Found extends Stream {
+  readonly answer: LeaderAnswer;
+  /** The member knows less than the client. */
+  readonly isBehind: boolean;
+  readonly roundTripMs: number;
+  /** The usual round trip to that member before this one; 0 if there was none. */
+  readonly usualMs: number;
+  readonly receivedAtMs: number;
 }
 
 export class Search {
   readonly log: AttemptLog;
-  readonly asked = new Set<Address>();
-  /** The node that named the leader. */
-  leaderNamedBy: Address | undefined;
-  /** A node whose hint is not on the list of members. */
-  unlistedNamedBy: Address | undefined;
-  watch: OpenWatch | undefined;
+  /** For how long nobody should be asked, because several members are busy. */
+  pushbackMs = 0;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
   readonly #plan: SearchPlan;
-  /** Those that are asked now, and since when. */
-  readonly #open = new Map<WatchStream, number>();
-  #isAnswered = false;
+  readonly #asked: Address[] = [];
+  /** In the order in which they were asked. */
+  readonly #open = new Set<Stream>();
+  #hedgesLeft: number;
+  /** The first answer that was behind. If there is no better one, its member is watched until it has caught up. */
+  #behind: Found | undefined;
+  #isCheckingHint = false;
   #cancelHedge: CancelTimer = () => undefined;
-  #resolve: ((outcome: SearchOutcome) => void) | undefined;
+  #resolve: ((found: Found | undefined) => void) | undefined;
 
   constructor(parts: ClientParts, belief: Belief, plan: SearchPlan) {
     this.#parts = parts;
     this.#belief = belief;
     this.#plan = plan;
+    this.#hedgesLeft = plan.hedgesMax;
     this.log = new AttemptLog(parts.hooks.onAttempt);
   }
 
-  run(): Promise<SearchOutcome> {
+  /** @returns `undefined` if nobody gave an acceptable answer. */
+  run(): Promise<Found | undefined> {
     this.#parts.counters.lookups++;
     return new Promise((resolve) => {
       this.#resolve = resolve;
-      const first = this.#pick(this.#plan.avoid);
-      if (first === undefined) this.#finish('failed');
+      const first = this.#plan.first ?? this.#pick();
+      if (first === undefined) this.#finish(undefined);
       else this.#ask(first);
     });
   }
 
   /** Ends the search without blame on anybody. */
   abort(): void {
-    this.#finish('failed', false);
+    this.#finish(undefined);
   }
 
-  #pick(avoid?: ReadonlySet<string>): Address | undefined {
+  #pick(exclude: readonly Address[] = this.#asked): Address | undefined {
     const { clock, endpoints } = this.#parts;
-    const preferSeeds = this.asked.size > 0 && !this.#isAnswered;
-    return endpoints.pick(clock.nowMs(), this.asked, avoid, preferSeeds);
+    const unanswered = this.#behind === undefined ? this.#asked.length : 0;
+    return endpoints.pick(clock.nowMs(), new Set(exclude), this.#plan.avoid, unanswered);
   }
 
   #ask(endpoint: Address): void {
-    const { clock, counters, delays } = this.#parts;
-    const stream: WatchStream = { endpoint, controller: new AbortController() };
+    const { clock, counters, pace } = this.#parts;
+    const stream: Stream = { endpoint, controller: new AbortController() };
     counters.asks++;
-    this.asked.add(endpoint);
-    this.#open.set(stream, clock.nowMs());
-    this.#armHedge();
+    this.#asked.push(endpoint);
+    this.#open.add(stream);
+    this.#armHedge(endpoint);
     void ask({
       clock,
       endpoint,
       what: 'lookup',
-      timeoutMs: delays.attemptTimeoutMs,
+      timeoutMs: pace.openTimeoutMs,
       signal: stream.controller.signal,
       whenEnded: 'cancelled',
       log: this.log,
       ask: ({ signal }) => this.#firstAnswer(stream, signal),
       judge: (answer) => (this.#isBehind(answer) ? 'behind' : answer.status),
     }).then((end) => {
-      if (this.#open.delete(stream)) this.#conclude(stream, end);
+      if (this.#open.has(stream)) this.#conclude(stream, end);
     });
   }
 
   /** @throws HeraldClientError when the record that it carries is not acceptable. */
-  async #firstAnswer(stream: WatchStream, signal: AbortSignal): Promise<LeaderAnswer> {
+  async #firstAnswer(stream: Stream, signal: AbortSignal): Promise<LeaderAnswer> {
     const { counters, transport } = this.#parts;
     const { election, how, minVersion } = this.#plan;
     const { controller, endpoint } = stream;
@@ -151,108 +158,138 @@ export class Search {
     return behind || isBehind(carried?.sealed.record.version, known);
   }
 
-  #conclude(stream: WatchStream, end: QuestionEnd<LeaderAnswer>): void {
+  #conclude(stream: Stream, end: QuestionEnd<LeaderAnswer>): void {
     const { clock, endpoints } = this.#parts;
     const { endpoint } = stream;
-    const nowMs = clock.nowMs();
+    const receivedAtMs = clock.nowMs();
+    const overtaken = [...this.#open].slice(0, [...this.#open].indexOf(stream));
+    this.#open.delete(stream);
     if (end.kind === 'failed') {
       endStream(stream);
-      endpoints.failed(endpoint, nowMs, end.error.retryAfterMs);
-      this.#tryAnother();
+      this.#afterFailure(endpoint, end.error.retryAfterMs);
       return;
     }
     const { answer, roundTripMs } = end;
-    const { carried, nodeId, status } = answer;
-    const isBehind = this.#isBehind(answer);
+    const { carried, nodeId } = answer;
     const usualMs = endpoints.roundTripMs(endpoint);
-    const onItsWayMs = transitMs(roundTripMs, usualMs);
+    const isBehind = this.#isBehind(answer);
+    const found = { ...stream, answer, isBehind, roundTripMs, usualMs, receivedAtMs };
     endpoints.answered(endpoint, roundTripMs);
-    this.#isAnswered = true;
-    if (isBehind) {
-      endStream(stream);
-    } else if (stream.answers !== undefined) {
-      // The first answer may have waited, too. Later ones are compared with when it should have come.
-      const linkClock = new LinkClock();
-      linkClock.delayMs(answer.sentAtMs, nowMs - (onItsWayMs - usualMs / 2));
-      const { answers, controller } = stream;
-      this.watch = { endpoint, controller, answers, linkClock, first: answer };
-    }
     if (carried !== undefined) {
       const source = { endpoint, nodeId, via: this.#plan.how };
-      this.#belief.observe({ carried, receivedAtMs: nowMs, transitMs: onItsWayMs, source });
+      const onItsWayMs = transitMs(roundTripMs, usualMs);
+      this.#belief.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
     }
-    if (isBehind) {
-      this.#follow(endpoint, answer.ask);
-    } else if (status === 'current') {
-      endpoints.prefer(endpoint);
-      this.leaderNamedBy = endpoint;
-      this.#finish('leader');
+    if (this.#resolve === undefined) {
+      // A listener of the belief has closed the client.
+      endStream(stream);
+    } else if (isBehind) {
+      if (this.#behind === undefined) this.#behind = found;
+      else endStream(stream);
+      void this.#follow(endpoint, answer.ask);
     } else {
-      this.#finish('no-leader');
+      // A member that was overtaken costs one hedge, and not one in every search.
+      for (const slow of overtaken) endpoints.failed(slow.endpoint, receivedAtMs);
+      this.#finish(found);
     }
   }
 
-  /** Goes where a node that is behind says, unless it was asked already or hints are used up. */
-  #follow(adviser: Address, named: readonly Address[]): void {
-    const { counters, targets } = this.#parts;
-    const hints = named.filter((address) => targets.mayAsk(address));
-    if (hints.length < named.length) this.unlistedNamedBy = adviser;
-    const target = hints.find((address) => !this.asked.has(address));
-    const hasRoom = this.asked.size < clientLimits.asksPerSearchMax;
-    if (target === undefined || !hasRoom || this.log.redirects >= this.#plan.redirectsMax) {
-      this.#tryAnother();
+  #afterFailure(endpoint: Address, retryAfterMs: number): void {
+    const { clock, endpoints } = this.#parts;
+    endpoints.failed(endpoint, clock.nowMs(), retryAfterMs);
+    if (retryAfterMs === 0) {
+      this.#goOn(true);
+    } else if (this.#asked.length === 1) {
+      this.#goOn(this.#hedgesLeft > 0);
+    } else {
+      // P13.3: if the second member is busy too, a third connection would only add to the load.
+      this.pushbackMs = Math.min(retryAfterMs, paceTuning.pushbackMaxMs);
+      this.#cancelHedge();
+      this.#goOn(false);
+    }
+  }
+
+  /** Goes where a member that is behind says, if that is a member too, and hints are not used up. */
+  async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
+    const { counters, endpoints, lists, targets } = this.#parts;
+    const mayFollow = (address: Address): boolean =>
+      this.#hasRoom &&
+      this.log.redirects < this.#plan.redirectsMax &&
+      !this.#asked.includes(address);
+    const hints = named.filter(mayFollow);
+    const hint =
+      hints.find((address) => endpoints.isConnected(address)) ??
+      hints.find((address) => targets.mayAsk(address)) ??
+      hints[0];
+    if (hint !== undefined && !targets.mayAsk(hint)) {
+      this.#isCheckingHint = true;
+      await lists.mayAsk(hint, adviser);
+      this.#isCheckingHint = false;
+      if (this.#resolve === undefined) return;
+    }
+    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint)) {
+      this.#goOn(this.#hedgesLeft > 0 && this.#asked.length === 1);
       return;
     }
     this.log.redirects++;
     counters.redirects++;
-    this.#ask(target);
+    this.#ask(hint);
   }
 
-  /** After a question that brought nothing: the open ones are waited for, else one more is asked. */
-  #tryAnother(): void {
-    if (this.#open.size > 0) return;
-    if (!this.#askExtra()) this.#finish(this.#isAnswered ? 'behind' : 'failed');
+  get #hasRoom(): boolean {
+    return this.#asked.length < clientLimits.asksPerSearchMax;
   }
 
-  #armHedge(): void {
-    const { clock, counters, delays } = this.#parts;
+  /** After a question that brought nothing. Members that have failed lately are left to the next search. */
+  #goOn(mayAskAnother: boolean): void {
+    const { clock, endpoints } = this.#parts;
+    const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
+    if (next !== undefined && !endpoints.isEjected(next, clock.nowMs())) this.#askExtra(next);
+    else if (this.#open.size === 0 && !this.#isCheckingHint) this.#finish(this.#behind);
+  }
+
+  /** Open questions stay open. If everybody has been asked, one is asked again, because a question can get lost. */
+  #armHedge(asked: Address): void {
+    const { clock, counters, delays, endpoints, pace } = this.#parts;
     this.#cancelHedge();
-    if (this.#open.size >= clientLimits.asksAtOnceMax) return;
-    this.#cancelHedge = clock.startTimer(delays.hedgeDelayMs, () => {
-      if (this.#askExtra()) counters.hedges++;
-    });
-  }
-
-  /** Asks one more endpoint, if there is one, and the budget allows it. */
-  #askExtra(): boolean {
-    const { budget, clock, counters } = this.#parts;
-    if (this.asked.size >= clientLimits.asksPerSearchMax) return false;
-    const endpoint = this.#pick();
-    if (endpoint === undefined || !budget.trySpend(clock.nowMs())) return false;
-    this.log.retries++;
-    counters.retries++;
-    this.#ask(endpoint);
-    return true;
-  }
-
-  #finish(outcome: SearchOutcome, blameSlow = true): void {
-    const { budget, clock, delays, endpoints } = this.#parts;
+    if (this.#hedgesLeft === 0 || !this.#hasRoom) return;
     const nowMs = clock.nowMs();
+    const { sinceMs, timeoutMs } = this.#plan;
+    const waitedMs = nowMs - sinceMs;
+    const roundTripMs = endpoints.isConnected(asked) ? endpoints.roundTripMs(asked) : undefined;
+    const hedge = (): void => {
+      const next = this.#pick() ?? this.#pick([]);
+      if (next === undefined) return;
+      this.#hedgesLeft--;
+      counters.hedges++;
+      this.#askExtra(next);
+    };
+    const hedgeMs = pace.hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }, nowMs);
+    const isFull =
+      this.#open.size >= clientLimits.asksAtOnceMax || this.#open.size >= endpoints.size;
+    const overdueMs = isFull ? delays.attemptTimeoutMs + waitedMs / 2 : 0;
+    this.#cancelHedge = startPatientTimer(clock, Math.max(hedgeMs, overdueMs), hedge);
+  }
+
+  #askExtra(endpoint: Address): void {
+    this.log.retries++;
+    this.#parts.counters.retries++;
+    this.#ask(endpoint);
+  }
+
+  #finish(found: Found | undefined): void {
     this.#cancelHedge();
-    for (const [stream, askedAtMs] of this.#open) {
-      endStream(stream);
-      // It made us hedge and was overtaken: it costs that once, not in every search.
-      const isSlow = nowMs - askedAtMs >= delays.hedgeDelayMs;
-      if (blameSlow && isSlow) endpoints.failed(stream.endpoint, nowMs);
-    }
+    for (const stream of this.#open) endStream(stream);
     this.#open.clear();
-    if (outcome === 'leader') budget.earn();
-    this.#resolve?.(outcome);
+    if (this.#behind !== undefined && this.#behind !== found) endStream(this.#behind);
+    this.#behind = undefined;
+    this.#resolve?.(found);
+    this.#resolve = undefined;
   }
 }
 
 /** Ends a question, and the stream of a watch: a stream that nobody reads frees nothing by itself. */
-export function endStream({ answers, controller }: WatchStream): void {
+export function endStream({ answers, controller }: Stream): void {
   abort(controller);
   void answers?.return?.();
 }

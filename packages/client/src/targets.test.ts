@@ -108,28 +108,49 @@ test('without a list of targets, a wrong address costs work a few tries, never t
     await f.clock.advance(700);
     // Renewals are told by all; the liar goes on lying.
     for (const node of ['b:1', 'c:1']) f.network.at(node).hold(claim(7, { renewal: 1 }));
-    await f.clock.advance(1_000);
+    await f.clock.advance(2_800);
     assert.equal(await call, 7n);
   }
 });
 
-test('a hint to an address is followed once that is listed as a member', async () => {
-  await using f = fixture({ seeds: ['a:1'], cacheMs: 0 });
-  const [a, b] = [f.network.at('a:1'), f.network.at('b:1')];
-  a.hold(claim(9));
-  await f.client.getLeader();
-  await f.clock.advance(1);
-  a.hold(claim(7));
-  a.ask = [b.address];
-  b.hold(claim(11));
-  const call = f.client.getLeader({ minEpoch: 10n });
-  await f.clock.advance(2_000);
-  assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== b.address));
-  const lists = f.network.questions.filter(({ what }) => what === 'members').length;
-  assert.ok(lists >= 2 && lists <= 4, `asked for the list ${String(lists)} times in 2 s`);
-  a.members = [b.address];
-  await f.clock.advance(2_000);
-  assert.equal((await call).epoch, 11n);
+test('P13.4: a hint that is not in the sample is followed only if another member lists it', async () => {
+  for (const listedBy of ['a:1', 'b:1']) {
+    await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0, random: () => 0 });
+    const [a, b, hinted] = [f.network.at('a:1'), f.network.at('b:1'), f.network.at('x:1')];
+    for (const node of [a, b]) node.hold(claim(9));
+    await f.client.getLeader();
+    await f.clock.advance(1);
+    a.ask = [hinted.address];
+    hinted.hold(claim(11));
+    f.network.at(listedBy).members = [hinted.address];
+    const call = f.client.getLeader({ minEpoch: 10n, timeoutMs: 2_000 }).catch(() => undefined);
+    await f.clock.advance(2_000);
+    const isFollowed = f.network.questions.some(({ endpoint }) => endpoint === hinted.address);
+    assert.equal(isFollowed, listedBy === 'b:1');
+    assert.equal((await call)?.epoch, isFollowed ? 11n : undefined);
+  }
+});
+
+test('an elector is confirmed by a third member if the spare is dead or has not heard of it', async () => {
+  for (const trouble of ['dead', 'behind']) {
+    await using f = fixture({ random: () => 0 });
+    for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(7));
+    await f.client.getLeader();
+    await f.clock.advance(1_500);
+    const spare = f.network.at('b:1');
+    const before = spare.list();
+    spare.list = () => before;
+    if (trouble === 'dead') spare.behaviour = 'refuses';
+    f.network.at('a:1').hold(claim(9));
+    const call = f.client.withLeader(({ epoch }) => epoch, { minEpoch: 9n });
+    await f.clock.advance(trouble === 'dead' ? 0 : 1_600);
+    assert.equal(await call, 9n);
+    const checks = f.network.questions.filter(({ what }) => what === 'members').slice(1);
+    assert.deepEqual(
+      checks.map(({ endpoint }) => endpoint),
+      ['b:1', 'c:1'],
+    );
+  }
 });
 
 test('an elector that is not a member is not asked, and no work is sent to its leader', async () => {

@@ -19,7 +19,7 @@ type Predicate = (address: string) => boolean;
 export class Targets {
   readonly #seeds: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
-  #members: ReadonlySet<string> | undefined;
+  #members: Set<string> | undefined;
 
   constructor(seeds: readonly Address[], isAllowed?: Predicate) {
     this.#seeds = new Set(seeds);
@@ -29,6 +29,11 @@ export class Targets {
   /** What a node lists replaces what was listed before. */
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
+  }
+
+  /** A member that was missing from the sample, and that another member has confirmed. */
+  addMember(address: Address): void {
+    this.#members?.add(address);
   }
 
   /** Whether `address`, which a node named, may be asked. Before there is a list: anything. */

@@ -30,6 +30,12 @@ export interface TransportCall {
   readonly signal: AbortSignal;
 }
 
+/** A few reachable nodes and electors, the member that answers, and the members at `addresses`. */
+export interface MemberSample {
+  readonly sampleSize: number;
+  readonly addresses?: readonly Address[];
+}
+
 /**
  * Questions to nodes. Each rejects with a `HeraldClientError`: `REJECTED` when the other end
  * understood and refused, else `UNREACHABLE`. Anything else that is thrown counts as `UNREACHABLE`.
@@ -42,7 +48,8 @@ export interface Transport extends AsyncDisposable {
     request: WatchLeaderRequest,
     call: TransportCall,
   ): AsyncIterable<LeaderAnswer>;
-  members(endpoint: Address, call: TransportCall): Promise<MemberList>;
+  /** All members. If `sample` is given, the answer may be limited to that. */
+  members(endpoint: Address, call: TransportCall, sample?: MemberSample): Promise<MemberList>;
   convergence(
     endpoint: Address,
     request: ConvergenceRequest,
@@ -50,6 +57,12 @@ export interface Transport extends AsyncDisposable {
   ): Promise<ConvergenceAnswer>;
   /** Asks the elector beside the leader. */
   confirm(elector: Address, request: ConfirmRequest, call: TransportCall): Promise<ConfirmResponse>;
+}
+
+/** A transport that serves one client only, which can therefore say which connections it needs. */
+export interface OwnTransport extends Transport {
+  /** Closes all other connections to members, each as soon as nothing is asked on it. */
+  keepOnly?(endpoints: readonly Address[]): void;
 }
 
 /** Questions of an operator to an elector. */

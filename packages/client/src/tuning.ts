@@ -18,11 +18,11 @@ export const defaults: Delays = {
   timeoutMs: 5_000,
   /** A node that is watched says something every second; this is the longest silence before another one is watched. */
   cacheMs: 1_500,
-  /** When one question is given up: many round trips and a garbage collection at the other end. */
+  /** When a question is overdue: many round trips and a garbage collection. Unless it is set, it adapts (`pace.ts`). */
   attemptTimeoutMs: 1_000,
   /**
    * When a second node is asked as well. Well above the p99 of a healthy node, so that hedges stay rare; well below
-   * what a person notices.
+   * what a person notices. Unless it is set, it adapts (`pace.ts`).
    */
   hedgeDelayMs: 50,
   /** First back-off: waits a uniform random time up to this, then up to twice this, and so on. */
@@ -38,11 +38,11 @@ export const clientLimits = {
   attemptsKeptMax: 32,
   /** Questions of one search, hedges, retries and redirects included. */
   asksPerSearchMax: 8,
-  /** Questions of one search that are open at the same time: the first and two hedges. */
+  /** Open questions of one search, beyond which a hedge waits until they are overdue. */
   asksAtOnceMax: 3,
   /** Seeds given to `createClient`. */
   seedsMax: 64,
-  /** Endpoints remembered beside the seeds. Enough to survive them, few enough to list. */
+  /** Nodes remembered beside the seeds. Enough to survive them, few enough to list. */
   learntEndpointsMax: 32,
   /** Patterns of allowed targets given to `createClient`. */
   allowTargetsMax: 64,
@@ -58,7 +58,7 @@ export const clientLimits = {
   backoffMinMs: 2,
   /** Bytes that `fetch` keeps of a stream or of a `Request`'s body, to send them to the next leader. */
   fetchBodyBytesMax: 1_048_576,
-  /** Connections kept open to nodes and electors. */
+  /** Connections that a shared transport keeps open. A client's own transport keeps two to members. */
   channelsMax: 64,
 } as const;
 
@@ -82,25 +82,46 @@ export const endpointTuning = {
   ejectCapMs: 30_000,
   /** Ejections are spread by this share, so that clients do not return together. */
   ejectJitter: 0.2,
-  /** Weight of a new round trip in the smoothed one. */
+  /** Weight of a slower round trip in the smoothed one. */
   roundTripWeight: 0.2,
-  /** How often the list of members is asked for, at the earliest; always beside a search. */
-  listEveryMs: 300_000,
-  /**
-   * And this, while a node names an address that is not on it. A member that has just joined is found a moment later,
-   * and a node that names strangers without end costs its clients one small question a second.
-   */
-  listAgainMs: 1_000,
+  /** Electors remembered as the last resort. */
+  electorsMax: 8,
+  /** Unanswered questions of one search before electors are asked although there are nodes. */
+  electorsAfter: 3,
+  /** How often the sample of members is renewed and the spare is asked. Members close idle connections after 300 s. */
+  upkeepMs: 240_000,
+  /** The shortest time between two samples, for a client that moves again and again. */
+  sampleAgainMs: 3_000,
+  /** After an address turned out to be no member. A node that names strangers costs its clients one question a second. */
+  checkAgainMs: 1_000,
 } as const;
 
-/** Token bucket for questions beyond the first: hedges and immediate retries, not paced ones. */
-export const retryBudgetTuning = {
-  /** Survives a burst: all seeds failing at once. */
-  tokensMax: 10,
-  /** Each search that succeeds earns this: at most one extra question in five is the steady state. */
-  tokensPerSuccess: 0.2,
-  /** A client that asks rarely must not stay without a hedge. */
-  tokensPerSecond: 0.5,
+export const paceTuning = {
+  /** The hedge delay for a new connection: four round trips between continents, or a handshake on a busy machine. */
+  connectMs: 500,
+  /** The longest that a question stays open, and the longest hedge delay. */
+  questionMaxMs: 8_000,
+  /** The most time that nodes get in addition after they turned out to be slow, and for how long they get it. */
+  slackMaxMs: 4_000,
+  slackLastsMs: 30_000,
+  /** The longest that two busy members keep a client from asking a third one. */
+  pushbackMaxMs: 2_000,
+} as const;
+
+export const opinionTuning = {
+  /**
+   * The shortest pause. The second of them comes after a crashed leader was replaced, and the fourth within 10 s of the
+   * last renewal, if the lease is 3 s.
+   */
+  pauseMinMs: 2_200,
+  pauseMaxMs: 15_000,
+  /** A pause is this share of the time since the trouble began: nine opinions in the first minute, then four. */
+  pauseShare: 0.8,
+  pauseSpread: 0.1,
+  /** From a change of node until the spare is connected, spread up to twice this. A short script has ended by then. */
+  spareAfterMs: 1_000,
+  /** New connections for opinions. With the spare they find the leader 15 times in 16 if half of the nodes are cut off. */
+  dials: { burst: 3, perSecond: 1 / 60 },
 } as const;
 
 export const monitorTuning = {
@@ -111,7 +132,7 @@ export const monitorTuning = {
   silenceMs: 1_250,
   /** Spread, so that not all clients of a node that pauses turn to its neighbours at once. */
   silenceSpreadMs: 100,
-  /** The longest silence for a node that turned out to be only slow. */
+  /** The longest silence while nodes are slow. */
   silenceMaxMs: 3_000,
   /**
    * A leader renews its record every third of its validity. When two renewals are overdue others are asked: the leader
@@ -119,10 +140,16 @@ export const monitorTuning = {
    */
   overdueShare: 2 / 3,
   overdueSpread: 1 / 6,
-  /** While a node that is watched names no leader, others are asked about this often. */
-  askBesideMs: 1_000,
+  /** A change of leader usually takes less than this. */
+  changeMs: 1_000,
+  /** A leader that is overdue again within this time is the same trouble, and does not restart the second opinions. */
+  sameTroubleMs: 5_000,
   /** After a watch that lasted this long the back-off begins anew: it paced itself. */
   stableAfterMs: 900,
+  /** A first answer that takes longer makes all later records of its watch look too old, so the watch is opened again. */
+  slowStartMs: 400,
+  /** Pauses before a watch is opened again. */
+  reopen: { baseMs: 1_000, capMs: 60_000 },
   /** For how long a node is watched after the last question, at least and at most. */
   keepMinMs: 2_000,
   keepMaxMs: 60_000,

@@ -12,6 +12,7 @@ interface Channel<Stub> {
   readonly stub: Stub;
   readonly credentials: ChannelCredentials;
   inUse: number;
+  /** It is closed when the last question on it ends. */
   isRetired: boolean;
 }
 
@@ -38,12 +39,20 @@ export class ChannelPool<Stub extends Client> {
     this.#channels.delete(address);
     this.#channels.set(address, channel);
     channel.inUse++;
+    channel.isRetired = false;
     this.#shrink();
     const giveBack = (): void => {
       channel.inUse--;
-      if (channel.isRetired && channel.inUse === 0) channel.stub.close();
+      if (channel.isRetired) this.#retire(address, channel);
     };
     return { stub: channel.stub, giveBack };
+  }
+
+  /** Retires all other channels. One that is borrowed again before it has closed stays. */
+  keepOnly(addresses: readonly Address[]): void {
+    for (const [address, channel] of this.#channels) {
+      if (!addresses.includes(address)) this.#retire(address, channel);
+    }
   }
 
   close(): void {
@@ -56,14 +65,16 @@ export class ChannelPool<Stub extends Client> {
     const credentials = this.#credentials();
     const known = this.#channels.get(address);
     if (known?.credentials === credentials) return known;
-    if (known !== undefined) this.#retire(known);
+    if (known !== undefined) this.#retire(address, known);
     const stub = this.#open(address, credentials);
     return { stub, credentials, inUse: 0, isRetired: false };
   }
 
-  #retire(channel: Channel<Stub>): void {
+  #retire(address: Address, channel: Channel<Stub>): void {
     channel.isRetired = true;
-    if (channel.inUse === 0) channel.stub.close();
+    if (channel.inUse > 0) return;
+    channel.stub.close();
+    if (this.#channels.get(address) === channel) this.#channels.delete(address);
   }
 
   #shrink(): void {

@@ -12,7 +12,13 @@ import type {
 } from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
-import type { OperatorTransport, Transport, TransportCall } from '../transport.ts';
+import type {
+  MemberSample,
+  OperatorTransport,
+  OwnTransport,
+  Transport,
+  TransportCall,
+} from '../transport.ts';
 import { ChannelPool } from './channel-pool.ts';
 import { fromServiceError } from './grpc-errors.ts';
 import { openSecurity } from './grpc-security.ts';
@@ -26,11 +32,14 @@ import { checkNames } from '../option-names.ts';
  */
 export function createGrpcTransport(options: SecurityOptions): Transport & OperatorTransport {
   checkNames.transport(options);
-  return createGrpcTransportOver(openSecurity(options, false));
+  const transport = createGrpcTransportOver(openSecurity(options, false));
+  // The connection that one client no longer needs may be the spare of another.
+  delete transport.keepOnly;
+  return transport;
 }
 
 /** Disposes of `security` when it is disposed itself. */
-export function createGrpcTransportOver(security: Credentials): Transport & OperatorTransport {
+export function createGrpcTransportOver(security: Credentials): OwnTransport & OperatorTransport {
   const plain = insecureChannel();
   // A pool of its own for each channel: closing it closes its connection, now and not in 10 s.
   const channel = { ...channelOptions.query, 'grpc.use_local_subchannel_pool': 1 };
@@ -46,7 +55,10 @@ export function createGrpcTransportOver(security: Credentials): Transport & Oper
     lookup: (endpoint, request, call) =>
       askOnce(nodes, endpoint, call, (stub, done) => stub.getLeader(request, done)),
     watch: (endpoint, request, call) => watch(nodes, endpoint, request, call),
-    members: (endpoint, call) => listMembers(nodes, endpoint, call),
+    members: (endpoint, call, sample) => listMembers(nodes, endpoint, call, sample),
+    keepOnly: (endpoints) => {
+      nodes.keepOnly(endpoints);
+    },
     convergence: (endpoint, request, call) =>
       askOnce(nodes, endpoint, call, (stub, done) => stub.convergence(request, done)),
     confirm: (elector, request, call) =>
@@ -102,16 +114,17 @@ function askOnce<Stub extends Client, Answer>(
 /** Members that a node keeps states of, and those that it has merely heard of. */
 const listedMax = limits.membersMax + limits.addressesMax;
 
-/** Page by page, until the node says that there are no more. */
+/** Page by page, until the node says that there are no more. A node that knows no samples sends the first page. */
 async function listMembers(
   pool: ChannelPool<NodeClient>,
   address: Address,
   call: TransportCall,
+  sample: MemberSample | undefined,
 ): Promise<MemberList> {
   const members: MemberInfo[] = [];
   let pageToken = '';
   for (;;) {
-    const request = pageToken === '' ? {} : { pageToken };
+    const request = pageToken === '' ? (sample ?? {}) : { pageToken };
     const page: MemberList = await askOnce(pool, address, call, (stub, done) =>
       stub.listMembers(request, done),
     );

@@ -21,6 +21,7 @@ import type {
   LeaderAnswer,
   MemberInfo,
   MemberList,
+  MemberStanding,
 } from '@herald/wire';
 import { sleep } from '../clock.ts';
 import type { Clock } from '../clock.ts';
@@ -39,6 +40,16 @@ export type MemoryBehaviour = 'answers' | 'hangs' | 'refuses' | 'rejects' | 'bus
 
 /** A real node repeats its answer after this long without news. */
 const repeatMs = 1_050;
+
+const unreachable: MemberStanding = {
+  status: 'up',
+  reachability: 'unreachable',
+  suspected: false,
+  unreachableForMs: 0,
+  zone: '',
+  build: '',
+  metadata: {},
+};
 
 /** One question that arrived somewhere. */
 export interface MemoryQuestion {
@@ -197,7 +208,7 @@ export class MemoryEndpoint {
 export class MemoryNetwork {
   /** Every question, in order. */
   readonly questions: MemoryQuestion[] = [];
-  /** Electors that are members, beside those of the leaders that any endpoint knows of. */
+  /** Electors that are members, beside those of the leaders that any endpoint knows of. Clients ask them if no node answers. */
   electors: readonly Address[] = [];
   readonly #clock: Clock;
   readonly #endpoints = new Map<Address, MemoryEndpoint>();
@@ -227,8 +238,10 @@ export class MemoryNetwork {
       },
       watch: (address, { election, minVersion }, call) =>
         this.#watch(address, election, minVersion, call),
-      members: async (address, call) =>
-        (await this.#reach('members', address, undefined, call)).list(),
+      members: async (address, call, sample) => {
+        const list = (await this.#reach('members', address, undefined, call)).list();
+        return sample === undefined ? list : this.#asSample(list);
+      },
       convergence: async (address, { election, details }, call) =>
         (await this.#reach('convergence', address, undefined, call)).convergence(election, details),
       confirm: async (address, { election, version }, call) => {
@@ -237,6 +250,19 @@ export class MemoryNetwork {
       },
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
+  }
+
+  /**
+   * An elector that is only named in a record is a member, but no last resort for a client. So a test that breaks all
+   * of its nodes sees calls fail.
+   */
+  #asSample({ cluster, members }: MemberList): MemberList {
+    const named = new Set([...this.#endpoints.values()].flatMap(({ electors }) => electors));
+    const isOnlyNamed = ({ contact: { address, role } }: MemberInfo): boolean =>
+      role === 'elector' && named.has(address) && !this.electors.includes(address);
+    const mark = (member: MemberInfo): MemberInfo =>
+      isOnlyNamed(member) ? { ...member, facts: unreachable } : member;
+    return { cluster, members: members.map(mark) };
   }
 
   async *#watch(

@@ -1,0 +1,160 @@
+/**
+ * P13.1: decides when a client asks others than its node, and whom, for all of its elections. A node without a leader
+ * may be cut off, or lie, but nearly always nobody leads. So the first opinion is asked at once, of the spare, whose
+ * connection stands. Later ones become rarer but never stop, and few of them open a connection.
+ *
+ * At rest the same question keeps a spare connected, and finds a node for a client that watches an elector.
+ */
+import { TokenBucket } from '@herald/core';
+import type { Address, Random } from '@herald/core';
+import { startPatientTimer } from './clock.ts';
+import type { CancelTimer } from './clock.ts';
+import type { ListParts, MemberLists } from './member-lists.ts';
+import type { NodeWatch } from './node-watch.ts';
+import { endpointTuning, monitorTuning, opinionTuning as tuning } from './tuning.ts';
+
+/** An election whose node is watched. */
+export interface Subject {
+  readonly watch: NodeWatch;
+  /** Asks `endpoint` who leads, and acts on the answer. */
+  ask(endpoint: Address): Promise<void>;
+  /** The client has another home. */
+  onMove(): void;
+}
+
+type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random };
+
+export class SecondOpinions {
+  readonly #parts: Parts;
+  /** The last one is asked about next. */
+  #subjects = new Set<Subject>();
+  readonly #dials: TokenBucket;
+  /** When the latest trouble began, or the client last moved. */
+  #sinceMs = 0;
+  /** New connections since then, including those for which there was no member. */
+  #turn = 0;
+  #askedAtMs = -Infinity;
+  #cancelRound: CancelTimer = () => undefined;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+    this.#dials = new TokenBucket(tuning.dials, parts.clock.nowMs());
+  }
+
+  add(subject: Subject): void {
+    if (this.#subjects.size === 0) this.#restart(tuning.spareAfterMs, 1);
+    this.#subjects.add(subject);
+  }
+
+  remove(subject: Subject): void {
+    this.#subjects.delete(subject);
+    if (this.#subjects.size === 0) this.#cancelRound();
+  }
+
+  /** Makes `endpoint` the client's home. Elections that are overdue elsewhere ask it at once. */
+  moveTo(endpoint: Address): void {
+    const { endpoints } = this.#parts;
+    if (endpoints.home === endpoint) return;
+    endpoints.moveTo(endpoint);
+    if (this.#subjects.size > 0) this.#restart(tuning.spareAfterMs, 1);
+    for (const subject of [...this.#subjects]) {
+      if (isInDoubt(subject) && subject.watch.endpoint !== endpoint) this.#ask(subject, endpoint);
+      subject.onMove();
+    }
+  }
+
+  /** The leader of `subject` has become overdue. */
+  suspect(subject: Subject): void {
+    this.#subjects.delete(subject);
+    this.#subjects.add(subject);
+    this.#restart(tuning.pauseMinMs, tuning.pauseSpread);
+    this.#ask(subject, this.#spareFor(subject));
+  }
+
+  /** A call has failed at the leader that `subject` names. However many do, they share one opinion for each pause. */
+  leaderFailed(subject: Subject): void {
+    if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
+    if (!isInDoubt(subject)) this.#ask(subject, this.#spareFor(subject));
+  }
+
+  #restart(pauseMs: number, spread: number): void {
+    this.#sinceMs = this.#parts.clock.nowMs();
+    this.#turn = 0;
+    this.#schedule(pauseMs, spread);
+  }
+
+  #schedule(pauseMs: number, spread: number): void {
+    const { clock, random } = this.#parts;
+    this.#cancelRound();
+    this.#cancelRound = startPatientTimer(clock, pauseMs * (1 + spread * random()), () => {
+      this.#round();
+    });
+  }
+
+  #round(): void {
+    const { clock, lists } = this.#parts;
+    const nowMs = clock.nowMs();
+    const { pauseMaxMs, pauseMinMs, pauseShare, pauseSpread } = tuning;
+    const pauseMs = pauseShare * (nowMs - this.#sinceMs - pauseMinMs);
+    this.#schedule(Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMs)), pauseSpread);
+    lists.refreshIfDue();
+    const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
+    const doubted = subjects.findLast(isInDoubt);
+    const subject = doubted ?? subjects.at(-1);
+    if (subject === undefined) return;
+    const endpoint = this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs);
+    this.#ask(subject, endpoint ?? (doubted && this.#spareFor(doubted)));
+    // The latest trouble gets all new connections. Afterwards the elections take turns.
+    if (doubted !== undefined && pauseMs > pauseMinMs) {
+      this.#subjects = new Set([doubted, ...this.#subjects]);
+    }
+  }
+
+  #spareFor({ watch }: Subject): Address | undefined {
+    const { clock, endpoints } = this.#parts;
+    return endpoints.pick(clock.nowMs(), new Set([watch.endpoint]));
+  }
+
+  /**
+   * A member that has not been asked yet, because the spare may be cut off too. The third of every four is an elector,
+   * because all nodes may be. After a vacancy it is the fourth, a minute later: electors have published that, and have
+   * trouble with etcd.
+   */
+  #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
+    const { endpoints } = this.#parts;
+    if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
+    const electorsTurn = watch.answer.status === 'vacant' ? 3 : 2;
+    const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
+    const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;
+    const endpoint = elector ?? endpoints.pickNew(nowMs, 'node');
+    if (endpoint !== undefined && !this.#dials.take(nowMs)) return undefined;
+    this.#turn++;
+    return endpoint;
+  }
+
+  /** The member to ask if home and spare are not the two best, or the spare's connection would be closed as idle. */
+  #upkeep(nowMs: number): Address | undefined {
+    const { endpoints } = this.#parts;
+    const { home, standing } = endpoints;
+    const nodes = standing.filter((each) => !endpoints.isElector(each));
+    const node = nodes.length < 2 ? endpoints.pickNew(nowMs, 'node') : undefined;
+    const endpoint = node ?? endpoints.pick(nowMs, new Set(standing.slice(0, 1)));
+    if (endpoint === undefined) return undefined;
+    const isSettled = endpoints.isConnected(endpoint) && (nodes.length === 0 || nodes[0] === home);
+    const pauseMs = isSettled ? Infinity : (nowMs - this.#sinceMs) / 3;
+    const isDue = nowMs - this.#askedAtMs >= Math.min(pauseMs, endpointTuning.upkeepMs);
+    return isDue ? endpoint : undefined;
+  }
+
+  #ask(subject: Subject, endpoint: Address | undefined): void {
+    const { clock, endpoints, transport } = this.#parts;
+    if (endpoint === undefined) return;
+    this.#askedAtMs = clock.nowMs();
+    void subject.ask(endpoint).then(() => transport.keepOnly?.(endpoints.standing));
+  }
+}
+
+/** A silent node is replaced, and needs no opinion. */
+function isInDoubt({ watch }: Subject): boolean {
+  return watch.isOverdue && !watch.isSilent;
+}

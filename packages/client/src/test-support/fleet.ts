@@ -1,0 +1,237 @@
+/** A fleet in memory with one watching client, whose connections are counted as a gRPC transport would make them. */
+import { parseAddress, parseElectionName, seededRandom } from '@herald/core';
+import type { Address, ElectionName } from '@herald/core';
+import { createClientOver } from '../client.ts';
+import type { Client, ClientOverOptions } from '../client.ts';
+import { sleep } from '../clock.ts';
+import type { Clock } from '../clock.ts';
+import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
+import type { MemoryEndpoint } from '../memory/index.ts';
+import type { OwnTransport, TransportCall } from '../transport.ts';
+import { claim, vacancy } from './fixture.ts';
+
+export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> {
+  readonly seed?: number;
+  readonly nodes?: number;
+  readonly electors?: number;
+  readonly elections?: number;
+  /** Whose addresses the client is given. Default: those of nodes. */
+  readonly seeds?: 'nodes' | 'electors';
+  /** A new connection takes three more of these. */
+  readonly roundTripMs?: number;
+}
+
+/** What the client has cost since the last look. */
+export interface Cost {
+  readonly questions: number;
+  readonly handshakes: number;
+  /** Questions to electors. */
+  readonly ofElectors: number;
+}
+
+export class Fleet implements AsyncDisposable {
+  readonly time = new VirtualClock();
+  readonly network = new MemoryNetwork(this.time);
+  readonly client: Client;
+  readonly elections: readonly ElectionName[];
+  readonly electors: readonly MemoryEndpoint[];
+  readonly connections = new Set<Address>();
+  /** Members that hear nothing from the leader. */
+  readonly cutOff = new Set<MemoryEndpoint>();
+  nodes: readonly MemoryEndpoint[];
+  /** Of the leader that renews its record each second; `undefined` while there is none. */
+  epoch: number | undefined = 1;
+  readonly #roundTripMs: number;
+  #names = 0;
+  #renewal = 0;
+  #handshakes = 0;
+  #pausedUntilMs = 0;
+  #stalledUntilMs = 0;
+
+  constructor(options: FleetOptions = {}) {
+    const { seed = 1, nodes = 40, electors = 0, elections = 1, ...rest } = options;
+    const { seeds = 'nodes', roundTripMs = 2, ...clientOptions } = rest;
+    this.#roundTripMs = roundTripMs;
+    this.elections = Array.from({ length: elections }, (_, at) => parseElectionName(`e${at}`));
+    this.electors = Array.from({ length: electors }, () => this.#newMember('elector'));
+    this.nodes = Array.from({ length: nodes }, () => this.#newMember('node'));
+    this.client = createClientOver({
+      seeds: this[seeds].slice(0, 3).map(({ address }) => address),
+      election: 'e0',
+      clock: this.#pausableClock(),
+      random: seededRandom(seed),
+      transport: this.#transport(),
+      ...clientOptions,
+    });
+    this.#renew();
+  }
+
+  /** The member that the client last asked for a watch. */
+  get watched(): MemoryEndpoint {
+    const last = this.network.questions.findLast(({ what }) => what === 'watch');
+    return this.network.at(last?.endpoint ?? '');
+  }
+
+  /** Whether the client knows the present leader of every election. */
+  get isInformed(): boolean {
+    return this.elections.every((name) => {
+      const { leader } = this.client.election(name);
+      return leader?.status === 'current' && leader.epoch === BigInt(this.epoch ?? 0);
+    });
+  }
+
+  /** Watches all elections, and lets the client settle. Ends right after a renewal. */
+  async start(settleMs = 10_000): Promise<Cost> {
+    const cost = this.costOf(settleMs);
+    for (const name of this.elections) this.client.election(name).follow(() => undefined);
+    return cost;
+  }
+
+  async costOf(durationMs: number): Promise<Cost> {
+    const before = { questions: this.network.questions.length, handshakes: this.#handshakes };
+    await this.time.advance(durationMs);
+    const questions = this.network.questions.slice(before.questions);
+    const ofElectors = questions.filter(({ endpoint }) => endpoint.startsWith('elector')).length;
+    const handshakes = this.#handshakes - before.handshakes;
+    return { questions: questions.length, handshakes, ofElectors };
+  }
+
+  /** How long it takes until the client is informed; infinite if longer than `limitMs`. */
+  async informedAfterMs(limitMs: number): Promise<number> {
+    for (let waitedMs = 0; waitedMs <= limitMs; waitedMs += 50) {
+      if (this.isInformed) return waitedMs;
+      await this.time.advance(50);
+    }
+    return Infinity;
+  }
+
+  elect(epoch: number): void {
+    this.epoch = epoch;
+    this.#publish();
+  }
+
+  vacate(): void {
+    const record = vacancy(this.epoch ?? 0);
+    this.epoch = undefined;
+    for (const election of this.elections) {
+      for (const member of this.#linked) member.hold({ ...record, election });
+    }
+  }
+
+  addNode(): void {
+    this.nodes = [...this.nodes, this.#newMember('node')];
+    this.#publish();
+  }
+
+  stop(member: MemoryEndpoint): void {
+    this.nodes = this.nodes.filter((each) => each !== member);
+    member.behaviour = 'refuses';
+    member.dropWatches();
+    this.connections.delete(member.address);
+  }
+
+  /** The client's process stands still. Afterwards its timers fire before it reads its sockets, as in Node. */
+  pauseClient(durationMs: number): void {
+    this.#pausedUntilMs = this.time.nowMs() + durationMs;
+    this.stallMembers(durationMs + 100);
+  }
+
+  /** No answer arrives for this time. Then all of them do. */
+  stallMembers(durationMs: number): void {
+    this.#stalledUntilMs = this.time.nowMs() + durationMs;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.client.close();
+  }
+
+  get #linked(): readonly MemoryEndpoint[] {
+    return [...this.electors, ...this.nodes].filter((member) => !this.cutOff.has(member));
+  }
+
+  #newMember(role: 'node' | 'elector'): MemoryEndpoint {
+    const member = this.network.at(`${role}-${this.#names++}:1`);
+    const [own] = member.list().members;
+    member.latencyMs = this.#roundTripMs;
+    member.list = () => ({
+      cluster: 'memory' as never,
+      members: [...this.electors, ...this.nodes].map((each) => {
+        const role = this.electors.includes(each) ? 'elector' : 'node';
+        const contact = { ...own!.contact, address: parseAddress(each.address), role } as const;
+        return { ...own!, contact, self: each === member };
+      }),
+    });
+    return member;
+  }
+
+  #renew(): void {
+    this.#publish();
+    this.time.startTimer(1_000, () => {
+      this.#renew();
+    });
+  }
+
+  #publish(): void {
+    if (this.epoch === undefined) return;
+    const record = claim(this.epoch, { renewal: this.#renewal++, electorAddress: undefined });
+    for (const election of this.elections) {
+      for (const member of this.#linked) member.hold({ ...record, election });
+    }
+  }
+
+  #pausableClock(): Clock {
+    const { time } = this;
+    return {
+      nowMs: () => time.nowMs(),
+      startTimer: (delayMs, callback) => {
+        const fire = (): void => {
+          const leftMs = this.#pausedUntilMs - time.nowMs();
+          if (leftMs > 0) cancel = time.startTimer(leftMs, fire);
+          else callback();
+        };
+        let cancel = time.startTimer(delayMs, fire);
+        return () => {
+          cancel();
+        };
+      },
+    };
+  }
+
+  #transport(): OwnTransport {
+    const direct = this.network.transport();
+    const readyAtMs = new Map<Address, number>();
+    const connect = async (address: Address, { signal }: TransportCall): Promise<void> => {
+      if (!this.connections.has(address) && this.network.at(address).behaviour !== 'refuses') {
+        this.connections.add(address);
+        this.#handshakes++;
+        readyAtMs.set(address, this.time.nowMs() + 3 * this.#roundTripMs);
+      }
+      const leftMs = (readyAtMs.get(address) ?? 0) - this.time.nowMs();
+      if (leftMs > 0) await sleep(this.time, leftMs, signal);
+    };
+    const read = async <Answer>(answer: Answer, { signal }: TransportCall): Promise<Answer> => {
+      const leftMs = this.#stalledUntilMs - this.time.nowMs();
+      if (leftMs > 0) await sleep(this.time, leftMs, signal);
+      return answer;
+    };
+    return {
+      ...direct,
+      async lookup(address, request, call) {
+        await connect(address, call);
+        return read(await direct.lookup(address, request, call), call);
+      },
+      async *watch(address, request, call) {
+        await connect(address, call);
+        for await (const answer of direct.watch(address, request, call)) yield read(answer, call);
+      },
+      async members(address, call, sample) {
+        await connect(address, call);
+        return read(await direct.members(address, call, sample), call);
+      },
+      keepOnly: (kept) => {
+        for (const each of this.connections)
+          if (!kept.includes(each)) this.connections.delete(each);
+      },
+    };
+  }
+}
