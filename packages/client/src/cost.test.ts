@@ -30,12 +30,12 @@ test('P13.2: the spare is asked before members would close its connection as idl
 });
 
 for (const elections of [1, 20]) {
-  for (const how of ['expires', 'is vacant']) {
-    test(`P13.1: a minute in which each of ${elections} elections ${how} costs few questions`, async () => {
+  for (const how of ['silence', 'vacancy', 'withdrawal'] as const) {
+    test(`P13.1: a minute of ${how} in ${elections} elections costs few questions`, async () => {
       await using fleet = new Fleet({ elections, nodes: 10, electors: 3, seed: elections });
       await fleet.start();
-      if (how === 'expires') fleet.epoch = undefined;
-      else fleet.vacate();
+      if (how === 'silence') fleet.epoch = undefined;
+      else fleet.vacate(how);
       const calls = async (): Promise<void> => {
         while (fleet.epoch === undefined) {
           await fleet.client.getLeader({ timeoutMs: 300, maxAgeMs: 0 }).catch(() => undefined);
@@ -45,7 +45,7 @@ for (const elections of [1, 20]) {
       const first = await fleet.costOf(60_000);
       atMost(first.questions, 10 + elections, 'questions');
       atMost(first.handshakes, 3, 'handshakes');
-      assert.equal(first.ofElectors, how === 'expires' ? 1 : 0);
+      assert.equal(first.ofElectors, how === 'silence' ? 1 : 0);
       const second = await fleet.costOf(60_000);
       assert.ok(second.questions >= 3 && second.questions <= 5, 'they are rarer, but never stop');
       atMost(second.handshakes, 1, 'handshakes');
@@ -74,6 +74,14 @@ test("P13.1: a leader's crash costs no handshake, even while calls fail at it", 
     atMost(cost.questions, 3, 'questions');
     assert.deepEqual(new Set(await Promise.all(calls)), new Set([2n]));
   }
+});
+
+test('P13.1: if opinions are slow, further connections are postponed', async () => {
+  await using fleet = new Fleet();
+  await fleet.start();
+  for (const node of fleet.nodes) node.latencyMs = 1_500;
+  fleet.epoch = undefined;
+  assert.equal((await fleet.costOf(10_000)).handshakes, 0);
 });
 
 test('P13.1: a leader that is late again and again is one trouble', async () => {

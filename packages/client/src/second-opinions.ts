@@ -34,6 +34,9 @@ export class SecondOpinions {
   /** New connections since then, including those for which there was no member. */
   #turn = 0;
   #askedAtMs = -Infinity;
+  #open = 0;
+  /** A slow opinion means that members are busy, or this process is. No connection is opened before this. */
+  #busyUntilMs = 0;
   #cancelRound: CancelTimer = () => undefined;
 
   constructor(parts: Parts) {
@@ -102,7 +105,8 @@ export class SecondOpinions {
     const doubted = subjects.findLast(isInDoubt);
     const subject = doubted ?? subjects.at(-1);
     if (subject === undefined) return;
-    const endpoint = this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs);
+    const isBusy = this.#open > 0 || nowMs < this.#busyUntilMs;
+    const endpoint = isBusy ? undefined : (this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs));
     this.#ask(subject, endpoint ?? (doubted && this.#spareFor(doubted)));
     // The latest trouble gets all new connections. Afterwards the elections take turns.
     if (doubted !== undefined && pauseMs > pauseMinMs) {
@@ -117,13 +121,15 @@ export class SecondOpinions {
 
   /**
    * A member that has not been asked yet, because the spare may be cut off too. The third of every four is an elector,
-   * because all nodes may be. After a vacancy it is the fourth, a minute later: electors have published that, and have
-   * trouble with etcd.
+   * because all nodes may be. If an elector has published that nobody leads, it is the fourth, a minute later: the node
+   * has heard from the electors, and these have trouble with etcd.
    */
   #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
-    const electorsTurn = watch.answer.status === 'vacant' ? 3 : 2;
+    const record = watch.answer.carried?.sealed.record;
+    // A leader that loses its lease withdraws its record by a renewal without validity.
+    const electorsTurn = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
     const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
     const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;
     const endpoint = elector ?? endpoints.pickNew(nowMs, 'node');
@@ -149,8 +155,16 @@ export class SecondOpinions {
   #ask(subject: Subject, endpoint: Address | undefined): void {
     const { clock, endpoints, transport } = this.#parts;
     if (endpoint === undefined) return;
-    this.#askedAtMs = clock.nowMs();
-    void subject.ask(endpoint).then(() => transport.keepOnly?.(endpoints.standing));
+    const askedAtMs = clock.nowMs();
+    this.#askedAtMs = askedAtMs;
+    this.#open++;
+    void subject.ask(endpoint).then(() => {
+      const nowMs = clock.nowMs();
+      const restMs = Math.min(tuning.pauseMaxMs, tuning.restPerMs * (nowMs - askedAtMs));
+      this.#open--;
+      this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + restMs);
+      transport.keepOnly?.(endpoints.standing);
+    });
   }
 }
 

@@ -118,6 +118,8 @@ export const opinionTuning = {
   /** A pause is this share of the time since the trouble began: nine opinions in the first minute, then four. */
   pauseShare: 0.8,
   pauseSpread: 0.1,
+  /** After an opinion, no connection is opened for this multiple of the time that it took. */
+  restPerMs: 4,
   /** From a change of node until the spare is connected, spread up to twice this. A short script has ended by then. */
   spareAfterMs: 1_000,
   /** New connections for opinions. With the spare they find the leader 15 times in 16 if half of the nodes are cut off. */

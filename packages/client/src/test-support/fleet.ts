@@ -1,5 +1,5 @@
 /** A fleet in memory with one watching client, whose connections are counted as a gRPC transport would make them. */
-import { parseAddress, parseElectionName, seededRandom } from '@herald/core';
+import { parseElectionName, seededRandom } from '@herald/core';
 import type { Address, ElectionName } from '@herald/core';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
@@ -110,8 +110,11 @@ export class Fleet implements AsyncDisposable {
     this.#publish();
   }
 
-  vacate(): void {
-    const record = vacancy(this.epoch ?? 0);
+  /** An elector publishes that nobody leads. */
+  vacate(how: 'vacancy' | 'withdrawal' = 'vacancy'): void {
+    const withdrawal = { renewal: this.#renewal++, validityMs: 0 };
+    const record =
+      how === 'vacancy' ? vacancy(this.epoch ?? 0) : claim(this.epoch ?? 0, withdrawal);
     this.epoch = undefined;
     for (const election of this.elections) {
       for (const member of this.#linked) member.hold({ ...record, election });
@@ -151,14 +154,16 @@ export class Fleet implements AsyncDisposable {
 
   #newMember(role: 'node' | 'elector'): MemoryEndpoint {
     const member = this.network.at(`${role}-${this.#names++}:1`);
-    const [own] = member.list().members;
+    const { cluster, members } = member.list();
     member.latencyMs = this.#roundTripMs;
     member.list = () => ({
-      cluster: 'memory' as never,
-      members: [...this.electors, ...this.nodes].map((each) => {
+      cluster,
+      members: [...this.electors, ...this.nodes].flatMap((each) => {
         const role = this.electors.includes(each) ? 'elector' : 'node';
-        const contact = { ...own!.contact, address: parseAddress(each.address), role } as const;
-        return { ...own!, contact, self: each === member };
+        return members.slice(0, 1).map((own) => {
+          const contact = { ...own.contact, address: each.address, role } as const;
+          return { ...own, contact, self: each === member };
+        });
       }),
     });
     return member;
