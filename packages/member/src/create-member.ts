@@ -11,6 +11,7 @@ import { listenOn } from './listen.ts';
 import { Member } from './member.ts';
 import { silentLogger } from './options.ts';
 import type { MemberSettings } from './options.ts';
+import { QuestionQueue } from './question-queue.ts';
 import { isName, SeedNames } from './seed-names.ts';
 import { checkOwnIdentity, Gatekeeper, secured } from './tls/index.ts';
 
@@ -30,11 +31,14 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
   const admission = new Admission({ perAddressMax }, logger, nowMs);
+  // In plain text nobody has a role.
+  const questions = new QuestionQueue((call) => gatekeeper?.isClient(call) ?? true, logger, nowMs);
+  const interceptors = gatekeeper ? [gatekeeper.interceptor] : (options.server?.interceptors ?? []);
   const server = new AnsweringServer(
     {
       ...channelOptions.server,
       ...options.server,
-      ...(gatekeeper && { interceptors: [gatekeeper.interceptor] }),
+      interceptors: [...interceptors, questions.interceptor],
     },
     (peer) => {
       admission.disconnect(peer);

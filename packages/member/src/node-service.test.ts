@@ -104,6 +104,25 @@ test('GetLeader tells a caller that knows more that this member is behind, and w
   assert.equal((await getLeader(second.client, { minVersion: renewed })).behind, false);
 });
 
+test('P13.5: a member spreads a burst of questions over several turns, and answers them all', async (t) => {
+  await using asked = await startAsked('node-a');
+  const answer = asked.member.answer.bind(asked.member);
+  const answersByTurn: number[] = [];
+  let inTurn = 0;
+  t.mock.method(asked.member, 'answer', (...given: Parameters<Member['answer']>) => {
+    if (inTurn++ === 0) {
+      setImmediate(() => {
+        answersByTurn.push(inTurn);
+        inTurn = 0;
+      });
+    }
+    return answer(...given);
+  });
+  await Promise.all(Array.from({ length: 400 }, () => getLeader(asked.client, {})));
+  // The turns of this count can overlap two of the queue's.
+  assert.ok(Math.max(...answersByTurn) <= 200, String(answersByTurn));
+});
+
 function listMembers(client: NodeClient, request: ListMembersRequest = {}): Promise<MemberList> {
   return new Promise((resolve, reject) => {
     client.listMembers(request, (error, answer) => {

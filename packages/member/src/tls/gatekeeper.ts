@@ -13,6 +13,7 @@ import type { IdentityReading, IdentityRefusal, TlsKeeper } from '@herald/wire';
 import { MemberError } from '../errors.ts';
 import type { MemberLogger, MemberSettings } from '../options.ts';
 import { LogThrottle } from '../log-throttle.ts';
+import { unchanged } from '../unchanged-call.ts';
 
 /**
  * Why a connection or a call was refused.
@@ -112,10 +113,21 @@ export class Gatekeeper {
     return result.kind === 'identity' ? memberFactsIn(result.identity) : undefined;
   }
 
+  isClient(call: Authenticated): boolean {
+    const result = this.#identityOf(call);
+    return result.kind === 'identity' && result.identity.role === 'client';
+  }
+
+  /** Logs at a limited rate that many connections wait for their handshake. */
+  reportBacklog(waiting: number): void {
+    if (this.#throttle.admit('backlog') === undefined) return;
+    this.#logger.warn({ waiting }, 'overloaded: new connections wait for their handshake');
+  }
+
   /** Refuses calls that the caller's role does not allow. */
   readonly interceptor: ServerInterceptor = ({ path }, call) => {
     const refusal = accessRefusal(path, this.#identityOf(call), this.tls.identity.cluster);
-    if (refusal === undefined) return new ServerInterceptingCall(call);
+    if (refusal === undefined) return unchanged(call);
     const { reason, detail } = refusal;
     this.refuse(reason, detail, call.getPeer());
     const listener = new ServerListenerBuilder()

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, describe, it } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { eventually, patienceMs } from '@herald/testbed';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { GiveUpReason, HandshakeQueueOptions } from './handshake-queue.ts';
@@ -103,6 +104,20 @@ describe('handshakes', () => {
     door.turns.at(-1)?.done();
     assert.equal(door.queue.inProgress, 0);
     assert.equal(door.queue.waiting, 0);
+  });
+
+  it('P13.6: begin two in each turn of the event loop, although more slots are free', async () => {
+    door = await Door.open({ inProgressMax: 8 });
+    for (let count = 0; count < 13; count++) await door.knock('x');
+    await until(() => door.turns.length === 8 && door.queue.waiting === 5);
+    await setImmediate();
+    for (const { done } of door.turns.slice()) done();
+    const begun = [door.turns.length];
+    while (door.queue.waiting > 0 && begun.length < 10) {
+      await setImmediate();
+      begun.push(door.turns.length);
+    }
+    assert.deepEqual(begun, [10, 12, 13]);
   });
 
   it('do not begin for connections that were closed or are silent', async () => {

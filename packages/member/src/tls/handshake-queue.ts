@@ -2,13 +2,18 @@
  * Bounds the TLS handshakes in progress. Each costs both ends several milliseconds of CPU. If a fleet starts together
  * and all handshakes begin at once, each takes as long as all of them: callers time out and dial again, and none
  * succeeds. The newest connection is next, because its caller is most likely still waiting (adaptive LIFO: Maurer,
- * "Fail at Scale", ACM Queue 2015). Between two handshakes existing links are served.
+ * "Fail at Scale", ACM Queue 2015).
+ *
+ * Only a few begin in each turn of the event loop, so they wait if turns are long, and only then. They never stop,
+ * because links and operators cannot be told from clients before their handshake.
  */
 import type { Socket } from 'node:net';
 
 export interface HandshakeQueueOptions {
   /** Handshakes in progress. Each may block the event loop for some milliseconds. */
   readonly inProgressMax: number;
+  /** Handshakes that begin in one turn of the event loop. */
+  readonly perTurnMax: number;
   /** Connections that wait. Beyond this number the oldest is closed. */
   readonly waitingMax: number;
   /**
@@ -26,6 +31,7 @@ export type GiveUpReason =
 
 const defaults: HandshakeQueueOptions = {
   inProgressMax: 8,
+  perTurnMax: 2,
   waitingMax: 1024,
   slotMs: 250,
   timeoutMs: 10_000,
@@ -44,6 +50,7 @@ export class HandshakeQueue {
   /** The newest is last, because a set keeps the order of insertion. */
   readonly #waiting = new Set<Waiting>();
   readonly #inProgress = new Set<object>();
+  #begunInTurn = 0;
 
   constructor(options: Partial<HandshakeQueueOptions> = {}) {
     this.#options = { ...defaults, ...options };
@@ -128,9 +135,16 @@ export class HandshakeQueue {
   }
 
   #beginNext(): void {
-    while (this.#inProgress.size < this.#options.inProgressMax) {
+    const { inProgressMax, perTurnMax } = this.#options;
+    while (this.#inProgress.size < inProgressMax && this.#begunInTurn < perTurnMax) {
       const newest = [...this.#waiting].at(-1);
       if (newest === undefined) return;
+      if (this.#begunInTurn++ === 0) {
+        setImmediate(() => {
+          this.#begunInTurn = 0;
+          this.#beginNext();
+        });
+      }
       newest.begin();
     }
   }

@@ -13,6 +13,9 @@ const handshakeTimeoutMs = 10_000;
 /** One queue for all servers of a process, because they share the event loop that handshakes block. */
 const queue = new HandshakeQueue();
 
+/** So many waiting handshakes take over a second of CPU, which is longer than a client waits by default. */
+const backlogLogged = 256;
+
 const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
 
 /**
@@ -54,6 +57,7 @@ export function secured(
   return (socket) => {
     const peer = peerOf(socket);
     const begin = (done: () => void): void => {
+      if (queue.waiting >= backlogLogged) gate.reportBacklog(queue.waiting);
       inProgress.set(peer, done);
       socket.once('close', () => {
         inProgress.delete(peer);

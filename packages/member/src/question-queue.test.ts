@@ -1,0 +1,205 @@
+/** The queue in front of a real gRPC server. The test ends each turn, and moves the clock. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import { credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { ClientUnaryCall, ServerInterceptor, ServiceError } from '@grpc/grpc-js';
+import { parseNodeId } from '@herald/core';
+import { eventually } from '@herald/testbed';
+import { addNodeService, answerFieldsOf, channelOptions, NodeClient } from '@herald/wire';
+import type { LeaderAnswer } from '@herald/wire';
+import { silentLogger } from './options.ts';
+import { questionLimits, QuestionQueue } from './question-queue.ts';
+import { testCluster, testElection } from './testing.ts';
+
+const { handful, perTurn, waitMsMax } = questionLimits;
+const request = { election: testElection, minVersion: undefined };
+const answer: LeaderAnswer = {
+  ...answerFieldsOf(undefined, 0),
+  behind: false,
+  ask: [],
+  nodeId: parseNodeId('node-a'),
+};
+
+class Scene implements Disposable {
+  nowMs = 0;
+  isClient = true;
+  answered = 0;
+  readonly refusals: ServiceError[] = [];
+  readonly warnings: string[] = [];
+  /** What waits for the end of the turn. */
+  readonly callbacks: (() => void)[] = [];
+  readonly #clients: NodeClient[] = [];
+  readonly #server: Server;
+  #arrived = 0;
+  #port = 0;
+
+  private constructor() {
+    const warn = (_fields: object, text: string): void => void this.warnings.push(text);
+    const queue = new QuestionQueue(
+      () => this.isClient,
+      { ...silentLogger, warn },
+      () => this.nowMs,
+      (callback) => this.callbacks.push(callback),
+    );
+    const counting: ServerInterceptor = (method, call) => {
+      this.#arrived++;
+      return queue.interceptor(method, call);
+    };
+    this.#server = new Server({ interceptors: [counting] });
+    addNodeService(this.#server, {
+      getLeader: (_call, callback) => {
+        callback(null, answer);
+      },
+      watchLeader: (call) => call.write(answer),
+      listMembers: (_call, callback) => {
+        callback(null, { cluster: testCluster, members: [] });
+      },
+    });
+  }
+
+  static async open(): Promise<Scene> {
+    const scene = new Scene();
+    const bind = promisify(scene.#server.bindAsync.bind(scene.#server));
+    scene.#port = await bind('127.0.0.1:0', ServerCredentials.createInsecure());
+    return scene;
+  }
+
+  connect(): NodeClient {
+    const options = { ...channelOptions.query, 'grpc.use_local_subchannel_pool': 1 };
+    const client = new NodeClient(`127.0.0.1:${this.#port}`, credentials.createInsecure(), options);
+    this.#clients.push(client);
+    return client;
+  }
+
+  readonly note = (error: ServiceError | null): void => {
+    if (error === null) this.answered++;
+    else if (error.code !== status.CANCELLED) this.refusals.push(error);
+  };
+
+  /** Resolves when all questions have reached the queue. */
+  async ask(connections: number, each = 1): Promise<ClientUnaryCall[]> {
+    const calls = Array.from({ length: connections }, () => this.connect()).flatMap((client) =>
+      Array.from({ length: each }, () => client.getLeader(request, this.note)),
+    );
+    await this.arrivals(calls.length);
+    return calls;
+  }
+
+  async arrivals(count: number): Promise<void> {
+    const expected = this.#arrived + count;
+    await eventually('the questions', () => this.#arrived === expected);
+  }
+
+  /** Uses up what a turn answers at once. */
+  async fillTurn(): Promise<void> {
+    await this.ask(1, perTurn);
+    await this.outcomes(perTurn);
+    this.answered = 0;
+  }
+
+  endTurn(): void {
+    for (const callback of this.callbacks.splice(0)) callback();
+  }
+
+  drain(): void {
+    while (this.callbacks.length > 0) this.endTurn();
+  }
+
+  async outcomes(count: number): Promise<{ answered: number; refused: number }> {
+    await eventually('the outcomes', () => this.answered + this.refusals.length >= count);
+    return { answered: this.answered, refused: this.refusals.length };
+  }
+
+  [Symbol.dispose](): void {
+    for (const client of this.#clients) client.close();
+    this.#server.forceShutdown();
+  }
+}
+
+test('P13.5: a few questions in each turn never wait, and nothing is scheduled at rest', async () => {
+  using scene = await Scene.open();
+  assert.equal(scene.callbacks.length, 0);
+  for (let turn = 0; turn < 3; turn++) {
+    await scene.fillTurn();
+    scene.nowMs += 60_000;
+    scene.endTurn();
+    assert.equal(scene.callbacks.length, 0);
+  }
+  assert.deepEqual(scene.refusals, []);
+});
+
+test('P13.5: each turn serves a quarter of the questions that wait, and at least 16', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  await scene.ask(1, 128);
+  let turns = 0;
+  for (; scene.callbacks.length > 0; turns++) scene.endTurn();
+  // 32, 24, 18, 16, 16, 16, 6, and a turn that finds none.
+  assert.equal(turns, 8);
+  assert.deepEqual(await scene.outcomes(128), { answered: 128, refused: 0 });
+});
+
+test('P13.5: a crowd that is served in time is not refused', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  await scene.ask(32);
+  scene.nowMs += waitMsMax;
+  scene.drain();
+  assert.deepEqual(await scene.outcomes(32), { answered: 32, refused: 0 });
+  assert.deepEqual(scene.warnings, []);
+});
+
+test('P13.5: a handful of callers is not refused, however long their many questions wait', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  await scene.ask(handful, 5);
+  scene.nowMs += 60_000;
+  scene.drain();
+  assert.deepEqual(await scene.outcomes(5 * handful), { answered: 5 * handful, refused: 0 });
+});
+
+test('P13.5: of a crowd that has waited too long, one in eight is answered and the others are pushed back', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  await scene.ask(24);
+  scene.nowMs += waitMsMax + 1;
+  await scene.ask(24);
+  scene.drain();
+  assert.deepEqual(await scene.outcomes(48), { answered: 3 + 24, refused: 21 });
+  for (const { code, metadata } of scene.refusals) {
+    assert.equal(code, status.RESOURCE_EXHAUSTED);
+    assert.deepEqual(metadata.get('grpc-retry-pushback-ms'), ['2000']);
+  }
+  assert.equal(scene.warnings.length, 1);
+  await scene.ask(1);
+  assert.equal((await scene.outcomes(49)).refused, 21, 'the refusals end with the queue');
+});
+
+test('P13.5: new watches wait too, and lists of members and operators do not', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  const client = scene.connect();
+  const watch = client.watchLeader({ ...request, includeRenewals: true });
+  let watched = 0;
+  watch.on('data', () => watched++).on('error', () => undefined);
+  await scene.arrivals(1);
+  client.listMembers({ sampleSize: 32 }, scene.note);
+  await scene.outcomes(1);
+  scene.isClient = false;
+  client.getLeader(request, scene.note);
+  assert.deepEqual(await scene.outcomes(2), { answered: 2, refused: 0 });
+  assert.equal(watched, 0);
+  scene.endTurn();
+  await eventually('the watch', () => watched === 1);
+});
+
+test('questions that are cancelled while they wait harm no others', async () => {
+  using scene = await Scene.open();
+  await scene.fillTurn();
+  for (const call of await scene.ask(20)) call.cancel();
+  scene.nowMs += waitMsMax + 1;
+  await scene.ask(1);
+  scene.drain();
+  assert.deepEqual(await scene.outcomes(1), { answered: 1, refused: 0 });
+});

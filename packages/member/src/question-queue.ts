@@ -1,0 +1,126 @@
+/**
+ * Keeps a crowd of clients from making the event loop late, which the lease and the user's service share with them.
+ *
+ * Node serves all sockets that are ready in one turn, however long that takes. So only a few questions are answered at
+ * once, and the others wait for later turns. That costs them nothing while turns are short. If they wait long, the
+ * member cannot keep up, and refuses them. A refusal costs most of what an answer does: the gain is its push-back.
+ *
+ * Lists of members never wait. A client asks for one only after an answer, and needs it to leave for a node.
+ */
+import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
+import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
+import { nodeService } from '@herald/wire';
+import { LogThrottle } from './log-throttle.ts';
+import type { MemberLogger } from './options.ts';
+import { unchanged } from './unchanged-call.ts';
+
+export const questionLimits = {
+  /** Questions that one turn may always serve: some 6 ms of CPU. */
+  perTurn: 16,
+  /** Or this share of those that wait. It bounds the queue to the questions of four turns. */
+  sharePerTurn: 1 / 4,
+  /** A question that has waited longer is refused. Clients give up after 1 s by default, and the refusal must be sooner. */
+  waitMsMax: 200,
+  /** Nothing is refused unless more connections than this wait. A few callers are not what makes a member late. */
+  handful: 16,
+  /** One in so many questions is answered however long it has waited, so that a crowd drains. */
+  answerEvery: 8,
+  /** How long a refused client is asked to stay away. Its calls wait for 5 s by default, so it can ask again in time. */
+  pushbackMs: 2_000,
+} as const;
+
+const paths = new Set([nodeService.getLeader.path, nodeService.watchLeader.path]);
+
+const metadata = new Metadata();
+metadata.set('grpc-retry-pushback-ms', String(questionLimits.pushbackMs));
+const refusal = {
+  code: status.RESOURCE_EXHAUSTED,
+  details: 'this member is overloaded; ask another one',
+  metadata,
+};
+
+interface Question {
+  readonly call: ServerInterceptingCallInterface;
+  readonly peer: string;
+  readonly sinceMs: number;
+  readonly answer: () => void;
+}
+
+export class QuestionQueue {
+  readonly #isClient: (call: ServerInterceptingCallInterface) => boolean;
+  readonly #logger: MemberLogger;
+  readonly #nowMs: () => number;
+  readonly #afterTurn: (callback: () => void) => void;
+  readonly #throttle: LogThrottle;
+  readonly #waiting: Question[] = [];
+  /** Questions that were served in this turn. While it is above 0, the end of the turn is awaited. */
+  #served = 0;
+  #overdue = 0;
+
+  /** @param isClient False for callers that are known to be operators or members. They never wait. */
+  constructor(
+    isClient: (call: ServerInterceptingCallInterface) => boolean,
+    logger: MemberLogger,
+    nowMs: () => number,
+    afterTurn: (callback: () => void) => void = (callback) => setImmediate(callback),
+  ) {
+    this.#isClient = isClient;
+    this.#logger = logger;
+    this.#nowMs = nowMs;
+    this.#afterTurn = afterTurn;
+    this.#throttle = new LogThrottle(nowMs);
+  }
+
+  /** A call waits before its request is read. grpc-js ignores both its start and its refusal once it is cancelled. */
+  readonly interceptor: ServerInterceptor = ({ path }, call) => {
+    if (!paths.has(path)) return unchanged(call);
+    if (this.#served < questionLimits.perTurn && this.#waiting.length === 0) {
+      this.#count(1);
+      return unchanged(call);
+    }
+    if (!this.#isClient(call)) return unchanged(call);
+    return new ServerInterceptingCall(call, {
+      start: (answer) => {
+        this.#waiting.push({ call, peer: call.getPeer(), sinceMs: this.#nowMs(), answer });
+      },
+    });
+  };
+
+  #count(questions: number): void {
+    if (this.#served === 0) {
+      this.#afterTurn(() => {
+        this.#nextTurn();
+      });
+    }
+    this.#served += questions;
+  }
+
+  #nextTurn(): void {
+    const { answerEvery, perTurn, sharePerTurn, waitMsMax } = questionLimits;
+    this.#served = 0;
+    const [oldest] = this.#waiting;
+    if (oldest === undefined) return;
+    const overdueMs = this.#nowMs() - waitMsMax;
+    const isOverloaded = oldest.sinceMs < overdueMs && this.#hasCrowd();
+    const due = this.#waiting.splice(0, Math.max(perTurn, this.#waiting.length * sharePerTurn));
+    this.#count(due.length);
+    for (const { answer, call, sinceMs } of due) {
+      const isOverdue = isOverloaded && sinceMs < overdueMs;
+      if (isOverdue && this.#overdue++ % answerEvery !== 0) this.#refuse(call);
+      else answer();
+    }
+  }
+
+  #hasCrowd(): boolean {
+    const peers = new Set<string>();
+    return this.#waiting.some(({ peer }) => peers.add(peer).size > questionLimits.handful);
+  }
+
+  #refuse(call: ServerInterceptingCallInterface): void {
+    call.sendStatus(refusal);
+    const suppressed = this.#throttle.admit('refused');
+    if (suppressed === undefined) return;
+    const fields = { waiting: this.#waiting.length, suppressed };
+    this.#logger.warn(fields, 'overloaded: questions of clients are refused');
+  }
+}
