@@ -5,5 +5,6 @@ import type { ServerInterceptingCall, ServerInterceptingCallInterface } from '@g
  * only the interface (`getServerInterceptingCall` in its `server-interceptors.ts`).
  */
 export function unchanged(call: ServerInterceptingCallInterface): ServerInterceptingCall {
+  // eslint-disable-next-line @typescript-eslint/no-unsafe-class-instance-assignment
   return call as ServerInterceptingCall;
 }

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import type { TlsKeeper } from '@herald/wire';
 import { silentLogger } from '../options.ts';
 import { Gatekeeper } from './gatekeeper.ts';
 
 test('P13.5: operators and members do not count as clients, whose questions may be refused', () => {
-  const gate = new Gatekeeper({} as TlsKeeper, silentLogger, () => 0);
+  const gate = new Gatekeeper({} as never, silentLogger, () => 0);
   const clients = ['client', 'operator', 'node', 'elector'].filter((role) => {
     const certificate = { raw: Buffer.alloc(0), subjectaltname: `URI:herald://trial/${role}` };
     const socket = { authorized: true, getPeerCertificate: () => certificate };
