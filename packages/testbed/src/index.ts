@@ -4,6 +4,8 @@ export type { WaitLimits } from './eventually.ts';
 export { TestbedError } from './testbed-error.ts';
 export type { TestbedErrorCode } from './testbed-error.ts';
 
+export { limitCpu } from './program/cpu-limit.ts';
+export type { CpuLimit } from './program/cpu-limit.ts';
 export { heraldProgram, runHerald, startHerald } from './program/herald.ts';
 export type { HeraldOptions } from './program/herald.ts';
 export {
@@ -34,6 +36,7 @@ export { findEtcd, putEtcdOnPath } from './etcd/find-etcd.ts';
 export type { EtcdSource } from './etcd/find-etcd.ts';
 export { openEtcd } from './etcd/open-etcd.ts';
 
+export { countHandshakes } from './network/count-handshakes.ts';
 export { setCutOff, watchConnections } from './network/cut-off.ts';
 export { dialThrough } from './network/dial-through.ts';
 export { takeFreePorts } from './network/free-ports.ts';

@@ -2,7 +2,7 @@
  * Makes sure that nothing is left of what this process started when it has ended, even by SIGKILL.
  *
  * The watchdog is a small `sh` that reads a pipe which only we write to. When we end, for whatever reason,
- * it reads end of file and does its last list of duties: kill processes, remove containers and folders.
+ * it reads end of file and does its last list of duties: kill processes, remove containers, folders and cgroups.
  * Each line holds all duties, so that a line cut short by our death changes nothing.
  */
 import { spawn } from 'node:child_process';
@@ -13,6 +13,7 @@ export type Duty =
   /** Kill the process group that this process leads (it was spawned `detached`). */
   | { readonly kind: 'process'; readonly pid: number }
   | { readonly kind: 'directory'; readonly path: string }
+  | { readonly kind: 'cgroup'; readonly path: string }
   | { readonly kind: 'container'; readonly name: string };
 
 export interface DutyHandle {
@@ -20,7 +21,10 @@ export interface DutyHandle {
   release(): void;
 }
 
-/** `rm` is repeated because a process that was just killed may still be writing its last file. */
+/**
+ * `rm` is repeated because a process that was just killed may still be writing its last file. Cgroups come last, because
+ * only an empty one can be removed.
+ */
 const script = `
 trap '' HUP INT TERM PIPE
 duties=
@@ -40,6 +44,17 @@ for duty in $duties; do
       done ;;
   esac
 done
+for duty in $duties; do
+  value=\${duty#*:}
+  case $duty in
+    cgroup:*)
+      attempts=0
+      while rmdir -- "$value"; [ -e "$value" ] && [ $attempts -lt 50 ]; do
+        attempts=$((attempts + 1))
+        sleep 0.1
+      done ;;
+  esac
+done
 `;
 
 const duties = new Set<string>();
@@ -48,7 +63,7 @@ let watchdog: { readonly process: ChildProcess; readonly pipe: Writable } | unde
 /** Has the watchdog do `duty` if this process ends before `release` is called. */
 export function watchOver(duty: Duty): DutyHandle {
   const value =
-    duty.kind === 'process' ? duty.pid : duty.kind === 'directory' ? duty.path : duty.name;
+    duty.kind === 'process' ? duty.pid : duty.kind === 'container' ? duty.name : duty.path;
   const text = `${duty.kind}:${value}`;
   if (/[\t\n]/.test(text)) throw new TypeError(`a duty may not hold a tab or newline: ${text}`);
   duties.add(text);
