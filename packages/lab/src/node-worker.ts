@@ -2,6 +2,7 @@
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import {
   formatVersion,
+  limits,
   parseAddress,
   parseClusterName,
   parseElectionName,
@@ -15,7 +16,13 @@ import { createLogger } from '@herald/program/log';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
 import type { Logger, LogLevel } from '@herald/program/log';
-import { bytesWritten, serveWorker, setCutOff, watchConnections } from '@herald/testbed';
+import {
+  bytesWritten,
+  countHandshakes,
+  serveWorker,
+  setCutOff,
+  watchConnections,
+} from '@herald/testbed';
 import { labNames } from './names.ts';
 import { readKeys } from './security.ts';
 import type { KeysFolder, PartyKeys } from './security.ts';
@@ -59,6 +66,14 @@ export interface NodeLoad {
   readonly watches: number;
 }
 
+/** What nodes have done since their process began, which they hardly do at rest. */
+export interface Unrest {
+  /** TLS connections that they dialled. */
+  readonly handshakes: number;
+  /** How often one of them marked another member as unreachable. */
+  readonly declaredDead: number;
+}
+
 /** Changes kept for each node; the lab asks for one within seconds. */
 const changesKeptMax = 64;
 
@@ -69,6 +84,8 @@ const nodes: {
   readonly arrivals: Map<string, Arrival>;
   readonly calls: { count: number };
 }[] = [];
+const handshakes = countHandshakes();
+let declaredDead = 0;
 let shared: { readonly logger: Logger; readonly keys: PartyKeys | undefined } | undefined;
 
 /** A change comes to hundreds of nodes as one and the same record: it is named once. */
@@ -102,11 +119,17 @@ async function startNode(
     listen: { host, port },
     seeds: seeds.map((seed) => parseAddress(seed)),
     tuning: { lazyDelayMs },
+    // All members and clients of a lab have the same address, although they stand for many machines.
+    connectionsPerAddressMax: limits.connectionsMax,
     // Not over TLS, where the member has its own.
     server: { interceptors: [countCalls(calls)] },
     logger,
     ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
     observer: {
+      memberChanged: (view, previous) => {
+        if (view?.reachability === 'unreachable' && previous?.reachability === 'reachable')
+          declaredDead++;
+      },
       applied: ({ sealed: { record }, hops }) => {
         const atMs = monotonicNowMs();
         const change = changeOf(record.version);
@@ -180,6 +203,7 @@ const functions = {
       const { live, unreachable, left } = node.member.memberCounts();
       return { live, gone: unreachable + left };
     }),
+  unrest: (): Unrest => ({ handshakes: handshakes(), declaredDead }),
   /** Whether `live` members, and no others, answer one of these nodes that they hold the newest change. */
   hasConverged: async (live: number) => {
     const answer = await nodes[0]?.node.member.convergence(election);

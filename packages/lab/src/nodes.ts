@@ -4,7 +4,14 @@ import { defaultTuning, parseAddress, pickSome, splitAddress } from '@herald/cor
 import type { LogLevel } from '@herald/program/log';
 import { TestbedError, Worker, eventually } from '@herald/testbed';
 import type { ProgramExit } from '@herald/testbed';
-import type { Arrival, LiveAndGone, NodeLoad, NodePlan, NodeWorker } from './node-worker.ts';
+import type {
+  Arrival,
+  LiveAndGone,
+  NodeLoad,
+  NodePlan,
+  NodeWorker,
+  Unrest,
+} from './node-worker.ts';
 import type { KeysFolder } from './security.ts';
 
 /** Nodes that are started together, and how many of those that run they are given to join by. */
@@ -165,6 +172,15 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
   /** What clients ask of each node. */
   async load(): Promise<readonly NodeLoad[]> {
     return (await this.#ask('load')).flat();
+  }
+
+  /** Of all nodes together. */
+  async unrest(): Promise<Unrest> {
+    const replies = await this.#ask('unrest');
+    return {
+      handshakes: replies.reduce((sum, { handshakes }) => sum + handshakes, 0),
+      declaredDead: replies.reduce((sum, { declaredDead }) => sum + declaredDead, 0),
+    };
   }
 
   /** What all nodes have sent since they began. */
