@@ -34,6 +34,14 @@ export function joined([first = [], ...others]: readonly Table[]): Table {
   ]);
 }
 
+/** Tables with different rows, one below the other. Each keeps its head. */
+export function stacked(tables: readonly Table[]): Table {
+  const columns = Math.max(...tables.map(([head = []]) => head.length));
+  return tables
+    .flatMap((table, index) => (index === 0 ? table : [[], ...table]))
+    .map((row) => Array.from({ length: columns }, (_, column) => row[column] ?? ''));
+}
+
 /** In Markdown, laid out as prettier does it. */
 export function markdownTable(rows: Table): string {
   const [head = [], ...body] = rows;
@@ -68,6 +76,11 @@ export function median(values: readonly number[]): number {
 /** The time that this share of them do not exceed. */
 export function timeAt(share: number, times: readonly number[]): string {
   return formatMs(quantile(times, share) ?? Number.NaN);
+}
+
+/** `4.20 s`; or `not within 60 s`, for what did not happen while it was waited for. */
+export function timeWithin(durationMs: number | undefined, limitSeconds: number): string {
+  return durationMs === undefined ? `not within ${limitSeconds} s` : formatMs(durationMs);
 }
 
 /** `2,000`. */

@@ -5,18 +5,37 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runProgram, temporaryFolder } from '@herald/testbed';
 
-const page = `<!-- table crashes: crashes --nodes 3 --crashes 2 -->
-<!-- end of what was measured -->
-`;
-
-test('what a page names is measured and written into it', async () => {
+/** Returns a page with one table, after `command` has measured it. */
+async function measured(command: string): Promise<string> {
   await using folder = await temporaryFolder('herald-page');
   const file = join(folder.path, 'PAGE.md');
-  await writeFile(file, page);
+  await writeFile(file, `<!-- table only: ${command} -->\n<!-- end of what was measured -->\n`);
   const program = fileURLToPath(new URL('./main.js', import.meta.url));
   const { exit, stderr } = await runProgram([process.execPath, program, 'page', '--page', file]);
   assert.equal(exit, 0, stderr);
-  const written = await readFile(file, 'utf8');
+  return await readFile(file, 'utf8');
+}
+
+test('what a page names is measured and written into it', async () => {
+  const written = await measured('crashes --nodes 3 --crashes 2');
   assert.match(written, /\| all nodes know it +\| \d+ ms/);
   assert.match(written, /Measured on \d{4}-\d\d-\d\d: .*, etcd 3\./);
+});
+
+const briefly = '--rest-seconds 1 --after-seconds 5';
+/** A busy machine may not recover in time, which is a result, too. */
+const time = String.raw`([\d.]+ m?s|not within 5 s)`;
+
+test('the overload benchmark reports an outage of etcd', async () => {
+  const sizes = '--clients 10 --nodes 1 --outage-seconds 4';
+  const written = await measured(`overload --part outage-with-nodes ${sizes} ${briefly}`);
+  assert.match(written, new RegExp(String.raw`all clients know the leader after +\| ${time}`));
+  assert.match(written, /questions for each client +\| \d+\.\d/);
+  assert.match(written, /CPU limited by +\| (cgroup v[12]|stopping in turns)/);
+});
+
+test('the overload benchmark reports a stall', async () => {
+  const written = await measured(`overload --part stall --members 8 --stall-seconds 2 ${briefly}`);
+  assert.match(written, new RegExp(String.raw`back at the resting load after +\| ${time}`));
+  assert.match(written, /wrongly declared dead +\| \d+\.\d/);
 });

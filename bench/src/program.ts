@@ -8,6 +8,7 @@ import { deployment } from './deployment/deployment.ts';
 import { elections } from './elections/elections.ts';
 import { services } from './elections/services.ts';
 import { members } from './members.ts';
+import { overload } from './overload/overload.ts';
 import { page } from './page.ts';
 import { projection } from './projection.ts';
 import { staleness } from './staleness/staleness.ts';
@@ -23,6 +24,7 @@ export const program: ProgramDefinition = {
       staleness,
       storm,
       members,
+      overload,
       projection,
       crashes,
       deployment,

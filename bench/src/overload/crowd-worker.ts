@@ -1,0 +1,79 @@
+/** A process with many watching clients, of this build or of another one. It records what they report and what they cost. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type * as ClientModule from '@herald/client';
+import type * as LabModule from '@herald/lab';
+import { monotonicNowMs } from '@herald/program/clock';
+import { countHandshakes, serveWorker } from '@herald/testbed';
+import type { ClientUpdate } from './recovery.ts';
+
+export interface CrowdPlan {
+  /** The built checkout whose client is used. */
+  readonly checkout: string;
+  /** The addresses of the electors. */
+  readonly seeds: readonly string[];
+  readonly election: string;
+  /** The key folders of the cluster. */
+  readonly keys: string;
+}
+
+/** Of all clients together. */
+export interface CrowdCounts {
+  /** Since the process began. */
+  readonly handshakes: number;
+  readonly questions: number;
+  /** Clients that have a current leader now. */
+  readonly knowing: number;
+  /** Clients whose newest record came from an elector. */
+  readonly atElectors: number;
+}
+
+const handshakes = countHandshakes();
+const watchers: { readonly client: ClientModule.Client; readonly updates: ClientUpdate[] }[] = [];
+let prepared: ReturnType<typeof prepare> | undefined;
+
+/**
+ * The clients share their keys, and so the checks of signatures: the service is measured here, and real callers have
+ * processors of their own. Each has its own connections.
+ */
+async function prepare({ checkout, election, keys, seeds }: CrowdPlan) {
+  const { resolve } = createRequire(join(checkout, 'bench/package.json'));
+  const load = (name: string): Promise<unknown> => import(pathToFileURL(resolve(name)).href);
+  const { createClient } = (await load('@herald/client')) as typeof ClientModule;
+  // A client accepts only the key objects of its own build.
+  const { readKeys } = (await load('@herald/lab')) as typeof LabModule;
+  const shared = readKeys(keys, 'client');
+  return () =>
+    createClient({ seeds: Math.random() < 0.5 ? seeds : seeds.toReversed(), election, ...shared });
+}
+
+async function watch(client: ClientModule.Client): Promise<void> {
+  const updates: ClientUpdate[] = [];
+  watchers.push({ client, updates });
+  for await (const { epoch, status } of client.watchLeader({ onTrouble: () => undefined }))
+    updates.push({ atMs: monotonicNowMs(), epoch: status === 'current' ? epoch : undefined });
+}
+
+const functions = {
+  open: async (count: number, plan: CrowdPlan): Promise<void> => {
+    const createClient = await (prepared ??= prepare(plan));
+    // A failure ends the process, and so the benchmark.
+    for (let index = 0; index < count; index++) void watch(createClient());
+  },
+  counts: (electors: readonly string[]): CrowdCounts => {
+    const leaders = watchers.flatMap(({ client }) => client.leader ?? []);
+    return {
+      handshakes: handshakes(),
+      questions: watchers.reduce((sum, { client }) => sum + client.stats().asks, 0),
+      knowing: leaders.filter(({ status }) => status === 'current').length,
+      atElectors: leaders.filter(({ source }) => electors.includes(source.endpoint)).length,
+    };
+  },
+  /** Of each client. */
+  updates: (): readonly (readonly ClientUpdate[])[] => watchers.map(({ updates }) => updates),
+};
+
+export type CrowdWorker = typeof functions;
+
+serveWorker(functions);

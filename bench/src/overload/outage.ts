@@ -1,0 +1,106 @@
+/**
+ * etcd stands still for longer than a lease, while many clients watch a small service. No process is asked anything
+ * during the trouble: each records its own times, which are read afterwards.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { formatMs, labNames } from '@herald/lab';
+import { monotonicNowMs } from '@herald/program/clock';
+import { startEtcd, temporaryFolder } from '@herald/testbed';
+import type { BenchContext } from '../benchmark.ts';
+import { grouped, timeWithin } from '../figures.ts';
+import type { Table } from '../figures.ts';
+import { makeKeys } from '../keys.ts';
+import { Cluster } from './cluster.ts';
+import type { CrowdCounts } from './crowd-worker.ts';
+import { Crowd } from './crowd.ts';
+import { recoveryOf } from './recovery.ts';
+import type { Recovery } from './recovery.ts';
+
+const coresOfCopy = 0.25;
+/** The connections of the last clients settle before the limit begins. */
+const settleMs = 3_000;
+const ownCheckout = fileURLToPath(new URL('../../../', import.meta.url));
+
+interface OutageOptions {
+  readonly clients: number;
+  readonly clientsFrom: string | undefined;
+  readonly restSeconds: number;
+  readonly outageSeconds: number;
+  readonly afterSeconds: number;
+}
+
+interface OutageFigures extends Recovery {
+  readonly limitedBy: string;
+  readonly stallAtRestMs: number;
+  readonly stallInTroubleMs: number;
+  /** When etcd was stopped. */
+  readonly before: CrowdCounts;
+  readonly atEnd: CrowdCounts;
+}
+
+/** @param sides The number of nodes in each column. */
+export function measureOutage(
+  bench: BenchContext<OutageOptions>,
+  sides: readonly number[],
+): Promise<Table> {
+  const { afterSeconds, clients, clientsFrom } = bench.options;
+  const crowd = `${grouped(clients)} ${clientsFrom === undefined ? '' : 'other '}clients`;
+  const nameOf = (nodes: number) => `${crowd}, ${nodes === 0 ? 'no' : nodes} nodes`;
+  const forEachClient =
+    (name: 'handshakes' | 'questions') =>
+    ({ atEnd, before }: OutageFigures) =>
+      ((atEnd[name] - before[name]) / clients).toFixed(1);
+  return bench.compare<OutageFigures>(
+    Object.fromEntries(sides.map((nodes) => [nameOf(nodes), () => play(bench, nodes)])),
+    {
+      'etcd is back: a copy leads after': ({ ledMs }) => timeWithin(ledMs, afterSeconds),
+      'all clients know the leader after': ({ knownMs }) => timeWithin(knownMs, afterSeconds),
+      'leaderships lost after that': ({ lost }) => grouped(lost),
+      'handshakes for each client': forEachClient('handshakes'),
+      'questions for each client': forEachClient('questions'),
+      'longest stall of the service: at rest': ({ stallAtRestMs }) => formatMs(stallAtRestMs),
+      'longest stall of the service: in trouble': (side) => formatMs(side.stallInTroubleMs),
+      'at the end: clients that know the leader': ({ atEnd }) => grouped(atEnd.knowing),
+      'at the end: clients that watch an elector': ({ atEnd }) => grouped(atEnd.atElectors),
+      'CPU limited by': ({ limitedBy }) => limitedBy,
+    },
+  );
+}
+
+async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<OutageFigures> {
+  const { limits, log, options, signal } = bench;
+  const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
+  await using etcd = await startEtcd({ signal });
+  await using folder = await temporaryFolder('herald-bench');
+  const keys = await makeKeys(folder.path);
+  await using cluster = new Cluster();
+  const seeds = await cluster.start(etcd.endpoint, keys, nodes);
+  const checkout = options.clientsFrom ?? ownCheckout;
+  await using crowd = new Crowd({ checkout, seeds, election: labNames.election, keys });
+  await crowd.open(options.clients, limits);
+  await wait(settleMs);
+
+  const limitedBy = await cluster.limitCopies(coresOfCopy);
+  log(`at rest; each copy is limited to ${coresOfCopy} cores by ${limitedBy}`);
+  await cluster.takeLongestStallMs();
+  await wait(options.restSeconds * 1_000);
+  const stallAtRestMs = await cluster.takeLongestStallMs();
+  const before = await crowd.counts();
+
+  log(`etcd stands still for ${options.outageSeconds} s`);
+  etcd.pause();
+  await wait(options.outageSeconds * 1_000);
+  const backMs = monotonicNowMs();
+  for (const member of etcd.members) member.resume();
+  log(`etcd is back; measuring for ${options.afterSeconds} s`);
+  await wait(options.afterSeconds * 1_000);
+  const endMs = monotonicNowMs();
+
+  const atEnd = await crowd.counts();
+  // An overloaded copy might not answer in time.
+  await cluster.liftLimits();
+  const stallInTroubleMs = await cluster.takeLongestStallMs();
+  const recovery = recoveryOf(await cluster.leaderships(), await crowd.updates(), backMs, endMs);
+  return { ...recovery, limitedBy, stallAtRestMs, stallInTroubleMs, before, atEnd };
+}

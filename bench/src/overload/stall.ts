@@ -1,0 +1,71 @@
+/** A quarter of a fleet stands still, and then goes on. No member dies, so each one that is declared dead is a mistake. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { monotonicNowMs } from '@herald/program/clock';
+import { TestbedError, totalUsage } from '@herald/testbed';
+import type { BenchContext } from '../benchmark.ts';
+import { grouped, timeWithin, withUnit } from '../figures.ts';
+import type { Table } from '../figures.ts';
+import { backAtRestMs, coresBetween } from './resting-load.ts';
+import type { CpuSample } from './resting-load.ts';
+
+/** Worker processes: one of them stands still. */
+export const processes = 4;
+/** The cost of the start must not count as the resting load. */
+const settleMs = 5_000;
+const sampleEveryMs = 500;
+
+interface StallOptions {
+  readonly members: number;
+  readonly restSeconds: number;
+  readonly stallSeconds: number;
+  readonly afterSeconds: number;
+}
+
+export async function measureStall(bench: BenchContext<StallOptions>): Promise<Table> {
+  const { limits, log, signal } = bench;
+  const { afterSeconds, members, restSeconds, stallSeconds } = bench.options;
+  const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
+  const nodesPerProcess = Math.ceil(members / processes);
+  await using lab = await bench.startLab({ nodes: members, nodesPerProcess, electors: 1 });
+  await lab.untilMembersAgree(0, limits);
+  await wait(settleMs);
+  const workers = lab.nodes.groups.map(({ worker }) => worker);
+  const sample = (): Promise<CpuSample> => sampleCpu(workers.map(({ pid }) => pid));
+
+  log('at rest');
+  const restBegin = await sample();
+  await wait(restSeconds * 1_000);
+  const restCores = coresBetween(restBegin, await sample());
+  const before = await lab.nodes.unrest();
+
+  log(`a quarter stands still for ${stallSeconds} s`);
+  workers.at(-1)?.pause();
+  await wait(stallSeconds * 1_000);
+  workers.at(-1)?.resume();
+  log(`it goes on; measuring for ${afterSeconds} s`);
+  const samples = [await sample()];
+  for (const endMs = monotonicNowMs() + afterSeconds * 1_000; monotonicNowMs() < endMs;) {
+    await wait(sampleEveryMs);
+    samples.push(await sample());
+  }
+
+  const atEnd = await lab.nodes.unrest();
+  const forEachMember = (name: keyof typeof atEnd): string =>
+    ((atEnd[name] - before[name]) / members).toFixed(1);
+  const calmMs = backAtRestMs(samples, restCores);
+  return [
+    ['', `${grouped(members)} members`],
+    ['CPU at rest, all together', withUnit(restCores, 2, 'cores')],
+    ['back at the resting load after', timeWithin(calmMs, afterSeconds)],
+    ['handshakes for each member', forEachMember('handshakes')],
+    ['members that each one wrongly declared dead', forEachMember('declaredDead')],
+  ];
+}
+
+/** Read from outside, because an overloaded process answers late. */
+async function sampleCpu(pids: readonly number[]): Promise<CpuSample> {
+  const usage = await totalUsage(pids);
+  if (usage !== undefined) return { atMs: monotonicNowMs(), cpuSeconds: usage.cpuSeconds };
+  const causes = 'a process has ended, or this system has no /proc';
+  throw new TestbedError('failed', `cannot read the CPU time of the nodes: ${causes}`);
+}
