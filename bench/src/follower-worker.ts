@@ -8,7 +8,7 @@ import { labNames, readKeys } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
 import { createLogger } from '@herald/program/log';
-import { dialThrough, serveWorker } from '@herald/testbed';
+import { dialThrough, eventually, serveWorker } from '@herald/testbed';
 import { atLastHost, observeElection, watchKeys } from './etcd-ways.ts';
 import type { EtcdTarget, Tell } from './etcd-ways.ts';
 import { allWays } from './ways.ts';
@@ -48,6 +48,9 @@ const askEveryMs = 20;
 /** An answer that takes longer leaves the user without one. */
 const promptMs = 50;
 
+/** Shorter than a call to a worker may take, so that the error names the cause. */
+const firstAnswerLimits = { timeoutMs: 50_000 };
+
 const followers: { readonly way: Way; readonly statements: Statement[] }[] = [];
 let ownNodeUrl = '';
 
@@ -61,7 +64,7 @@ const follow: Readonly<Record<Way, (target: FollowedCluster, tell: Tell) => Prom
     return keepAsking(tell, async () => (await client.getLeader()).leaderId);
   },
   'herald-watch-leader': async (target, tell) => {
-    for await (const update of open(target).watchLeader())
+    for await (const update of open(target).watchLeader({ onTrouble: () => undefined }))
       tell(update.status === 'current' ? update.leaderId : undefined);
   },
 };
@@ -127,8 +130,12 @@ async function startNode(
 }
 
 const functions = {
+  /** Resolves when each has its watch. A client of Herald shows that only by its first answer. */
   follow: async (way: Way, count: number, target: FollowedCluster) => {
     await Promise.all(Array.from({ length: count }, () => begin(way, target)));
+    const begun = followers.slice(-count);
+    const haveAnswers = (): boolean => begun.every(({ statements }) => statements.length > 0);
+    await eventually(`${count} new followers to get an answer`, haveAnswers, firstAnswerLimits);
   },
   /** Follows in every way at once, as a machine of its own does. */
   observe: async (place: ObserverPlace, target: FollowedCluster) => {
@@ -143,6 +150,8 @@ const functions = {
       last.length === followers.length && last.every((each) => each.leaderId === leaderId);
     return isNamed ? last.map(({ atMs }) => atMs) : undefined;
   },
+  countNaming: (leaderId: string) =>
+    followers.filter(({ statements }) => statements.at(-1)?.leaderId === leaderId).length,
   followers: () => followers,
 };
 

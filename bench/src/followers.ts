@@ -3,7 +3,7 @@ import { Worker } from '@herald/testbed';
 import type { FollowerWorker, FollowedCluster } from './follower-worker.ts';
 import type { Way } from './ways.ts';
 
-/** How they come is not what is measured. */
+/** Their arrival is not what is measured, so each batch has its watches before the next one begins. */
 const openedAtOnce = 25;
 
 export function startFollowers(name: string): Worker<FollowerWorker> {
@@ -34,6 +34,12 @@ export class Followers implements AsyncDisposable {
     );
     const known = replies.filter((times) => times !== undefined);
     return known.length === replies.length ? known.flat() : undefined;
+  }
+
+  /** How many name this leader now. */
+  async countNaming(leaderId: string): Promise<number> {
+    const counts = this.#workers.map((each) => each.call('countNaming', leaderId));
+    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { labNames } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, startEtcd, totalUsage } from '@herald/testbed';
+import { eventually, startEtcd, TestbedError, totalUsage } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import type { BenchContext } from './benchmark.ts';
 import { grouped, timeAt, unknown, withUnit } from './figures.ts';
@@ -17,6 +17,8 @@ const nodes = 10;
 const followerProcesses = 2;
 const restartOverMs = 10_000;
 const sampleEveryMs = 250;
+/** Counting etcd's connections reads a line for each socket of the machine, those of Herald's clients included. */
+const sampleEtcdEveryMs = 2_000;
 /** Clients that come back are seen within this time after the last node. */
 const aftermathMs = 5_000;
 
@@ -104,13 +106,16 @@ class Storm {
     let rssMiB = 0;
     let connections = 0;
     const returned = Promise.all([this.#untilAllKnow(epoch), this.#untilSteppedDown(epoch)]);
-    const [knownMs] = await sampleDuring(returned, async () => {
+    const lookAtEtcd = async (): Promise<void> => {
       connections = Math.max(connections, (await etcd.countConnections()) ?? 0);
       rssMiB = Math.max(rssMiB, (await totalUsage(pids))?.rssMiB ?? 0);
-    });
+    };
+    const [knownMs] = await sampleDuring(returned, sampleEtcdEveryMs, lookAtEtcd);
+    const cpuSeconds = (await totalUsage(pids))?.cpuSeconds;
+    await lookAtEtcd();
     return {
       knownMs: knownMs.map((atMs) => Math.max(0, atMs - upMs)),
-      cpuSeconds: (await totalUsage(pids))?.cpuSeconds,
+      cpuSeconds,
       rssMiB,
       connections,
     };
@@ -133,7 +138,7 @@ class Storm {
     /** Watches that one node held, or calls that it took within a second: whichever was most. */
     let most = 0;
     const lives = new Map<string, { readonly atMs: number; readonly calls: number }[]>();
-    await sampleDuring(restart(), async () => {
+    await sampleDuring(restart(), sampleEveryMs, async () => {
       const atMs = monotonicNowMs();
       const isFirst = lives.size === 0;
       for (const { life, calls, watches } of await this.#lab.nodes.load()) {
@@ -165,29 +170,43 @@ class Storm {
   }
 
   /** Resolves with when each client was told of the leader, who leads under a later epoch. */
-  #untilAllKnow(afterEpoch: bigint): Promise<readonly number[]> {
+  async #untilAllKnow(afterEpoch: bigint): Promise<readonly number[]> {
     const allKnow = async (): Promise<readonly number[] | undefined> => {
       const leader = this.#lab.electors.leaderships.current();
       if (leader === undefined || leader.epoch <= afterEpoch) return undefined;
       return this.#followers.sinceWhen(leader.electorId);
     };
     const limits = { ...this.#limits, pollMs: sampleEveryMs };
-    return eventually('all clients to know the leader', allKnow, limits);
+    try {
+      return await eventually('all clients to know the leader', allKnow, limits);
+    } catch (cause) {
+      if (!(cause instanceof TestbedError) || cause.code !== 'timeout') throw cause;
+      const leader = this.#lab.electors.leaderships.current();
+      const seen =
+        leader === undefined
+          ? 'nobody leads'
+          : `${await this.#followers.countNaming(leader.electorId)} of them name ${leader.electorId}`;
+      throw new TestbedError('timeout', `${cause.message}; ${seen}`, { cause });
+    }
   }
 }
 
 /** Looks again and again until `work` is done, and returns what came of it. */
-async function sampleDuring<T>(work: Promise<T>, look: () => Promise<void>): Promise<T> {
+async function sampleDuring<T>(
+  work: Promise<T>,
+  everyMs: number,
+  look: () => Promise<void>,
+): Promise<T> {
   let isDone = false;
-  const looking = async (): Promise<void> => {
-    while (!isDone) {
-      await look();
-      await delay(sampleEveryMs);
-    }
-  };
   const done = work.finally(() => {
     isDone = true;
   });
+  const looking = async (): Promise<void> => {
+    while (!isDone) {
+      await look();
+      await Promise.race([delay(everyMs), done]);
+    }
+  };
   const [result] = await Promise.all([done, looking()]);
   return result;
 }
