@@ -44,8 +44,9 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   workers.at(-1)?.resume();
   log(`it goes on; measuring for ${afterSeconds} s`);
   const samples = [await sample()];
-  for (const endMs = monotonicNowMs() + afterSeconds * 1_000; monotonicNowMs() < endMs;) {
-    await wait(sampleEveryMs);
+  const backMs = monotonicNowMs();
+  for (let dueMs = sampleEveryMs; dueMs <= afterSeconds * 1_000; dueMs += sampleEveryMs) {
+    await wait(Math.max(0, backMs + dueMs - monotonicNowMs()));
     samples.push(await sample());
   }
 
@@ -56,10 +57,22 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   return [
     ['', `${grouped(members)} members`],
     ['CPU at rest, all together', withUnit(restCores, 2, 'cores')],
+    ['CPU afterwards, for each 10 s', loadsOf(samples)],
     ['back at the resting load after', timeWithin(calmMs, afterSeconds)],
     ['handshakes for each member', forEachMember('handshakes')],
     ['members that each one wrongly declared dead', forEachMember('declaredDead')],
   ];
+}
+
+/** As `1.9, 1.2, 0.8 cores`. It tells a fleet that stays busy from one that was disturbed late. */
+function loadsOf(samples: readonly CpuSample[]): string {
+  const step = 10_000 / sampleEveryMs;
+  const loads = samples.flatMap((from, index) => {
+    const to = samples[Math.min(index + step, samples.length - 1)];
+    const isShown = index % step === 0 && to !== undefined && to !== from;
+    return isShown ? [coresBetween(from, to).toFixed(2)] : [];
+  });
+  return `${loads.join(', ')} cores`;
 }
 
 /** Read from outside, because an overloaded process answers late. */
