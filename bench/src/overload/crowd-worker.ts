@@ -61,6 +61,8 @@ const functions = {
     // A failure ends the process, and so the benchmark.
     for (let index = 0; index < count; index++) void watch(createClient());
   },
+  /** Clients that have never had an update. Unlike `counts` it is cheap enough to poll. */
+  unanswered: (): number => watchers.filter(({ updates }) => updates.length === 0).length,
   counts: (electors: readonly string[]): CrowdCounts => {
     const leaders = watchers.flatMap(({ client }) => client.leader ?? []);
     return {

@@ -1,12 +1,14 @@
 /** Many watching clients whose seeds are the electors, in processes of their own. */
+import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, Worker } from '@herald/testbed';
-import type { WaitLimits } from '@herald/testbed';
+import type { BenchContext } from '../benchmark.ts';
 import type { CrowdCounts, CrowdPlan, CrowdWorker } from './crowd-worker.ts';
 import type { ClientUpdate } from './recovery.ts';
 
 const processes = 2;
 /** The arrival of the clients is not the trouble that is measured. */
 const openedAtOnce = 20;
+const loggedEvery = 200;
 
 export class Crowd implements AsyncDisposable {
   readonly #plan: CrowdPlan;
@@ -23,15 +25,28 @@ export class Crowd implements AsyncDisposable {
     this.#plan = plan;
   }
 
-  /** Resolves when all of them know the leader. */
-  async open(count: number, limits: WaitLimits): Promise<void> {
+  /**
+   * Resolves when all of them know the leader.
+   *
+   * @throws TestbedError `timeout` if they need longer than `limits` allow, all together.
+   */
+  async open(count: number, { limits, log }: Pick<BenchContext, 'limits' | 'log'>): Promise<void> {
+    const deadlineMs = monotonicNowMs() + limits.timeoutMs;
+    const remaining = () => ({
+      ...limits,
+      timeoutMs: Math.max(0, Math.round(deadlineMs - monotonicNowMs())),
+    });
     for (let batch = 0; batch * openedAtOnce < count; batch++) {
       const before = batch * openedAtOnce;
       const open = Math.min(before + openedAtOnce, count);
-      await this.#workers[batch % processes]?.call('open', open - before, this.#plan);
-      const allKnow = async (): Promise<boolean> => (await this.counts()).knowing === open;
-      await eventually(`${open} clients to know the leader`, allKnow, { ...limits, pollMs: 100 });
+      const worker = this.#workers[batch % processes];
+      await worker?.call('open', open - before, this.#plan);
+      const haveAnswers = async (): Promise<boolean> => (await worker?.call('unanswered')) === 0;
+      await eventually(`the first ${open} clients to get an answer`, haveAnswers, remaining());
+      if (open % loggedEvery === 0) log(`${open} of ${count} clients have an answer`);
     }
+    const allKnow = async (): Promise<boolean> => (await this.counts()).knowing === count;
+    await eventually('all clients to know the leader', allKnow, { ...remaining(), pollMs: 500 });
   }
 
   async counts(): Promise<CrowdCounts> {

@@ -69,7 +69,7 @@ export function measureOutage(
 }
 
 async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<OutageFigures> {
-  const { limits, log, options, signal } = bench;
+  const { log, options, signal } = bench;
   const wait = (ms: number): Promise<void> => delay(ms, undefined, { signal });
   await using etcd = await startEtcd({ signal });
   await using folder = await temporaryFolder('herald-bench');
@@ -78,7 +78,7 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   const seeds = await cluster.start(etcd.endpoint, keys, nodes);
   const checkout = options.clientsFrom ?? ownCheckout;
   await using crowd = new Crowd({ checkout, seeds, election: labNames.election, keys });
-  await crowd.open(options.clients, limits);
+  await crowd.open(options.clients, bench);
   await wait(settleMs);
 
   const limitedBy = await cluster.limitCopies(coresOfCopy);
