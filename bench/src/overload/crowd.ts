@@ -1,0 +1,72 @@
+/** Many watching clients whose seeds are the electors, in processes of their own. */
+import { monotonicNowMs } from '@herald/program/clock';
+import { eventually, Worker } from '@herald/testbed';
+import type { BenchContext } from '../benchmark.ts';
+import type { CrowdCounts, CrowdPlan, CrowdWorker } from './crowd-worker.ts';
+import type { ClientUpdate } from './recovery.ts';
+
+const processes = 2;
+/** The arrival of the clients is not the trouble that is measured. */
+const openedAtOnce = 20;
+const loggedEvery = 200;
+
+export class Crowd implements AsyncDisposable {
+  readonly #plan: CrowdPlan;
+  readonly #workers = Array.from(
+    { length: processes },
+    (_, index) =>
+      new Worker<CrowdWorker>(
+        `clients-${index + 1}`,
+        new URL('./crowd-worker.js', import.meta.url),
+      ),
+  );
+
+  constructor(plan: CrowdPlan) {
+    this.#plan = plan;
+  }
+
+  /**
+   * Resolves when all of them know the leader.
+   *
+   * @throws TestbedError `timeout` if they need longer than `limits` allow, all together.
+   */
+  async open(count: number, { limits, log }: Pick<BenchContext, 'limits' | 'log'>): Promise<void> {
+    const deadlineMs = monotonicNowMs() + limits.timeoutMs;
+    const remaining = () => ({
+      ...limits,
+      timeoutMs: Math.max(0, Math.round(deadlineMs - monotonicNowMs())),
+    });
+    for (let batch = 0; batch * openedAtOnce < count; batch++) {
+      const before = batch * openedAtOnce;
+      const open = Math.min(before + openedAtOnce, count);
+      const worker = this.#workers[batch % processes];
+      await worker?.call('open', open - before, this.#plan);
+      const haveAnswers = async (): Promise<boolean> => (await worker?.call('unanswered')) === 0;
+      await eventually(`the first ${open} clients to get an answer`, haveAnswers, remaining());
+      if (open % loggedEvery === 0) log(`${open} of ${count} clients have an answer`);
+    }
+    const allKnow = async (): Promise<boolean> => (await this.counts()).knowing === count;
+    await eventually('all clients to know the leader', allKnow, { ...remaining(), pollMs: 500 });
+  }
+
+  async counts(): Promise<CrowdCounts> {
+    const { seeds } = this.#plan;
+    const replies = await Promise.all(this.#workers.map((each) => each.call('counts', seeds)));
+    const total = (name: keyof CrowdCounts) => replies.reduce((sum, each) => sum + each[name], 0);
+    return {
+      handshakes: total('handshakes'),
+      questions: total('questions'),
+      knowing: total('knowing'),
+      atElectors: total('atElectors'),
+    };
+  }
+
+  /** Of each client. */
+  async updates(): Promise<readonly (readonly ClientUpdate[])[]> {
+    return (await Promise.all(this.#workers.map((each) => each.call('updates')))).flat();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#workers.map((worker) => worker[Symbol.asyncDispose]()));
+  }
+}
