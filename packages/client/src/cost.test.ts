@@ -251,6 +251,15 @@ test('P13.3: two busy members keep a client from dialling a third one at once', 
   assert.equal((await fleet.start(900)).handshakes, 2);
 });
 
+test('P13.3: a spare that is busy keeps its connection', async () => {
+  await using fleet = new Fleet({ seeds: 'electors', electors: 2, nodes: 0 });
+  await fleet.start();
+  fleet.epoch = undefined;
+  for (const elector of fleet.electors) elector.behaviour = 'busy';
+  assert.equal((await fleet.costOf(30_000)).handshakes, 0);
+  assert.equal(fleet.connections.size, 2);
+});
+
 test('P13.4: a client leaves its elector for a node, and returns only if no node is left', async () => {
   for (const seed of seeds) {
     await using fleet = new Fleet({ seed, seeds: 'electors', electors: 2, nodes: 4, elections: 3 });

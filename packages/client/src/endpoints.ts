@@ -79,7 +79,8 @@ export class EndpointPool {
       if (ejectedUntilMs > nowMs) return 8;
       if (address === avoid) return 7;
       if (endpoint === this.#home) return 0;
-      if (endpoint === this.#spare) return 1;
+      // Its first failure may be a pause, after which its connection still stands.
+      if (endpoint === this.#spare && endpoint.failures < 2) return 1;
       if (isElector) return unanswered >= tuning.electorsAfter ? 3 : 5;
       return isSeed && unanswered > 0 ? 2 : 4;
     });
@@ -157,12 +158,12 @@ export class EndpointPool {
     const pushbackMs = Math.min(tuning.ejectCapMs, retryAfterMs);
     const spread = 1 + tuning.ejectJitter * this.#random();
     endpoint.pushedBackUntilMs = pushbackMs > 0 ? nowMs + pushbackMs * spread : 0;
-    if (endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
+    // A push-back has come over a connection that stands.
+    if (pushbackMs === 0 && endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
     const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
-    endpoint.ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
+    const ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
+    endpoint.ejectedUntilMs = Math.max(ejectedUntilMs, endpoint.pushedBackUntilMs);
     endpoint.turn = ++this.#lastTurn;
-    // The first failure may be a pause, after which its connection still stands.
-    if (endpoint === this.#spare && endpoint.failures > 1) this.#spare = undefined;
     this.ejections++;
   }
 
