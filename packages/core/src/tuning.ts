@@ -21,10 +21,10 @@ export interface EngineTuning {
   /** Each link carries a frame at least this often. Shorter: a silent death is noticed sooner, for more frames. */
   readonly beatMs: number;
   /**
-   * Suspicion of a silent link at which neighbours are asked whether they reach its other end:
-   * phi = −log10 P(a beat comes later than now). Lower: sooner, and more questions for nothing.
+   * How long a link may be silent while its port accepts. It includes one beat, so 10 s of a stall are borne with. Longer: a
+   * frozen process is found later.
    */
-  readonly phiThreshold: number;
+  readonly silenceMs: number;
   /** How long the answer to a probe is waited for. Longer: slower networks are no deaths, and deaths are found later. */
   readonly probeTimeoutMs: number;
   /** How long a suspected member has to refute before it is considered dead. Above the time of a frame to it and back. */
@@ -59,7 +59,7 @@ export const defaultTuning: EngineTuning = {
   lazyDelayMs: 40,
   roundMs: 1000,
   beatMs: 3000,
-  phiThreshold: 2,
+  silenceMs: 13_000,
   probeTimeoutMs: 1500,
   suspicionMs: 1200,
   handshakeMs: 5000,

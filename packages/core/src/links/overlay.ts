@@ -97,6 +97,11 @@ export class Overlay {
     return true;
   }
 
+  /** Dials a member for a link that replaces another one, so that the handshake is not wasted if it answers. */
+  linkTo(target: Contact, nowMs: number): void {
+    this.#dial({ address: target.address, target, purpose: 'replacement' }, nowMs);
+  }
+
   accepted(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): void {
     const { links } = this.#context;
     const link = links.add(id, undefined, nowMs);
@@ -199,7 +204,8 @@ export class Overlay {
     const { address, target } = link;
     if (address !== undefined) this.#addresses.failed(address, nowMs);
     if (target !== undefined && cause !== 'ended') {
-      this.#context.outbox.raise({ kind: 'dial-ended', target, outcome: cause });
+      const outcome = cause === 'lost' && link.purpose !== 'look' ? 'ungreeted' : cause;
+      this.#context.outbox.raise({ kind: 'dial-ended', target, outcome });
     }
     if (!isTemporary(link)) this.#dialling.failed(nowMs);
   }

@@ -1,11 +1,15 @@
 /**
- * Decides whom this member suspects, as SWIM does (Das, Gupta, Motivala, 2002), over links that stand. A port that refuses
- * is proof enough. Silence is not: other members are asked to probe the silent one, and only if none of them reaches it is
- * it suspected. What follows from a suspicion is decided in `membership.ts`.
+ * Decides whom this member suspects, as SWIM does (Das, Gupta, Motivala, 2002), over links that stand. What follows from a
+ * suspicion is decided in `membership.ts`.
+ *
+ * P14: whatever raises a doubt, the first step is a look at the member's port, which costs no handshake.
+ *
+ *   it refuses        the process is gone: suspected at once
+ *   it accepts        the process is slow: its link stays, and it is suspected only after a long silence
+ *   nothing answers   the machine is gone, or the way to it: suspected unless a neighbour reaches it
  *
  * Each member is watched by its neighbours, some eight of them. A member that dies together with all its neighbours is
- * found by others: each checks a random member now and then, and some do whenever anybody is suspected. A check only finds
- * out whether a port accepts connections, and does not disturb the process.
+ * found by others: each checks a random member now and then, and some do whenever anybody is suspected.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -19,12 +23,10 @@ import type { Rounds } from '../links/rounds.ts';
 import { jittered, pickSome } from '../random.ts';
 import { DisputedMembers } from './disputed-members.ts';
 import type { Membership } from './membership.ts';
-import { PhiDetector } from './phi.ts';
 import type { MemberRecord } from './state.ts';
 
-/** At this phi the other end of a link is pinged, and again until it answers. */
-const phiToPing = 1;
-const pingEveryMs = 500;
+/** A link is silent if its beat is this late: more than a busy machine and a network add now and then. */
+const beatLateMs = 1000;
 
 /** Neighbours that take part in an indirect probe: of those that are not silent themselves. */
 const helpersMax = 8;
@@ -53,14 +55,6 @@ const checkAfterMs = { lost: [500, 600], ended: [0, 5000] } as const;
 const checkEveryMs = 60_000;
 const checksPerSuspicion = 12;
 
-/** Some neighbours, and this member once more, try to reach a member that did not answer. */
-interface IndirectProbe {
-  readonly atMs: number;
-  readonly pending: Set<LinkId | 'self'>;
-  /** Whether anybody was able to tell that it does not answer. */
-  unreached: boolean;
-}
-
 /** What the detector acts on. */
 export interface Watched {
   readonly membership: Membership;
@@ -71,8 +65,11 @@ export interface Watched {
 export class FailureDetector {
   readonly #context: MemberContext;
   readonly #watched: Watched;
-  readonly #links = new Map<LinkId, { readonly phi: PhiDetector; pingAtMs: number }>();
-  readonly #probes = new Map<NodeId, IndirectProbe>();
+  readonly #links = new Map<LinkId, { heardAtMs: number; isSilent: boolean }>();
+  /** Members that neighbours are trying to reach, until when, and which of these have not answered. */
+  readonly #probes = new Map<NodeId, { readonly dueMs: number; readonly pending: Set<LinkId> }>();
+  /** Members that did not answer a dial, and when they are dialled once more; infinite while that is under way. */
+  readonly #redials = new Map<NodeId, number>();
   /** Neighbours that asked us to probe a member. */
   readonly #askers = new Map<NodeId, Set<LinkId>>();
   /** Members that are taken to be alive, though we do not reach them, and until when. */
@@ -97,82 +94,84 @@ export class FailureDetector {
 
   /** An input came this late. If that is long, frames of others wait as well, and their silence does not count. */
   recordLateness(lateMs: number, nowMs: number): void {
-    if (lateMs < this.#context.tuning.beatMs / 3) return;
-    for (const { phi } of this.#links.values()) phi.ignoreSilence(nowMs);
+    if (lateMs < beatLateMs) return;
+    const sinceMs = nowMs - this.#context.tuning.beatMs;
+    for (const link of this.#links.values()) link.heardAtMs = Math.max(link.heardAtMs, sinceMs);
   }
 
-  linkUp({ id, peer }: Link, nowMs: number): void {
-    const phi = new PhiDetector(this.#context.tuning.beatMs, nowMs);
-    this.#links.set(id, { phi, pingAtMs: 0 });
-    this.#wakeBy(phi.reachesAtMs(phiToPing));
-    if (peer !== undefined) this.#reached(peer.nodeId, nowMs);
+  linkUp(link: Link, nowMs: number): void {
+    this.frameArrived(link, nowMs);
+    if (link.peer !== undefined) this.#reached(link.peer.nodeId, nowMs);
   }
 
   /** @param cause Undefined if this member ended the link. */
   linkDown({ id, peer }: Link, cause: CloseCause | undefined, nowMs: number): void {
     this.#links.delete(id);
     for (const askers of this.#askers.values()) askers.delete(id);
-    for (const [nodeId, { pending }] of this.#probes) {
-      if (pending.delete(id)) this.#concludeIfAnswered(nodeId, nowMs);
-    }
-    if (cause === undefined || peer === undefined) return;
+    for (const nodeId of this.#probes.keys()) this.#helperFailed(nodeId, id, nowMs);
+    if (peer === undefined) return;
+    this.#answerAskers(peer.nodeId, 'unsure');
+    if (cause === undefined) return;
     const [fromMs, toMs] = checkAfterMs[cause === 'lost' ? 'lost' : 'ended'];
     this.#checkAt(peer.nodeId, nowMs + fromMs + (toMs - fromMs) * this.#context.random());
   }
 
-  frameArrived(link: Link, nowMs: number): void {
-    this.#links.get(link.id)?.phi.frameArrived(nowMs);
+  frameArrived({ id, peer }: Link, nowMs: number): void {
+    this.#links.set(id, { heardAtMs: nowMs, isSilent: false });
+    this.#wakeBy(nowMs + this.#context.tuning.beatMs + beatLateMs);
+    if (peer !== undefined) this.#answerAskers(peer.nodeId, 'reached');
   }
 
   dialEnded({ nodeId, generation }: Contact, outcome: DialOutcome, nowMs: number): void {
-    const { lateness, links, members } = this.#context;
+    const { lateness, members, random } = this.#context;
     const { membership } = this.#watched;
     const record = members.get(nodeId);
-    if (record === undefined || record.state.contact.generation > generation) return;
+    if (record === undefined || record.state.contact.generation > generation) {
+      this.#redials.delete(nodeId);
+      return;
+    }
     if (outcome === 'accepted') {
       if (this.#isDisputed(nodeId)) this.#reached(nodeId, nowMs);
       else membership.foundAlive(nodeId);
       return;
     }
-    const isReached = outcome === 'answered';
-    const isUnsure = outcome === 'lost' && lateness.isBusy(nowMs);
-    const wasAsked = this.#answerAskers(
-      record,
-      isReached ? 'reached' : isUnsure ? 'unsure' : 'unreached',
-    );
-    const isLinked = links.upTo(nodeId) !== undefined;
-    if (isReached) this.#reached(nodeId, nowMs);
-    else if (outcome === 'refused' && !isLinked) this.#suspect(record, true, nowMs);
-    else if (this.#probes.has(nodeId)) this.#recordUnreached(nodeId, 'self', isUnsure, nowMs);
+    const isUnsure = outcome !== 'refused' && lateness.isBusy(nowMs);
+    const answer = outcome === 'answered' ? 'reached' : isUnsure ? 'unsure' : 'unreached';
+    const wasAsked = this.#answerAskers(nodeId, answer);
+    if (outcome === 'answered' || this.#isHeard(nodeId)) this.#reached(nodeId, nowMs);
+    else if (outcome === 'refused') this.#suspect(record, true, nowMs);
     else if (membership.isFoundDead(nodeId)) this.#suspect(record, false, nowMs);
-    else if (!wasAsked || this.#isDisputed(nodeId)) this.#probeIndirectly(record, nowMs);
+    else if (wasAsked && !this.#isDisputed(nodeId)) this.#redials.delete(nodeId);
+    else if (outcome === 'ungreeted') this.#ungreeted(record, isUnsure, nowMs);
+    else if (isUnsure) this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
+    else this.#probeIndirectly(record, nowMs);
   }
 
-  /** A neighbour does not reach that member, and asks whether we do. */
+  /** A neighbour does not reach that member, and asks whether we do. A link that stands is asked instead of a new one. */
   receiveRequest(link: LinkId, { idHash }: ProbeRequestFrame, nowMs: number): void {
-    const { members, own } = this.#context;
-    const [record] = members.byIdHash(idHash);
-    const contact = record?.state.contact;
-    if (contact?.nodeId === own.contact.nodeId) {
-      this.#reply(link, idHash, 'reached');
+    const { lateness, links, members, own } = this.#context;
+    const { overlay, rounds } = this.#watched;
+    const contact = members.byIdHash(idHash)[0]?.state.contact;
+    if (contact === undefined || contact.nodeId === own.contact.nodeId) {
+      this.#reply(link, idHash, contact === undefined ? 'unsure' : 'reached');
       return;
     }
-    if (contact === undefined || !this.#watched.overlay.probe(contact, 'probe', nowMs)) {
-      this.#reply(link, idHash, 'unsure');
-      return;
+    const askers = this.#askers.get(contact.nodeId);
+    this.#askers.set(contact.nodeId, (askers ?? new Set<LinkId>()).add(link));
+    const standing = links.upTo(contact.nodeId);
+    if (standing !== undefined) rounds.ping(standing, nowMs);
+    else if (lateness.isBusy(nowMs) || !overlay.probe(contact, 'probe', nowMs)) {
+      this.#answerAskers(contact.nodeId, 'unsure');
     }
-    const askers = this.#askers.get(contact.nodeId) ?? new Set();
-    this.#askers.set(contact.nodeId, askers.add(link));
   }
 
   receiveReply(link: LinkId, { idHash, outcome }: ProbeReplyFrame, nowMs: number): void {
     for (const { state } of this.#context.members.byIdHash(idHash)) {
       const { nodeId } = state.contact;
-      if (!this.#probes.has(nodeId)) continue;
-      if (outcome === 'reached') {
-        this.#probes.delete(nodeId);
+      if (outcome !== 'reached') this.#helperFailed(nodeId, link, nowMs);
+      else if (this.#probes.delete(nodeId)) {
         this.#assumedAlive.set(nodeId, nowMs + reachedByOthersMs);
-      } else this.#recordUnreached(nodeId, link, outcome === 'unsure', nowMs);
+      }
     }
   }
 
@@ -187,6 +186,7 @@ export class FailureDetector {
       return;
     }
     this.#probes.delete(nodeId);
+    this.#redials.delete(nodeId);
     this.#assumedAlive.set(nodeId, nowMs + claimedMs);
     if (!this.#suspectedByUs.delete(nodeId)) return;
     this.#checkAt(nodeId, nowMs + claimedMs + 1000 * random());
@@ -200,123 +200,135 @@ export class FailureDetector {
     }
   }
 
-  /** Finds out whether anybody is there, unless that is known already. */
+  /** Looks at the member's port, unless it is known whether anybody is there. */
   check(nodeId: NodeId, nowMs: number): void {
     const { links, members } = this.#context;
     this.#checks.delete(nodeId);
     const record = members.get(nodeId);
     if (record === undefined || members.presenceOf(record) === 'left') return;
-    if (!this.#isDisputed(nodeId) && (record.suspected || !members.isLive(record))) return;
-    if (links.upTo(nodeId) !== undefined) return;
+    const isLinked = links.upTo(nodeId) !== undefined;
+    if (isLinked ? this.#isHeard(nodeId) : this.#isJudged(record)) return;
     const isUnderWay = this.#watched.overlay.probe(record.state.contact, 'look', nowMs);
     if (!isUnderWay) this.#checkAt(nodeId, nowMs + 200);
   }
 
   wake(nowMs: number): void {
-    const { links, random, tuning } = this.#context;
+    const { links, random } = this.#context;
     if (nowMs >= this.#randomCheckAtMs) {
       this.#randomCheckAtMs = nowMs + jittered(checkEveryMs, 0.5, random);
       this.#checkRandomMember(nowMs);
     }
     if (nowMs < this.#nextMs) return;
     this.#nextMs = Infinity;
-    for (const link of links.up()) this.#watch(link, nowMs);
-    for (const [nodeId, { atMs }] of [...this.#probes]) {
-      const dueMs = atMs + tuning.probeTimeoutMs + answerMs;
-      if (nowMs >= dueMs) this.#conclude(nodeId, nowMs);
-      else this.#wakeBy(dueMs);
-    }
-    for (const [nodeId, atMs] of [...this.#checks]) {
-      if (nowMs >= atMs) this.check(nodeId, nowMs);
-      else this.#wakeBy(atMs);
-    }
+    const isDue = (atMs: number): boolean => {
+      if (atMs > nowMs) this.#wakeBy(atMs);
+      return atMs <= nowMs;
+    };
+    for (const link of links.up()) this.#watch(link, isDue, nowMs);
+    for (const [nodeId, { dueMs }] of this.#probes) if (isDue(dueMs)) this.#conclude(nodeId, nowMs);
+    for (const [nodeId, atMs] of this.#redials) if (isDue(atMs)) this.#redial(nodeId, nowMs);
+    for (const [nodeId, atMs] of [...this.#checks]) if (isDue(atMs)) this.check(nodeId, nowMs);
     for (const [nodeId, untilMs] of this.#assumedAlive) {
       if (nowMs >= untilMs) this.#assumedAlive.delete(nodeId);
     }
     this.#disputed.expire(nowMs);
   }
 
-  /** A silent link is pinged at first, then its other end is probed by others, and in the end the link is closed. */
-  #watch(link: Link, nowMs: number): void {
+  /** The silence is limited even if the port accepts, because a frozen process does that for ever, as do some balancers. */
+  #watch(link: Link, isDue: (atMs: number) => boolean, nowMs: number): void {
+    const { members, tuning } = this.#context;
+    const { overlay } = this.#watched;
     const watched = this.#links.get(link.id);
     if (watched === undefined || link.peer === undefined) return;
-    const { phi } = watched;
-    const pingFromMs = phi.reachesAtMs(phiToPing);
-    if (nowMs < pingFromMs) {
-      this.#wakeBy(pingFromMs);
-      return;
+    if (!watched.isSilent) {
+      if (!isDue(watched.heardAtMs + tuning.beatMs + beatLateMs)) return;
+      watched.isSilent = true;
+      this.check(link.peer.nodeId, nowMs);
+      // The leader's news needs one link that speaks.
+      if (this.#heardLinks().length === 0) overlay.rotate();
     }
-    const { members, tuning } = this.#context;
-    const { overlay, rounds } = this.#watched;
-    if (nowMs >= watched.pingAtMs) {
-      watched.pingAtMs = nowMs + pingEveryMs;
-      rounds.ping(link, nowMs);
-    }
-    this.#wakeBy(watched.pingAtMs);
-    const probeAtMs = phi.reachesAtMs(tuning.phiThreshold);
-    if (nowMs < probeAtMs) {
-      this.#wakeBy(probeAtMs);
-      return;
-    }
+    if (!isDue(watched.heardAtMs + tuning.silenceMs)) return;
     const record = members.get(link.peer.nodeId);
-    if (record !== undefined) this.#probeIndirectly(record, nowMs);
-    // By now the probes are answered, and the link is of no use whatever the answers were.
-    const overAtMs = probeAtMs + 2 * tuning.probeTimeoutMs;
-    if (nowMs >= overAtMs) overlay.close(link, 'silent for too long', nowMs);
-    else this.#wakeBy(overAtMs);
+    overlay.close(link, 'silent for too long', nowMs);
+    if (record !== undefined) this.#suspect(record, false, nowMs);
   }
 
-  /** Asks some neighbours to reach this member, and tries once more by itself. */
+  #heardLinks(): LinkId[] {
+    return [...this.#links].flatMap(([id, { isSilent }]) => (isSilent ? [] : id));
+  }
+
+  #isHeard(nodeId: NodeId): boolean {
+    const link = this.#context.links.upTo(nodeId);
+    return link !== undefined && this.#links.get(link.id)?.isSilent !== true;
+  }
+
+  /** Whether it is suspected or gone already, and no claim disputes that. */
+  #isJudged(record: MemberRecord): boolean {
+    const isAbsent = record.suspected || !this.#context.members.isLive(record);
+    return isAbsent && !this.#isDisputed(record.state.contact.nodeId);
+  }
+
+  /** A member may have no neighbour that notices its silence. Two dials without an answer take as long. */
+  #ungreeted(record: MemberRecord, isUnsure: boolean, nowMs: number): void {
+    const { handshakeMs, silenceMs } = this.#context.tuning;
+    const { nodeId } = record.state.contact;
+    const redialAtMs = this.#redials.get(nodeId);
+    if (redialAtMs === Infinity && !isUnsure) this.#suspect(record, false, nowMs);
+    else if (redialAtMs === Infinity || isUnsure) this.#redials.delete(nodeId);
+    else if (redialAtMs === undefined && !this.#assumedAlive.has(nodeId)) {
+      const atMs = nowMs + Math.max(handshakeMs, silenceMs - handshakeMs);
+      this.#redials.set(nodeId, atMs);
+      this.#wakeBy(atMs);
+      this.check(nodeId, nowMs);
+    }
+  }
+
+  #redial(nodeId: NodeId, nowMs: number): void {
+    const { lateness, links, members } = this.#context;
+    const record = members.get(nodeId);
+    this.#redials.delete(nodeId);
+    if (record === undefined || this.#isJudged(record)) return;
+    if (links.upTo(nodeId) !== undefined || lateness.isBusy(nowMs)) return;
+    this.#redials.set(nodeId, Infinity);
+    this.#watched.overlay.linkTo(record.state.contact, nowMs);
+  }
+
+  /** Its port is out of our reach, so a link to it is of no use. Asks some neighbours to reach it. */
   #probeIndirectly(record: MemberRecord, nowMs: number): void {
     const { links, members, outbox, random, tuning } = this.#context;
     const { contact, idHash } = record.state;
     const { nodeId } = contact;
+    const link = links.upTo(nodeId);
+    if (link !== undefined) this.#watched.overlay.close(link, 'its port is out of reach', nowMs);
+    this.#redials.delete(nodeId);
     if (this.#probes.has(nodeId) || !members.isLive(record)) return;
     const isAssumed = this.#assumedAlive.has(nodeId) || record.suspected;
     if (isAssumed && !this.#isDisputed(nodeId)) return;
-    const others = links.up().filter(({ id }) => this.#isResponsive(id, nowMs));
-    const helpers = pickSome(others, helpersMax, random).map(({ id }) => id);
-    const pending = new Set<LinkId | 'self'>(helpers);
-    if (this.#watched.overlay.probe(contact, 'probe', nowMs)) pending.add('self');
-    this.#probes.set(nodeId, { atMs: nowMs, pending, unreached: false });
-    for (const link of helpers) outbox.send(link, { kind: 'probe-request', idHash });
-    this.#wakeBy(nowMs + tuning.probeTimeoutMs + answerMs);
+    const helpers = pickSome(this.#heardLinks(), helpersMax, random);
+    const dueMs = nowMs + tuning.probeTimeoutMs + answerMs;
+    this.#probes.set(nodeId, { dueMs, pending: new Set(helpers) });
+    for (const helper of helpers) outbox.send(helper, { kind: 'probe-request', idHash });
+    this.#wakeBy(dueMs);
   }
 
-  #isResponsive(link: LinkId, nowMs: number): boolean {
-    const phi = this.#links.get(link)?.phi;
-    return phi !== undefined && nowMs < phi.reachesAtMs(phiToPing);
+  #helperFailed(nodeId: NodeId, helper: LinkId, nowMs: number): void {
+    const pending = this.#probes.get(nodeId)?.pending;
+    if (pending?.delete(helper) === true && pending.size === 0) this.#conclude(nodeId, nowMs);
   }
 
-  /** One of those that tried did not reach the member, or cannot tell. */
-  #recordUnreached(nodeId: NodeId, by: LinkId | 'self', isUnsure: boolean, nowMs: number): void {
-    const probe = this.#probes.get(nodeId);
-    if (probe?.pending.delete(by) !== true) return;
-    probe.unreached ||= !isUnsure;
-    this.#concludeIfAnswered(nodeId, nowMs);
-  }
-
-  #concludeIfAnswered(nodeId: NodeId, nowMs: number): void {
-    if (this.#probes.get(nodeId)?.pending.size === 0) this.#conclude(nodeId, nowMs);
-  }
-
-  /** No member has reached that one. If none could tell, it is checked once more. */
+  /** No neighbour has reached that member. */
   #conclude(nodeId: NodeId, nowMs: number): void {
-    const probe = this.#probes.get(nodeId);
-    this.#probes.delete(nodeId);
     const record = this.#context.members.get(nodeId);
-    if (probe === undefined || record === undefined) return;
-    if (probe.unreached) {
-      this.#suspect(record, false, nowMs);
-      this.#watched.overlay.rotate(); // our neighbours may be cut off as we are
-    } else this.#checkAt(nodeId, nowMs + 1000);
+    this.#probes.delete(nodeId);
+    if (record === undefined) return;
+    this.#suspect(record, false, nowMs);
+    this.#watched.overlay.rotate(); // our neighbours may be cut off as we are
   }
 
   #suspect(record: MemberRecord, isProof: boolean, nowMs: number): void {
     const { membership, overlay } = this.#watched;
     const { nodeId } = record.state.contact;
-    this.#probes.delete(nodeId);
-    this.#checks.delete(nodeId);
+    this.#endInquiry(nodeId);
     const link = this.#context.links.upTo(nodeId);
     if (link !== undefined) overlay.close(link, 'nobody reaches the other end', nowMs);
     this.#suspectedByUs.add(nodeId);
@@ -332,18 +344,24 @@ export class FailureDetector {
 
   /** This member reached that one itself. If it was disputed, claims are ignored for a while. */
   #reached(nodeId: NodeId, nowMs: number): void {
-    this.#probes.delete(nodeId);
-    this.#checks.delete(nodeId);
+    this.#endInquiry(nodeId);
     this.#suspectedByUs.delete(nodeId);
     if (this.#disputed.settle(nodeId)) this.#assumedAlive.set(nodeId, nowMs + settledMs);
     else this.#assumedAlive.delete(nodeId);
     this.#watched.membership.foundAlive(nodeId);
   }
 
+  #endInquiry(nodeId: NodeId): void {
+    this.#probes.delete(nodeId);
+    this.#checks.delete(nodeId);
+    this.#redials.delete(nodeId);
+  }
+
   /** Returns whether anybody had asked. */
-  #answerAskers({ state }: MemberRecord, outcome: ProbeOutcome): boolean {
-    const { nodeId } = state.contact;
-    for (const link of this.#askers.get(nodeId) ?? []) this.#reply(link, state.idHash, outcome);
+  #answerAskers(nodeId: NodeId, outcome: ProbeOutcome): boolean {
+    const askers = this.#askers.get(nodeId);
+    const idHash = askers && this.#context.members.get(nodeId)?.state.idHash;
+    if (idHash !== undefined) for (const link of askers ?? []) this.#reply(link, idHash, outcome);
     return this.#askers.delete(nodeId);
   }
 

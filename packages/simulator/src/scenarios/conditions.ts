@@ -12,8 +12,8 @@ export function playChanges(stage: Stage): void {
   for (const publishers of publishings) stage.change({ publishers });
 }
 
-/** Phi alone must tell within this, at any size; a port that refuses within this. */
-const detectedByPhiMs = 6000;
+/** A silent link (4 s), a look and its neighbours (3.3 s) and a suspicion tell within this, at any size. */
+const detectedBySilenceMs = 9000;
 const detectedByRefusalMs = 2000;
 
 export const calm: Scenario = {
@@ -24,7 +24,7 @@ export const calm: Scenario = {
     playChanges(stage);
     stage.killAndDetect(stage.someNodes(1), 'process', detectedByRefusalMs);
     stage.wait(10_000);
-    stage.killAndDetect(stage.someNodes(1), 'machine', detectedByPhiMs);
+    stage.killAndDetect(stage.someNodes(1), 'machine', detectedBySilenceMs);
     stage.recover(10_000);
   },
 };

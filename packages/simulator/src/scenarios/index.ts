@@ -3,6 +3,7 @@ import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
 import { liars } from './liars.ts';
 import { random } from './mixture.ts';
+import { overload } from './overload.ts';
 import { partition, zones } from './partitions.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -15,6 +16,7 @@ export const scenarios = {
   'crash-third': crashThird,
   'power-loss-third': powerLossThird,
   'crowded-crash': crowdedCrash,
+  overload,
   liars,
   random,
 } as const satisfies Record<string, Scenario>;

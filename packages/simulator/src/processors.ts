@@ -1,0 +1,121 @@
+/**
+ * Processors that members share, with a price on everything that they do. Without them a handshake costs what a frame
+ * does, and a fleet that answers slowness with handshakes looks well.
+ */
+import type { Effect, Input } from '@herald/core';
+import type { SharedThread } from './host.ts';
+import type { SimulatedMember, SimulationObserver } from './observer.ts';
+import type { Simulation } from './simulation.ts';
+
+/** Milliseconds of CPU of a real member with keys, on Node 20. Only their ratios matter. */
+const prices = {
+  /** A frame that is received, or a wake. */
+  task: 0.15,
+  send: 0.1,
+  /** Each state of a member in a frame. */
+  state: 0.01,
+  /** A bare TCP connection, of which the dialler is charged both ends. */
+  connect: 0.6,
+  /** Each end of a TLS connection with its gRPC stream. */
+  handshake: 6,
+} as const;
+
+/** What the members have done since the last reading. */
+export interface Work {
+  /** The share of all processors that it takes. */
+  readonly load: number;
+  /** For each member. */
+  readonly handshakes: number;
+  /** Members that each one declared unreachable although they ran. */
+  readonly wrongDeaths: number;
+}
+
+export class Processors implements SimulationObserver {
+  readonly #simulation: Simulation;
+  readonly #members: ReadonlySet<number>;
+  readonly #count: number;
+  #threads: SharedThread[] = [];
+  /** How many times slower they are than the one that was measured. */
+  #scale = 1;
+  #sinceMs: number;
+  #done = { pricedMs: 0, handshakes: 0, wrongDeaths: 0 };
+
+  /** From now on it counts what `members` do. They run on the processors only after `slowTo`. */
+  constructor(simulation: Simulation, members: readonly number[], count: number) {
+    this.#simulation = simulation;
+    this.#members = new Set(members);
+    this.#count = count;
+    this.#sinceMs = simulation.nowMs;
+    simulation.observers.push(this);
+  }
+
+  /** Makes the processors so slow that the work since the last reading would take this share of them. */
+  slowTo(load: number): void {
+    this.#scale *= load / this.read().load;
+    const freeAtMs = this.#simulation.nowMs;
+    const taskMs = prices.task * this.#scale;
+    this.#threads = Array.from({ length: this.#count }, () => ({ taskMs, freeAtMs }));
+    for (const index of this.#members) this.#simulation.host(index).share(this.#threadOf(index));
+  }
+
+  /** Gives each member a fast thread of its own again. */
+  remove(): void {
+    this.#threads = [];
+    this.#simulation.crowd([...this.#members], undefined);
+  }
+
+  /** The members of the first processor stand still. Their machine goes on accepting connections. */
+  stall(forMs: number): void {
+    for (const index of this.#members) {
+      if (index % this.#count === 0) this.#simulation.pause(index, forMs);
+    }
+  }
+
+  /** How long a task has to wait on the processor that is furthest behind. */
+  get backlogMs(): number {
+    return Math.max(0, ...this.#threads.map(({ freeAtMs }) => freeAtMs - this.#simulation.nowMs));
+  }
+
+  read(): Work {
+    const { nowMs } = this.#simulation;
+    const { handshakes, pricedMs, wrongDeaths } = this.#done;
+    const load = (pricedMs * this.#scale) / ((nowMs - this.#sinceMs) * this.#count);
+    const { size } = this.#members;
+    this.#sinceMs = nowMs;
+    this.#done = { pricedMs: 0, handshakes: 0, wrongDeaths: 0 };
+    return { load, handshakes: handshakes / size, wrongDeaths: wrongDeaths / size };
+  }
+
+  stepped({ index }: SimulatedMember, input: Input, effects: readonly Effect[]): void {
+    if (!this.#members.has(index)) return;
+    let extraMs = input.kind === 'link-accepted' ? prices.handshake : 0;
+    if (input.kind === 'frame' && input.frame.kind === 'members') {
+      extraMs += input.frame.states.length * prices.state;
+    }
+    for (const effect of effects) extraMs += this.#priceOf(effect);
+    this.#done.pricedMs += prices.task + extraMs;
+    const thread = this.#threadOf(index);
+    if (thread === undefined) return;
+    // The host has charged the task itself.
+    thread.freeAtMs = Math.max(thread.freeAtMs, this.#simulation.nowMs) + extraMs * this.#scale;
+  }
+
+  #priceOf(effect: Effect): number {
+    if (effect.kind === 'send') return prices.send;
+    if (effect.kind === 'member-changed' && effect.view?.reachability === 'unreachable') {
+      const { address, generation } = effect.view.state.contact;
+      const host = this.#simulation.hostAt(address);
+      if (host?.alive === true && host.contact.generation === generation) this.#done.wrongDeaths++;
+    }
+    if (effect.kind !== 'dial') return 0;
+    if (effect.how === 'look' || this.#simulation.hostAt(effect.address)?.alive !== true) {
+      return prices.connect;
+    }
+    this.#done.handshakes++;
+    return prices.handshake;
+  }
+
+  #threadOf(index: number): SharedThread | undefined {
+    return this.#threads[index % this.#count];
+  }
+}

@@ -1,0 +1,105 @@
+/** P14: a slow member is not treated as a dead one, and after any stall the fleet returns to its resting load. */
+import { counted } from '@herald/core';
+import { BrokenPromise } from '../checks/broken-promise.ts';
+import { Processors } from '../processors.ts';
+import type { Work } from '../processors.ts';
+import type { Stage } from '../stage.ts';
+import { duration, share } from '../wording.ts';
+import type { Scenario } from './scenario.ts';
+
+const processorCount = 4;
+const restingLoad = 0.5;
+
+/** The fleet is at rest again if a window takes no more than this, and leaves no backlog. */
+const windowMs = 5000;
+const restingLoadMax = 0.65;
+const backlogMsMax = 1000;
+
+const shortStallMs = 8000;
+/** Longer than a link is kept, so these members are rightly taken for dead. */
+const longStallMs = 25_000;
+const starvation = { share: 0.1, stopMs: 6000, runMs: 500, forMs: 40_000 } as const;
+
+/** What one kind of trouble may cost, from its start until the fleet is at rest again. */
+interface Allowance {
+  /** From the end of the trouble. */
+  readonly restAfterMs: number;
+  readonly handshakes: number;
+  readonly wrongDeaths: number;
+}
+
+/** At this load a handshake takes what the processors have to spare for one member in six seconds. */
+const allowances = {
+  slowness: { restAfterMs: 20_000, handshakes: 3, wrongDeaths: 0 },
+  longStall: { restAfterMs: 90_000, handshakes: 8, wrongDeaths: Infinity },
+  coldStart: { restAfterMs: 90_000, handshakes: 10, wrongDeaths: 1 },
+} as const satisfies Record<string, Allowance>;
+
+export const overload: Scenario = {
+  summary:
+    'nodes share four processors that are half busy; some stall, some starve, and all start at once',
+  play: (stage) => {
+    const { simulation } = stage;
+    const nodes = stage.someNodes(Infinity);
+    stage.wait(20_000);
+    const processors = new Processors(simulation, nodes, processorCount);
+    stage.wait(30_000);
+    processors.slowTo(restingLoad);
+    stage.wait(windowMs * stage.random());
+    const endure = (what: string, forMs: number, allowance: Allowance): void => {
+      stage.log(what);
+      processors.read();
+      stage.wait(forMs);
+      expectRest(stage, processors, allowance);
+    };
+
+    processors.stall(shortStallMs);
+    endure(`a processor stalls for ${duration(shortStallMs)}`, shortStallMs, allowances.slowness);
+
+    const starved = stage.someNodes(Math.ceil(starvation.share * nodes.length));
+    for (const member of starved) starve(stage, member);
+    endure(`${counted(starved.length, 'node')} starve`, starvation.forMs, allowances.slowness);
+
+    processors.stall(longStallMs);
+    endure(`a processor stalls for ${duration(longStallMs)}`, longStallMs, allowances.longStall);
+
+    for (const member of nodes) simulation.kill(member);
+    for (const member of nodes) {
+      simulation.later(windowMs * (1 + stage.random()), () => simulation.restart(member));
+    }
+    endure('all nodes die, and start again', 2 * windowMs, allowances.coldStart);
+    processors.remove();
+    stage.wait(windowMs);
+  },
+};
+
+function starve(stage: Stage, member: number): void {
+  const { simulation } = stage;
+  const { forMs, runMs, stopMs } = starvation;
+  for (let atMs = stopMs * stage.random(); atMs + stopMs < forMs; atMs += stopMs + runMs) {
+    simulation.later(atMs, () => simulation.pause(member, stopMs));
+  }
+}
+
+function expectRest(stage: Stage, processors: Processors, allowance: Allowance): void {
+  const endMs = stage.nowMs;
+  let { handshakes, wrongDeaths } = processors.read();
+  let work: Work;
+  let afterMs: number;
+  let isAtRest: boolean;
+  do {
+    afterMs = stage.nowMs - endMs;
+    stage.wait(windowMs);
+    work = processors.read();
+    handshakes += work.handshakes;
+    wrongDeaths += work.wrongDeaths;
+    const isIdle = work.load <= restingLoadMax && processors.backlogMs <= backlogMsMax;
+    isAtRest = isIdle && stage.agreement.wrong === 0;
+  } while (!isAtRest && afterMs < allowance.restAfterMs);
+  const cost = `${handshakes.toFixed(1)} handshakes and ${wrongDeaths.toFixed(1)} wrong deaths for each node`;
+  const state = `${share(work.load)} busy after ${duration(afterMs)}, with ${cost}`;
+  stage.log(state);
+  if (!isAtRest || handshakes > allowance.handshakes || wrongDeaths > allowance.wrongDeaths) {
+    throw new BrokenPromise('P14', `${state}; ${counted(stage.agreement.wrong, 'belief')} wrong`);
+  }
+}
