@@ -27,6 +27,7 @@ export interface Link {
   /** When the present phase began. */
   sinceMs: number;
   readonly purpose: DialPurpose;
+  readonly timeoutMs: number | undefined;
   /** Whom we expect there; undefined for inbound links, and where an address is all we know. */
   readonly target: Contact | undefined;
   readonly clock: LinkClock;
@@ -44,6 +45,8 @@ export interface Dialled {
   readonly address: Address;
   readonly target: Contact | undefined;
   readonly purpose: DialPurpose;
+  /** Of a probe that waits longer than others. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** Whether the dial is only to find something out, and never becomes a link. */
@@ -65,6 +68,7 @@ export class LinkTable {
       peer: undefined,
       sinceMs: nowMs,
       purpose: dialled?.purpose ?? 'link',
+      timeoutMs: dialled?.timeoutMs,
       target: dialled?.target,
       clock: new LinkClock(),
       asked: undefined,

@@ -85,21 +85,16 @@ export class Overlay {
   }
 
   /** Finds out whether a member answers, or whether anybody is there. Returns false if there are too many such dials. */
-  probe(target: Contact, purpose: 'probe' | 'look', nowMs: number): boolean {
+  probe(target: Contact, purpose: 'probe' | 'look', nowMs: number, timeoutMs?: number): boolean {
     let underWay = 0;
     for (const link of this.#context.links.all()) {
       if (!isTemporary(link) || link.phase === 'closing') continue;
-      if (link.target?.nodeId === target.nodeId) return true;
+      if (link.target?.nodeId === target.nodeId && link.timeoutMs === timeoutMs) return true;
       underWay++;
     }
     if (underWay >= temporaryDialsMax) return false;
-    this.#dial({ address: target.address, target, purpose }, nowMs);
+    this.#dial({ address: target.address, target, purpose, timeoutMs }, nowMs);
     return true;
-  }
-
-  /** Dials a member for a link that replaces another one, so that the handshake is not wasted if it answers. */
-  linkTo(target: Contact, nowMs: number): void {
-    this.#dial({ address: target.address, target, purpose: 'replacement' }, nowMs);
   }
 
   accepted(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): void {
@@ -252,7 +247,7 @@ export class Overlay {
     for (const link of [...links.all()]) {
       if (link.phase !== 'greeting' && link.phase !== 'dialing') continue;
       const timeoutMs = isTemporary(link)
-        ? tuning.probeTimeoutMs
+        ? (link.timeoutMs ?? tuning.probeTimeoutMs)
         : tuning.handshakeMs + 4 * lateness.ms(nowMs);
       const dueMs = link.sinceMs + timeoutMs;
       if (dueMs > nowMs) this.#nextGreetingMs = Math.min(this.#nextGreetingMs, dueMs);

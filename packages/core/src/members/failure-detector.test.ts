@@ -133,6 +133,81 @@ describe('a member that falls silent', () => {
   });
 });
 
+describe('a member that is slow', () => {
+  /** Dials of all members to this one from now on, by how they are made. */
+  function dialsTo(wire: Wire, { self }: Bench): () => string[] {
+    const all = (): string[][] =>
+      wire.benches.map(({ log }) =>
+        ofKind(log, 'dial').flatMap(({ address, how }) => (address === self.address ? how : [])),
+      );
+    const before = all();
+    return () => all().flatMap((dials, index) => dials.slice(before[index]?.length));
+  }
+
+  it('P14.1: keeps its links through a stall of 9 s, and costs one look of each neighbour', () => {
+    const { wire, one } = fleet();
+    const links = one.engine.links().map(({ id }) => id);
+    const dials = dialsTo(wire, one);
+    wire.pause(one);
+    wire.advance(9000);
+    wire.resume(one);
+    wire.advance(5000);
+    assert.deepEqual(
+      dials(),
+      links.map(() => 'look'),
+    );
+    assert.deepEqual(
+      one.engine.links().map(({ id }) => id),
+      links,
+    );
+    for (const bench of wire.benches) assert.deepEqual(deathsToldBy(bench), []);
+  });
+
+  it('P14.1: is dead for all within 15 s if it stays frozen, and nobody asks for help', () => {
+    const { wire, one } = fleet();
+    wire.pause(one);
+    assert.ok(foundDeadAfterMs(wire, one, 15_000) >= 10_000);
+    wire.advance(5000);
+    for (const bench of wire.benches.slice(1)) {
+      assert.deepEqual(sent(bench.log, 'probe-request'), []);
+      assert.ok(bench.engine.links().every(({ peer }) => peer.nodeId !== one.self.nodeId));
+    }
+  });
+
+  it('P14.2: is suspected only after a patient second dial if it has no neighbour', () => {
+    const frozen = contact('frozen');
+    const bench = new Bench({ members: [member(frozen)], tuning: { rotationMs: 0 } });
+    const wire = new Wire([bench]);
+    wire.others = new Set([frozen.address]);
+    wire.advance(9000);
+    assert.equal(bench.view(frozen)?.suspected, false);
+    wire.advance(50_000);
+    assert.equal(bench.view(frozen)?.reachability, 'unreachable');
+    assert.deepEqual(sent(bench.log, 'probe-request'), []);
+  });
+
+  it('P14.2: is asked over the link that stands when a neighbour needs help', () => {
+    const bench = new Bench({ tuning: { fanout: 0 } });
+    const [asker, standing] = ['asker', 'slow'].map((name) => bench.neighbour(contact(name)));
+    bench.frame(asker!, membersFrame(member(contact('slow'))));
+    bench.frame(asker!, { kind: 'probe-request', idHash: member(contact('slow')).state.idHash });
+    assert.deepEqual(sent(bench.log, 'probe-reply'), [], 'an earlier frame proves nothing');
+    bench.frame(standing!, round());
+    assert.equal(sent(bench.log, 'probe-reply', asker)[0]?.outcome, 'reached');
+    assert.deepEqual(ofKind(bench.log, 'dial'), []);
+  });
+
+  it('P14.2: dials one more member if all its links are silent while their ports accept', () => {
+    const { wire, one } = fleet();
+    const neighbours = one.engine.links().map(({ peer }) => peer.nodeId);
+    const dials = (): number => ofKind(one.log, 'dial').filter(({ how }) => how !== 'look').length;
+    const before = dials();
+    for (const bench of wire.benches) if (neighbours.includes(bench.self.nodeId)) wire.pause(bench);
+    wire.advance(5000);
+    assert.equal(dials() - before, 1);
+  });
+});
+
 describe('a member that is asked whether it reaches another one', () => {
   /** What it answers when its probe comes to nothing, while its own timers are late by this. */
   function answerTo(about: string, lateMs: number): ProbeOutcome | undefined {

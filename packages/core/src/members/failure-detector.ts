@@ -28,6 +28,9 @@ import type { MemberRecord } from './state.ts';
 /** A link is silent if its beat is this late: more than a busy machine and a network add now and then. */
 const beatLateMs = 1000;
 
+/** A slow member can fall silent before each step of a greeting: TLS, HTTP/2 and the welcome. */
+const greetingSteps = 3;
+
 /** Neighbours that take part in an indirect probe: of those that are not silent themselves. */
 const helpersMax = 8;
 
@@ -268,15 +271,14 @@ export class FailureDetector {
     return isAbsent && !this.#isDisputed(record.state.contact.nodeId);
   }
 
-  /** A member may have no neighbour that notices its silence. Two dials without an answer take as long. */
+  /** Neighbours judge a member that does not greet, but it may have none. So it gets one more dial, a patient one. */
   #ungreeted(record: MemberRecord, isUnsure: boolean, nowMs: number): void {
-    const { handshakeMs, silenceMs } = this.#context.tuning;
     const { nodeId } = record.state.contact;
     const redialAtMs = this.#redials.get(nodeId);
     if (redialAtMs === Infinity && !isUnsure) this.#suspect(record, false, nowMs);
     else if (redialAtMs === Infinity || isUnsure) this.#redials.delete(nodeId);
     else if (redialAtMs === undefined && !this.#assumedAlive.has(nodeId)) {
-      const atMs = nowMs + Math.max(handshakeMs, silenceMs - handshakeMs);
+      const atMs = nowMs + this.#context.tuning.handshakeMs;
       this.#redials.set(nodeId, atMs);
       this.#wakeBy(atMs);
       this.check(nodeId, nowMs);
@@ -284,13 +286,14 @@ export class FailureDetector {
   }
 
   #redial(nodeId: NodeId, nowMs: number): void {
-    const { lateness, links, members } = this.#context;
+    const { lateness, links, members, tuning } = this.#context;
     const record = members.get(nodeId);
     this.#redials.delete(nodeId);
     if (record === undefined || this.#isJudged(record)) return;
     if (links.upTo(nodeId) !== undefined || lateness.isBusy(nowMs)) return;
-    this.#redials.set(nodeId, Infinity);
-    this.#watched.overlay.linkTo(record.state.contact, nowMs);
+    const timeoutMs = greetingSteps * tuning.silenceMs;
+    const isUnderWay = this.#watched.overlay.probe(record.state.contact, 'probe', nowMs, timeoutMs);
+    if (isUnderWay) this.#redials.set(nodeId, Infinity);
   }
 
   /** Its port is out of our reach, so a link to it is of no use. Asks some neighbours to reach it. */

@@ -18,7 +18,7 @@ const backlogMsMax = 1000;
 const shortStallMs = 8000;
 /** Longer than a link is kept, so these members are rightly taken for dead. */
 const longStallMs = 25_000;
-const starvation = { share: 0.1, stopMs: 6000, runMs: 500, forMs: 40_000 } as const;
+const starvation = { share: 0.1, stopMs: 5000, runMs: 1500, forMs: 40_000 } as const;
 
 /** What one kind of trouble may cost, from its start until the fleet is at rest again. */
 interface Allowance {

@@ -1,0 +1,14 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { play, verdictOf } from '../run.ts';
+
+const run = { scenario: 'overload', nodes: 16, seed: 1 } as const;
+
+test('P14: a fleet at half of its capacity returns to its resting load after each stall', () => {
+  const outcome = play(run);
+  assert.ok(outcome.broken === undefined, verdictOf(outcome));
+});
+
+test('P14: the scenario notices members that give up on a slow neighbour too soon', () => {
+  assert.match(verdictOf(play(run, { tuning: { silenceMs: 5000 } })), /^broken .* P14: /);
+});
