@@ -1,7 +1,7 @@
 /**
  * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Calls wait for that
  * watch, and cause a question only if it cannot tell them what they need. However many calls wait, there is one search at
- * a time. `second-opinions.ts` decides when others are asked although the node answers.
+ * a time. `watch-keeper.ts` decides when the watch moves, and `second-opinions.ts` when others are asked beside it.
  *
  *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
  *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
@@ -10,19 +10,16 @@
  */
 import { Backoff, isNewer, isSameChange } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
-import type { LeaderAnswer } from '@herald/wire';
 import { shortfall } from './belief.ts';
 import type { Belief, KnownRecord } from './belief.ts';
 import type { AttemptLog } from './attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { CancelTimer } from './clock.ts';
 import { Demand, wantedBy } from './demand.ts';
-import { NodeWatch } from './node-watch.ts';
 import type { ClientParts } from './parts.ts';
 import { endStream, Search } from './search.ts';
 import type { Found, SearchPlan } from './search.ts';
-import type { Subject } from './second-opinions.ts';
-import { monitorTuning as tuning } from './tuning.ts';
+import { WatchKeeper } from './watch-keeper.ts';
 
 /** One election that a client follows. */
 export interface Followed {
@@ -39,23 +36,22 @@ export interface Followed {
  */
 type Task = 'find' | 'ask' | 'reopen';
 
+type TaskPlan = Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan>;
+
 export class Monitor {
   readonly #election: ElectionName;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
   readonly #demand = new Demand();
   readonly #backoff: Backoff;
-  readonly #reopenBackoff: Backoff;
+  readonly #keeper: WatchKeeper;
   readonly #opinions = new Set<Search>();
-  #subject: Subject | undefined;
   #running: { readonly task: Task; readonly search: Search } | undefined;
   /** What the last search did; calls that arrive during the back-off after it have that in common. */
   #lastLog: AttemptLog | undefined;
   /** Since when searches have brought no answer. */
   #unansweredSinceMs: number | undefined;
   #pausedUntilMs = 0;
-  #reopenAtMs = 0;
-  #overdueAtMs = -Infinity;
   #shouldAsk = false;
   /** The last version that a call wanted and the client did not know. Once asked for, it is left to the watch. */
   #askedFor: Version | undefined;
@@ -63,7 +59,6 @@ export class Monitor {
   #hasFailedToWatch = false;
   #isActive = false;
   #cancelTimer: CancelTimer = () => undefined;
-  #trouble: string | undefined;
 
   constructor(election: ElectionName, parts: ClientParts, belief: Belief) {
     const { delays, random } = parts;
@@ -72,7 +67,12 @@ export class Monitor {
     this.#belief = belief;
     const { backoffBaseMs: baseMs, backoffCapMs: capMs } = delays;
     this.#backoff = new Backoff({ baseMs, capMs, random });
-    this.#reopenBackoff = new Backoff({ ...tuning.reopen, random });
+    this.#keeper = new WatchKeeper(parts, belief, {
+      onChange: (hasFailed) => this.#nodeChanged(hasFailed),
+      onStable: () => this.#backoff.reset(),
+      onMove: () => this.#advanceAfter(0),
+      askForOpinion: (endpoint, watched) => this.#askForOpinion(endpoint, watched),
+    });
     belief.onChange(() => {
       this.#answerCalls();
     });
@@ -86,7 +86,7 @@ export class Monitor {
   /** Why nothing is known, or why the last node was left; for people. */
   get trouble(): string | undefined {
     const last = this.#lastLog?.attempts.findLast(({ outcome }) => outcome === 'unknown');
-    if (last === undefined || this.#belief.known !== undefined) return this.#trouble;
+    if (last === undefined || this.#belief.known !== undefined) return this.#keeper.trouble;
     return `${last.endpoint}: has not heard of election ${this.#election}`;
   }
 
@@ -145,12 +145,12 @@ export class Monitor {
   copySearchesTo(log: AttemptLog): void {
     const last = this.#lastLog ?? this.#parts.pace.failedSearch;
     for (const each of [last, this.#running?.search.log]) if (each !== undefined) log.append(each);
-    if (this.#speaking !== undefined) log.note(this.#speaking.attempt);
+    if (this.#keeper.speaking !== undefined) log.note(this.#keeper.speaking.attempt);
   }
 
   /** A call has failed at the leader that the node names, so the node may be behind, or lie. */
   leaderFailed(): void {
-    if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
+    this.#keeper.leaderFailed();
   }
 
   /** Asks nothing any longer, until there is demand again. */
@@ -160,17 +160,11 @@ export class Monitor {
     this.#cancelTimer();
     this.#abortSearch();
     for (const search of this.#opinions) search.abort();
-    this.#leaveNode();
-  }
-
-  /** The watch, unless its node is silent. */
-  get #speaking(): NodeWatch | undefined {
-    const watch = this.#subject?.watch;
-    return watch?.isSilent === false ? watch : undefined;
+    this.#keeper.leave();
   }
 
   get #searchAllowedAtMs(): number {
-    const forAllMs = this.#speaking === undefined ? this.#parts.pace.pausedUntilMs : 0;
+    const forAllMs = this.#keeper.speaking === undefined ? this.#parts.pace.pausedUntilMs : 0;
     return Math.max(this.#pausedUntilMs, forAllMs);
   }
 
@@ -190,7 +184,7 @@ export class Monitor {
   /** Gives a call that ends its waiting the attempts that it has waited for. */
   #tell({ endReason, log }: PendingCall): void {
     if (this.#running !== undefined) log.append(this.#running.search.log);
-    const watch = this.#speaking;
+    const watch = this.#keeper.speaking;
     if (watch && (log.attempts.length === 0 || endReason !== undefined)) log.note(watch.attempt);
   }
 
@@ -206,7 +200,7 @@ export class Monitor {
     this.#isActive = true;
     const task = this.#running === undefined ? this.#nextTask(nowMs) : undefined;
     const dueAtMs =
-      task === 'reopen' ? this.#reopenAtMs : task ? this.#searchAllowedAtMs : Infinity;
+      task === 'reopen' ? this.#keeper.reopenAtMs : task ? this.#searchAllowedAtMs : Infinity;
     if (task !== undefined && dueAtMs <= nowMs) void this.#run(task, nowMs);
     const future = [dueAtMs, this.#stalledAtMs].filter((atMs) => atMs > nowMs);
     this.#advanceAfter(Math.min(endsAtMs, ...future) - nowMs);
@@ -222,37 +216,36 @@ export class Monitor {
   }
 
   #nextTask(nowMs: number): Task | undefined {
-    const watch = this.#speaking;
-    if (watch === undefined) return 'find';
+    if (this.#keeper.speaking === undefined) return 'find';
     this.#shouldAsk &&= this.#demand.waiting > 0;
     if (this.#shouldAsk) return 'ask';
-    const isBetter = watch.isProvisional || this.#betterPlace(watch, nowMs) !== watch.endpoint;
-    return isBetter ? 'reopen' : undefined;
+    return this.#keeper.betterPlace(nowMs) && 'reopen';
   }
 
-  /** P13.4: the client's home, if that is a node and `watch` is at an elector. */
-  #betterPlace({ endpoint }: NodeWatch, nowMs: number): Address {
-    const { endpoints } = this.#parts;
-    const { home = endpoint } = endpoints;
-    const isNode = !endpoints.isElector(home) && !endpoints.isEjected(home, nowMs);
-    return isNode && endpoints.isElector(endpoint) ? home : endpoint;
-  }
-
-  #plan(task: Task, nowMs: number): Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan> {
-    const watch = this.#subject?.watch;
-    if (task === 'find' || watch === undefined) {
-      const how = this.#hasFailedToWatch ? 'lookup' : 'watch';
-      return { how, hedgesMax: Infinity, avoid: watch?.endpoint };
+  #plan(task: Task, nowMs: number): TaskPlan {
+    const watched = this.#keeper.watch?.endpoint;
+    switch (task) {
+      case 'find':
+        return {
+          how: this.#hasFailedToWatch ? 'lookup' : 'watch',
+          hedgesMax: Infinity,
+          avoid: watched,
+        };
+      case 'ask': {
+        const isEjected = watched && this.#parts.endpoints.isEjected(watched, nowMs);
+        return { how: 'lookup', hedgesMax: 1, first: isEjected ? undefined : watched };
+      }
+      case 'reopen':
+        return {
+          how: 'watch',
+          hedgesMax: 0,
+          redirectsMax: 0,
+          first: this.#keeper.betterPlace(nowMs),
+        };
     }
-    if (task === 'reopen') {
-      const first = this.#betterPlace(watch, nowMs);
-      return { how: 'watch', hedgesMax: 0, redirectsMax: 0, first };
-    }
-    const isEjected = this.#parts.endpoints.isEjected(watch.endpoint, nowMs);
-    return { how: 'lookup', hedgesMax: 1, first: isEjected ? undefined : watch.endpoint };
   }
 
-  #newSearch(plan: Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan>): Search {
+  #newSearch(plan: TaskPlan): Search {
     return new Search(this.#parts, this.#belief, {
       election: this.#election,
       minVersion: this.#demand.minVersion(this.#belief),
@@ -264,7 +257,7 @@ export class Monitor {
   }
 
   async #run(task: Task, startedAtMs: number): Promise<void> {
-    const { clock, endpoints, lists, pace } = this.#parts;
+    const { clock, lists, pace } = this.#parts;
     if (task === 'find') pace.searchBegins(startedAtMs);
     this.#unansweredSinceMs ??= startedAtMs;
     this.#shouldAsk = false;
@@ -282,22 +275,34 @@ export class Monitor {
     this.#lastLog = log;
     this.#demand.shareLog(log);
     const useless = log.attempts.findLast(({ detail }) => detail !== undefined);
-    if (useless !== undefined) this.#trouble = `${useless.endpoint}: ${String(useless.detail)}`;
+    if (useless !== undefined)
+      this.#keeper.trouble = `${useless.endpoint}: ${String(useless.detail)}`;
     this.#hasFailedToWatch = task === 'find' && plan.how === 'watch' && found === undefined;
-    if (found !== undefined || task !== 'find') this.#unansweredSinceMs = undefined;
-    if (found !== undefined) pace.reachedSomebody();
-    if (found?.answers !== undefined) this.#switchTo(found);
+    if (plan.how === 'watch') this.#keeper.offer(found, nowMs);
     this.#answerCalls();
-    if (plan.how === 'watch') this.#reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
-    const leastMs = Math.max(search.pushbackMs, found ? 0 : endpoints.pushbackMs(nowMs));
-    const isRefused = log.attempts.some(({ outcome }) => /^(rejected|untrusted)$/.test(outcome));
-    if (task === 'find' && found === undefined && !isRefused) {
-      pace.reachedNobody(log, leastMs, nowMs);
-    } else if (this.#speaking === undefined || (task === 'ask' && found?.isBehind !== false)) {
-      this.#pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
-    }
+    this.#pauseAfter(task, search, found, nowMs);
     if (found !== undefined) lists.refreshIfDue();
     this.#advance();
+  }
+
+  /** If nobody could be reached, all elections pause together. Other failures concern this one only. */
+  #pauseAfter(task: Task, search: Search, found: Found | undefined, nowMs: number): void {
+    const { endpoints, pace } = this.#parts;
+    const { log, pushbackMs } = search;
+    const leastMs = Math.max(pushbackMs, endpoints.pushbackMs(nowMs));
+    const isRefused = log.attempts.some(
+      ({ outcome }) => outcome === 'rejected' || outcome === 'untrusted',
+    );
+    if (found !== undefined) pace.reachedSomebody();
+    if (found !== undefined || task !== 'find') this.#unansweredSinceMs = undefined;
+    if (task === 'find' && found === undefined && !isRefused) {
+      pace.reachedNobody(log, leastMs, nowMs);
+    } else if (
+      this.#keeper.speaking === undefined ||
+      (task === 'ask' && found?.isBehind !== false)
+    ) {
+      this.#pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
+    }
   }
 
   #isRunning(search: Search): boolean {
@@ -312,107 +317,25 @@ export class Monitor {
     this.#demand.shareLog(search.log);
   }
 
-  /** Goes on with `found`, unless the node that is watched speaks and has more to tell. */
-  #switchTo(found: Found): void {
-    const { clock, endpoints, opinions } = this.#parts;
-    const before = this.#subject?.watch;
-    if (before?.isSilent === false && !isAsGood(found, before)) {
-      endStream(found);
-      return;
-    }
-    if (before?.isSilent === true && before.endpoint !== found.endpoint) {
-      endpoints.failed(before.endpoint, clock.nowMs());
-    }
-    const isReopened = before?.isSilent === false;
-    const former = this.#subject;
-    if (before?.isSilent === true) this.#trouble = `${before.endpoint}: fell silent`;
-    before?.leave();
-    const subject = this.#watch(found);
-    this.#subject = subject;
-    opinions.add(subject);
-    if (former !== undefined) opinions.remove(former);
-    if (!isReopened) opinions.moveTo(found.endpoint);
-    if (!subject.watch.isProvisional) this.#reopenBackoff.reset();
-  }
-
-  #watch(found: Found): Subject {
-    const { clock, endpoints, opinions } = this.#parts;
-    const watch = new NodeWatch(this.#parts, this.#belief, found, {
-      onSilenceChanged: () => {
-        // Whatever was being asked, it was for the former state.
-        this.#abortSearch();
-        this.#unansweredSinceMs = undefined;
-        this.#advance();
-      },
-      onOverdue: () => {
-        const nowMs = clock.nowMs();
-        if (nowMs - this.#overdueAtMs >= tuning.sameTroubleMs) opinions.suspect(subject);
-        this.#overdueAtMs = nowMs;
-      },
-      onStable: () => {
-        this.#backoff.reset();
-      },
-      onEnd: (trouble) => {
-        const nowMs = clock.nowMs();
-        endpoints.failed(watch.endpoint, nowMs);
-        this.#leaveNode(trouble);
-        if (this.#running?.task !== 'find') this.#abortSearch();
-        this.#pausedUntilMs = nowMs + this.#backoff.nextMs();
-        this.#advance();
-      },
-    });
-    const subject: Subject = {
-      watch,
-      ask: (endpoint) => this.#askForOpinion(watch, endpoint),
-      onMove: () => {
-        this.#advanceAfter(0);
-      },
-    };
-    return subject;
-  }
-
-  async #askForOpinion(watch: NodeWatch, first: Address): Promise<void> {
-    const { endpoints, opinions } = this.#parts;
-    const avoid = watch.endpoint;
+  async #askForOpinion(first: Address, avoid: Address): Promise<Found | undefined> {
     const search = this.#newSearch({ how: 'lookup', hedgesMax: 0, redirectsMax: 0, first, avoid });
     this.#opinions.add(search);
     const found = await search.run();
     this.#opinions.delete(search);
     this.#demand.shareLog(search.log);
-    if (found === undefined || found.endpoint === avoid || watch !== this.#speaking) return;
-    const { endpoint } = found;
-    if (watch.isOverdue && knowsMore(found.answer, watch.answer)) {
-      this.#leaveNode('others know more');
-      this.#abortSearch();
-      opinions.moveTo(endpoint);
-      this.#advance();
-    } else if (endpoints.isElector(avoid) && !endpoints.isElector(endpoint)) {
-      if (isAsGood(found, watch)) opinions.moveTo(endpoint);
-    }
+    return found;
   }
 
-  /** @param trouble Why the node is left; `undefined`: nobody asks any longer. */
-  #leaveNode(trouble?: string): void {
-    const subject = this.#subject;
-    if (subject === undefined) return;
-    this.#subject = undefined;
-    this.#parts.opinions.remove(subject);
-    subject.watch.leave();
-    if (trouble !== undefined) this.#trouble = `${subject.watch.endpoint}: ${trouble}`;
+  /** Whatever was being asked, it was for the node's former state. */
+  #nodeChanged(hasFailed: boolean): void {
+    this.#abortSearch();
+    this.#unansweredSinceMs = undefined;
+    if (hasFailed) this.#pausedUntilMs = this.#parts.clock.nowMs() + this.#backoff.nextMs();
+    this.#advance();
   }
 
   /** Lets those go whose requirement is met. */
   #answerCalls(): void {
     this.#demand.answerCalls(this.#belief.known, this.#parts.clock.nowMs());
   }
-}
-
-function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
-  const version = carried?.sealed.record.version;
-  return version !== undefined && isNewer(version, other.carried?.sealed.record.version);
-}
-
-/** Renewals are not compared, because a node hears of each a moment after an elector. */
-function isAsGood({ answer, isBehind }: Found, watch: NodeWatch): boolean {
-  return !isBehind && (answer.status === 'current' || watch.answer.status !== 'current');
 }
