@@ -1,15 +1,16 @@
-/** Herald beside what one would do without it, on the same etcd and in as many processes. */
+/** Herald beside what one would do without it, in as many processes. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs, labDefaults, spreadOf } from '@herald/lab';
 import type { Spread } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
-import { eventually, openEtcd, TestbedError } from '@herald/testbed';
-import type { EtcdCluster } from '@herald/testbed';
+import { eventually, openEtcd, startEtcd, temporaryFolder, TestbedError } from '@herald/testbed';
+import type { EtcdCluster, TlsFiles } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import type { BenchContext } from './benchmark.ts';
 import { leaderWriter } from './etcd-ways.ts';
-import { grouped, median } from './figures.ts';
+import { grouped, median, tableOf } from './figures.ts';
 import { Followers } from './followers.ts';
+import { makeEtcdKeys } from './keys.ts';
 
 /** For a change to spread and for things to come to rest. */
 const paceMs = 2_000;
@@ -21,6 +22,8 @@ const quietMs = 300;
 interface Measured {
   readonly changes: readonly Spread[];
   readonly connections: number | undefined;
+  /** Its p99 as a multiple of that of the direct watch in the same form. */
+  readonly timesDirect?: number;
 }
 
 type Plan = BenchContext<{ readonly nodes: number; readonly changes: number }>;
@@ -35,28 +38,51 @@ export const changes = defineBenchmark({
   },
   run: async (bench) => {
     await using etcd = await openEtcd(bench);
-    // Direct watchers are measured first and last, in case the machine changes its pace.
-    const before = await measureWatchers(bench, etcd);
-    const at = (share: keyof Spread) => (side: Measured) =>
-      formatMs(median(side.changes.map((spread) => spread[share])));
-    return await bench.compare(
-      {
-        'Herald, TLS': () => measureHerald(bench, etcd, false),
-        'Herald, plain text': () => measureHerald(bench, etcd, true),
-        'direct watch, plain text': async () => {
-          const after = await measureWatchers(bench, etcd);
-          return { ...after, changes: [...before.changes, ...after.changes] };
-        },
-      },
+    await using folder = await temporaryFolder('herald-bench');
+    const tls = await makeEtcdKeys(folder.path);
+    await using secureEtcd = await startEtcd({ tls, signal: bench.signal });
+    const secure = await measurePair(bench, 'TLS', {
+      herald: () => measureHerald(bench, etcd, false),
+      direct: () => measureWatchers(bench, secureEtcd, tls.client),
+    });
+    const plain = await measurePair(bench, 'plain text', {
+      herald: () => measureHerald(bench, etcd, true),
+      direct: () => measureWatchers(bench, etcd),
+    });
+    const at = (share: keyof Spread) => (side: Measured) => formatMs(medianMs(side, share));
+    return tableOf(
+      { ...secure, ...plain },
       {
         'half of them know': at('p50Ms'),
         '99 % know (p99)': at('p99Ms'),
+        'p99, times the direct watch': ({ timesDirect }) => timesDirect?.toFixed(2) ?? '–',
         'the last one knows': at('maxMs'),
         'connections to etcd': ({ connections }) => grouped(connections),
       },
     );
   },
 });
+
+/** Direct watchers are measured before and after Herald, in case the machine changes its pace. */
+async function measurePair(
+  { log }: Plan,
+  form: string,
+  measure: Readonly<Record<'herald' | 'direct', () => Promise<Measured>>>,
+): Promise<Readonly<Record<string, Measured>>> {
+  log(`direct watch, ${form}`);
+  const before = await measure.direct();
+  log(`Herald, ${form}`);
+  const herald = await measure.herald();
+  log(`direct watch, ${form}, again`);
+  const after = await measure.direct();
+  const direct = { ...after, changes: [...before.changes, ...after.changes] };
+  const timesDirect = medianMs(herald, 'p99Ms') / medianMs(direct, 'p99Ms');
+  return { [`Herald, ${form}`]: { ...herald, timesDirect }, [`direct watch, ${form}`]: direct };
+}
+
+function medianMs({ changes }: Measured, share: keyof Spread): number {
+  return median(changes.map((spread) => spread[share]));
+}
 
 async function measureHerald(bench: Plan, etcd: EtcdCluster, insecure: boolean): Promise<Measured> {
   const { limits, options } = bench;
@@ -74,9 +100,14 @@ async function measureHerald(bench: Plan, etcd: EtcdCluster, insecure: boolean):
 }
 
 /** Times run from the sending of a put. */
-async function measureWatchers(bench: Plan, etcd: EtcdCluster): Promise<Measured> {
+async function measureWatchers(bench: Plan, etcd: EtcdCluster, tls?: TlsFiles): Promise<Measured> {
   const { nodes } = bench.options;
-  const target = { endpoints: etcd.endpoints, clusterPath: 'herald-bench', election: 'direct' };
+  const target = {
+    endpoints: etcd.endpoints,
+    clusterPath: 'herald-bench',
+    election: 'direct',
+    tls,
+  };
   await using followers = new Followers(Math.ceil(nodes / labDefaults.nodesPerProcess));
   await followers.follow('plain-watch', nodes, { etcd: target });
   const connections = await etcd.countConnections();

@@ -2,6 +2,8 @@
  * How a program follows the leader in etcd itself, with the library that Node programs use for it: a plain watch, a watch
  * that its author was careful with, and the library's own election.
  */
+import { readFileSync } from 'node:fs';
+import type { TlsFiles } from '@herald/testbed';
 import { Election, Etcd3 } from 'etcd3';
 import type { IKeyValue } from 'etcd3';
 import { ConnectionPool } from 'etcd3/lib/connection-pool.js';
@@ -15,6 +17,8 @@ export interface EtcdTarget {
   /** What the lab's candidates lie under: `PREFIX/CLUSTER`. */
   readonly clusterPath: string;
   readonly election: string;
+  /** For an etcd that speaks TLS. */
+  readonly tls?: TlsFiles | undefined;
 }
 
 /** etcd answers more frequent pings by ending the connection. */
@@ -72,10 +76,11 @@ export async function observeElection(target: EtcdTarget, tell: Tell): Promise<v
 }
 
 /** Writes who leads: with as much as an elector writes, and without an election. */
-export function leaderWriter({ endpoints, clusterPath, election }: EtcdTarget): Disposable & {
+export function leaderWriter(target: EtcdTarget): Disposable & {
   readonly write: (id: string) => Promise<void>;
 } {
-  const client = new Etcd3({ hosts: [...endpoints] });
+  const { clusterPath, election } = target;
+  const client = connect(target, {});
   const leader = { id: 'elector-1', address: '127.0.0.1:7000', metadata: { zone: 'lab' } };
   const rest = { election, leader, electorAddress: '127.0.0.1:7001', ttlMs: 3_000 };
   return {
@@ -91,9 +96,19 @@ export function leaderWriter({ endpoints, clusterPath, election }: EtcdTarget): 
 let clients = 0;
 
 /** With connections of its own, as on a machine of its own: grpc-js shares those with equal options. */
-function connect({ endpoints }: EtcdTarget, grpcOptions: object): Etcd3 {
+function connect({ endpoints, tls }: EtcdTarget, grpcOptions: object): Etcd3 {
   const own = { 'grpc.primary_user_agent': `client-${++clients}` };
-  return new Etcd3({ hosts: [...endpoints], grpcOptions: { ...own, ...grpcOptions } });
+  const secure = tls && {
+    credentials: {
+      rootCertificate: readFileSync(tls.ca),
+      certChain: readFileSync(tls.cert),
+      privateKey: readFileSync(tls.key),
+    },
+  };
+  // TLS does not allow an IP address as the name of a server.
+  const name = tls && { 'grpc.ssl_target_name_override': 'localhost' };
+  const options = { ...own, ...name, ...grpcOptions };
+  return new Etcd3({ hosts: [...endpoints], ...secure, grpcOptions: options });
 }
 
 /** While `open` runs, etcd3 connects to the last of its hosts rather than to any: that one can then be stopped. */
