@@ -7,17 +7,20 @@ import type { SharedThread } from './host.ts';
 import type { SimulatedMember, SimulationObserver } from './observer.ts';
 import type { Simulation } from './simulation.ts';
 
-/** Milliseconds of CPU of a real member with keys, on Node 20. Only their ratios matter. */
+/**
+ * Milliseconds of CPU of a real member with keys, on Node 20, with P-384 for handshakes. Tasks and sends share the 3 ms a
+ * second that it takes at rest. The price of a state is an estimate. Only the ratios matter.
+ */
 const prices = {
   /** A frame that is received, or a wake. */
-  task: 0.15,
-  send: 0.1,
+  task: 0.25,
+  send: 0.25,
   /** Each state of a member in a frame. */
-  state: 0.01,
+  state: 0.02,
   /** A bare TCP connection, of which the dialler is charged both ends. */
-  connect: 0.6,
+  connect: 0.45,
   /** Each end of a TLS connection with its gRPC stream. */
-  handshake: 6,
+  handshake: 12,
 } as const;
 
 /** What the members have done since the last reading. */

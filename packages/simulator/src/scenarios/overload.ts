@@ -28,7 +28,7 @@ interface Allowance {
   readonly wrongDeaths: number;
 }
 
-/** At this load a handshake takes what the processors have to spare for one member in six seconds. */
+/** At this load a handshake takes what the processors have to spare for one member in eight seconds. */
 const allowances = {
   slowness: { restAfterMs: 20_000, handshakes: 3, wrongDeaths: 0 },
   longStall: { restAfterMs: 90_000, handshakes: 8, wrongDeaths: Infinity },
