@@ -32,6 +32,9 @@ const countsMax = 4;
 const countsPerElectionMax = 3;
 const recountMs = 1_050;
 
+/** A machine that is lost for good is no problem for ever. Members remember it for twice as long. */
+const lostForMsDefault = 24 * 3_600_000;
+
 export interface ClusterState {
   readonly cluster: string;
   /** The member that was asked who the others are. */
@@ -94,6 +97,8 @@ export interface Look {
   readonly signal: AbortSignal;
   /** For each question. */
   readonly timeoutMs: number;
+  /** Members that have been unreachable for longer are left out. Default: a day. */
+  readonly lostForMs?: number;
   /** The look before: a change that all members held is not counted again. */
   readonly before?: ClusterState | undefined;
 }
@@ -102,8 +107,9 @@ export interface Look {
 export async function lookAtCluster(look: Look): Promise<ClusterState> {
   const { client, election, signal, timeoutMs } = look;
   const list = await client.listMembers({ signal, timeoutMs });
-  const members = membersState(list.members);
-  const asked = list.members.filter(
+  const reported = withoutLongLost(list.members, look.lostForMs);
+  const members = membersState(reported);
+  const asked = reported.filter(
     (member) => member.contact.role === 'elector' && standingOf(member) !== 'left',
   );
   const answers = await Promise.all(asked.map((elector) => askElector(elector, look)));
@@ -128,6 +134,13 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     electors: answers.map(({ state }) => state),
     members,
   };
+}
+
+function withoutLongLost(members: readonly MemberInfo[], forMs = lostForMsDefault): MemberInfo[] {
+  return members.filter(
+    (member) =>
+      standingOf(member) !== 'unreachable' || (member.facts?.unreachableForMs ?? 0) < forMs,
+  );
 }
 
 interface ElectorAnswer {

@@ -328,7 +328,7 @@ function unreachableMembers({ electors, members }: ClusterState): readonly Probl
       problem: `${counted(gone.length, 'member')} cannot be reached: ${listNames(gone)}`,
       remedy:
         'start them again, or repair their network ("herald members" has the addresses). ' +
-        'Members that are gone for good are forgotten after a day',
+        'Members that are gone for good are reported for a day, or for the time of --lost-for',
     },
   ];
 }

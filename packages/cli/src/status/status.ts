@@ -1,6 +1,6 @@
 /** `herald status`: one screen for a whole cluster, asked through any member. */
 import { assertNever, counted } from '@herald/core';
-import { exitCodes } from '@herald/program';
+import { durationMs, exitCodes } from '@herald/program';
 import {
   askCommand,
   connect,
@@ -27,6 +27,13 @@ export const statusOptions = {
     ...timeout('2s'),
     description: 'Time limit for each member, such as 500ms or 10s',
   },
+  lostForMs: {
+    flag: '--lost-for <duration>',
+    schema: durationMs({ minMs: 0, maxMs: 48 * 3_600_000 }),
+    default: '24h',
+    description:
+      'How long an unreachable member is reported, such as 10m where machines come and go',
+  },
   json,
   ...security,
 } as const;
@@ -40,10 +47,11 @@ export const statusCommand = (asking: Asking) =>
     options: statusOptions,
     examples: ['herald status --insecure', 'herald status --keys keys/client --join 10.0.0.9:7410'],
     run: async ({ options, print, signal }) => {
-      const { election, timeoutMs } = options;
+      const { election, lostForMs, timeoutMs } = options;
       const connection = connect(asking, options);
       await using client = await openClient(asking, options, connection);
-      const state = await lookAtCluster({ client, connection, election, signal, timeoutMs });
+      const look = { client, connection, election, lostForMs, signal, timeoutMs };
+      const state = await lookAtCluster(look);
       print(options.json ? statusLine(state) : formatStatus(state, asking.screen));
       return problemsOf(state).length === 0 ? exitCodes.ok : exitCodes.unwell;
     },

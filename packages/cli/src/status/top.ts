@@ -22,7 +22,7 @@ export const topCommand = (asking: Asking) =>
     options: statusOptions,
     examples: ['herald top --insecure'],
     run: async ({ note, options, print, signal: stopped }) => {
-      const { election, json, timeoutMs } = options;
+      const { election, json, lostForMs, timeoutMs } = options;
       const connection = connect(asking, options);
       await using client = await openClient(asking, options, connection);
       const { screen, timeOfDay } = asking;
@@ -33,7 +33,7 @@ export const topCommand = (asking: Asking) =>
       let lastLine = '';
       while (!signal.aborted) {
         const next = sleep(everyMs, undefined, { signal }).catch(() => undefined);
-        const look = { client, connection, election, signal, timeoutMs, before };
+        const look = { client, connection, election, lostForMs, signal, timeoutMs, before };
         const found = await lookAtCluster(look).catch((error: unknown) => {
           if (signal.aborted) return undefined;
           // Who watches a cluster wants to see it come back.

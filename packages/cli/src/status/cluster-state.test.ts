@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Client } from '@herald/client';
+import type { Connection } from '../ask/asking.ts';
+import { lookAtCluster } from './cluster-state.ts';
+
+const hourMs = 3_600_000;
+
+function lost(nodeId: string, role: string, hours: number): object {
+  const facts = { status: 'up', reachability: 'unreachable', unreachableForMs: hours * hourMs };
+  return { contact: { nodeId, role, address: '127.0.0.1:1' }, facts };
+}
+
+test('lost machines are reported for a day, or for the time that the operator gives', async () => {
+  const members = [
+    lost('a', 'node', 1),
+    lost('b', 'node', 23),
+    lost('c', 'node', 25),
+    lost('d', 'elector', 40),
+  ];
+  const client = { listMembers: () => Promise.resolve({ cluster: 'prod', members }) };
+  const look = {
+    client: client as unknown as Client,
+    connection: {} as Connection,
+    election: undefined,
+    signal: new AbortController().signal,
+    timeoutMs: 1000,
+  };
+  const state = await lookAtCluster(look);
+  assert.deepEqual([state.members.unreachable, state.electors], [['a', 'b'], []]);
+  const shorter = await lookAtCluster({ ...look, lostForMs: 2 * hourMs });
+  assert.deepEqual(shorter.members.unreachable, ['a']);
+});
