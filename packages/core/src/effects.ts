@@ -55,7 +55,7 @@ export type Input =
       readonly kind: 'introduce';
       readonly addresses: readonly Address[];
       readonly role: Role | undefined;
-      /** Addresses that were introduced before and are no longer in use. */
+      /** Addresses that were introduced before with this role, and are no longer in use. */
       readonly gone?: readonly Address[] | undefined;
     }
   /** Others reach this member here from now on. */

@@ -85,7 +85,7 @@ export class Engine {
     this.#leaders = new LeaderPlane(context);
     this.#tree = new BroadcastTree(context, this.#leaders);
     this.#repair = new LeaderRepair(outbox, this.#leaders);
-    this.#membership = new Membership(context, this.#leaders, nowMs);
+    this.#membership = new Membership(context, this.#leaders);
     this.#overlay = new Overlay(context, nowMs);
     this.#handshake = new Handshake(context, cluster, this.#overlay, this.#leaders);
     const compared = { leaders: this.#leaders, repair: this.#repair, membership: this.#membership };
@@ -158,7 +158,22 @@ export class Engine {
 
   /** All members that this one knows, itself and those that left lately included. */
   members(): readonly MemberView[] {
-    return Array.from(this.#context.members.records(), (record) => this.#membership.view(record));
+    return this.#context.members.records().map((record) => this.#membership.view(record));
+  }
+
+  /** Those that are reachable. The cost does not depend on how many others there are. */
+  liveMembers(): readonly MemberView[] {
+    return Array.from(this.#context.members.liveRecords(), (each) => this.#membership.view(each));
+  }
+
+  /** Members that had this address when they left or became unreachable. */
+  absentAt(address: Address): readonly MemberView[] {
+    return this.#context.members.absentAt(address).map((record) => this.#membership.view(record));
+  }
+
+  /** How many records of members were looked at so far: a measure of work that needs no clock. */
+  get memberVisits(): number {
+    return this.#context.members.visits;
   }
 
   /** While this is the same, so are the members, their states, and which of them are reachable. */
@@ -205,7 +220,7 @@ export class Engine {
         this.#census.begin(input.election, input.details, nowMs);
         return;
       case 'introduce':
-        this.#overlay.removeSeeds(input.gone ?? []);
+        this.#overlay.removeSeeds(input.gone ?? [], input.role);
         this.#overlay.addSeeds(input.addresses, input.role);
         return;
       case 'moved':
@@ -218,9 +233,10 @@ export class Engine {
   }
 
   #wake(nowMs: number): void {
-    this.#leaders.records.wake(nowMs);
+    const missed = this.#leaders.records.wake(nowMs);
     this.#tree.wake(nowMs);
     if (this.#context.own.status === 'left') return;
+    this.#repair.askAll(missed);
     this.#overlay.wake(nowMs);
     this.#detector.wake(nowMs);
     this.#passOnEvents(nowMs); // a suspicion goes out at once

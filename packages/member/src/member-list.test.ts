@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
-import type { Contact, MemberView, NodeId, Role } from '@herald/core';
+import type { Address, Contact, MemberView, NodeId, Role } from '@herald/core';
 import { nodeService } from '@herald/wire';
 import type { MemberList } from '@herald/wire';
 import { MemberLists } from './member-list.ts';
@@ -40,6 +40,19 @@ class Fleet {
       self: contact.nodeId === this.self.nodeId,
     });
     this.membersRevision++;
+  }
+
+  liveMembers(): MemberView[] {
+    const live = [...this.views.values()].filter((view) => view.reachability === 'reachable');
+    this.looks += live.length;
+    return live;
+  }
+
+  absentAt(address: Address): MemberView[] {
+    return [...this.views.values()].filter(
+      ({ reachability, state }) =>
+        reachability !== 'reachable' && state.contact.address === address,
+    );
   }
 
   links(): [] {
@@ -128,4 +141,11 @@ test('a sample has each member of the full list whose address is named', () => {
   };
   assert.deepEqual(found(0), ['m-0001', 'm-0002', 'm-0003', 'm-0004']);
   assert.deepEqual(found(2 * 3_600_000), ['m-0001', 'm-0003', 'm-0004']);
+});
+
+test('P13: a sample costs no more after many members have gone', () => {
+  const fleet = new Fleet(10);
+  for (let index = 10; index < 2000; index++) fleet.set(contactOf(index), 'unreachable');
+  fleet.lists.answer({ sampleSize: 8 }, 0);
+  assert.ok(fleet.looks < 30, `${fleet.looks} members were looked at`);
 });

@@ -12,21 +12,22 @@ export const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
 /** Members that left are listed for this time. */
 const leftShownMs = 3_600_000;
 
-type MemberSource = Pick<Engine, 'links' | 'member' | 'members' | 'membersRevision' | 'self'>;
+type MemberSource = Pick<
+  Engine,
+  'absentAt' | 'liveMembers' | 'links' | 'member' | 'members' | 'membersRevision' | 'self'
+>;
 
 /**
- * Finds members without looking at all of them. It holds only ids, so what an answer says of a member is read at the
+ * Finds reachable members without looking at all of them. It holds only ids, so what an answer says of a member is read at the
  * time of the question.
  */
 interface Index {
   readonly revision: number;
   readonly idsByAddress: ReadonlyMap<Address, readonly NodeId[]>;
-  /** Those that are reachable. */
   readonly nodes: NodeId[];
   readonly electors: NodeId[];
-  /** All ids. Only pages need them in order. */
-  readonly ids: NodeId[];
-  isSorted: boolean;
+  /** The ids of all members in order, once a page has needed them. */
+  ids?: NodeId[];
 }
 
 export class MemberLists {
@@ -65,6 +66,7 @@ export class MemberLists {
       ...addresses.flatMap((address) => idsByAddress.get(address) ?? []),
       ...draw(nodes, size, this.#random),
       ...draw(electors, sampleBounds.electorsMax, this.#random),
+      ...addresses.flatMap((address) => this.#source.absentAt(address).map(idOf)),
     ]);
     return this.#listOf(this.#listed(ids, membersPerPageMax, nowMs), nowMs);
   }
@@ -75,8 +77,7 @@ export class MemberLists {
    */
   #page(size: number, token: string, nowMs: number): MemberList {
     const index = this.#currentIndex();
-    if (!index.isSorted) index.ids.sort();
-    index.isSorted = true;
+    index.ids ??= this.#source.members().map(idOf).sort();
     const rest = index.ids.filter((id) => id > token);
     const views = this.#listed(rest, size + 1, nowMs);
     const page = this.#listOf(views.slice(0, size), nowMs);
@@ -108,28 +109,21 @@ export class MemberLists {
 
   #currentIndex(): Index {
     const revision = this.#source.membersRevision;
-    if (this.#index?.revision !== revision) this.#index = indexOf(this.#source.members(), revision);
+    if (this.#index?.revision !== revision)
+      this.#index = indexOf(this.#source.liveMembers(), revision);
     return this.#index;
   }
 }
 
 function indexOf(views: readonly MemberView[], revision: number): Index {
   const idsByAddress = new Map<Address, NodeId[]>();
-  const index: Index = {
-    revision,
-    idsByAddress,
-    nodes: [],
-    electors: [],
-    ids: [],
-    isSorted: false,
-  };
-  for (const { reachability, state } of views) {
+  const index: Index = { revision, idsByAddress, nodes: [], electors: [] };
+  for (const { state } of views) {
     const { address, nodeId, role } = state.contact;
-    index.ids.push(nodeId);
     const others = idsByAddress.get(address);
     if (others === undefined) idsByAddress.set(address, [nodeId]);
     else others.push(nodeId);
-    if (reachability === 'reachable') index[role === 'node' ? 'nodes' : 'electors'].push(nodeId);
+    index[role === 'node' ? 'nodes' : 'electors'].push(nodeId);
   }
   return index;
 }
@@ -141,6 +135,10 @@ function draw(ids: NodeId[], count: number, random: Random): NodeId[] {
     [ids[place], ids[other]] = [ids[other], ids[place]] as [NodeId, NodeId];
   }
   return ids.slice(0, count);
+}
+
+function idOf({ state }: MemberView): NodeId {
+  return state.contact.nodeId;
 }
 
 function isListed({ state, unreachableSinceMs }: MemberView, nowMs: number): boolean {

@@ -33,6 +33,7 @@ export interface HeldElection {
   held: HeldRecord;
   /** The link that brought it; undefined where it was published. */
   parent: LinkId | undefined;
+  isMissReported: boolean;
   isExpiryReported: boolean;
   readonly trace: Omit<ChangeTrace, 'pushesSent'> & {
     readonly pushesSent: Record<PushMode, number>;
@@ -41,6 +42,18 @@ export interface HeldElection {
 
 /** After so many validities without a renewal none is expected any more: the leader's elector is gone. */
 const silentValiditiesMax = 10;
+
+/**
+ * A record whose age is this share of its validity has missed a renewal. Earlier: a fleet that is only slow asks for
+ * nothing. Later: too little time is left for the answer to travel some hops.
+ */
+const missedAtShare = 0.7;
+
+/** Renewals that come late, but come every third of the validity, are not missed. */
+const silentShareMin = 0.4;
+
+/** Records that miss their renewal within this time are reported together. */
+const missedTogetherMs = 50;
 
 /** Very old records are looked for this often. */
 const tidyEveryMs = 60_000;
@@ -56,7 +69,7 @@ export class HeldRecords {
   readonly #outbox: Outbox;
   readonly #forgetMs: number;
   #hash = 0;
-  #nextExpiryMs = Infinity;
+  #nextAgedMs = Infinity;
   #tidyAtMs = 0;
 
   constructor(forgetMs: number, outbox: Outbox) {
@@ -69,9 +82,9 @@ export class HeldRecords {
     return this.#hash;
   }
 
-  /** When the next record may expire. */
+  /** When the next record may miss its renewal, or expire. */
   get nextWakeMs(): number {
-    return this.#slots.size === 0 ? Infinity : Math.min(this.#nextExpiryMs, this.#tidyAtMs);
+    return this.#slots.size === 0 ? Infinity : Math.min(this.#nextAgedMs, this.#tidyAtMs);
   }
 
   /** Whether an election that is not held yet would not be kept. */
@@ -133,10 +146,11 @@ export class HeldRecords {
     this.#slots.set(election, {
       held,
       parent: from?.id,
+      isMissReported: false,
       isExpiryReported: false,
       trace,
     });
-    this.#nextExpiryMs = Math.min(this.#nextExpiryMs, expiryMs(held));
+    this.#nextAgedMs = Math.min(this.#nextAgedMs, missedAtMs(held));
     const revives = !isChange && expiryMs(previous) <= held.appliedAtMs;
     this.#outbox.emit({ kind: 'applied', held, previous, isChange, revives });
     return true;
@@ -165,9 +179,13 @@ export class HeldRecords {
     return false;
   }
 
-  wake(nowMs: number): void {
-    if (nowMs >= this.#nextExpiryMs) this.#reportExpired(nowMs);
-    if (nowMs < this.#tidyAtMs) return;
+  /** Returns the elections whose records will expire soon, because they have missed a renewal. */
+  wake(nowMs: number): ElectionName[] {
+    if (nowMs >= this.#tidyAtMs) this.#tidy(nowMs);
+    return nowMs >= this.#nextAgedMs ? this.#reportAged(nowMs) : [];
+  }
+
+  #tidy(nowMs: number): void {
     this.#tidyAtMs = nowMs + tidyEveryMs;
     for (const [election, { held }] of [...this.#slots]) {
       const isOver = recordStatus(held, nowMs) !== 'current';
@@ -197,19 +215,26 @@ export class HeldRecords {
     this.#hash ^= hashOf(election, lineage, ...wordsOf(epoch), ...wordsOf(sequence));
   }
 
-  /** Reports each expired record once. */
-  #reportExpired(nowMs: number): void {
-    this.#nextExpiryMs = Infinity;
+  /** Reports each record once when it has missed a renewal, and once when it has expired. */
+  #reportAged(nowMs: number): ElectionName[] {
+    const missed: ElectionName[] = [];
+    this.#nextAgedMs = Infinity;
     for (const [election, slot] of this.#slots) {
       if (slot.isExpiryReported) continue;
-      const atMs = expiryMs(slot.held);
-      if (atMs > nowMs) {
-        this.#nextExpiryMs = Math.min(this.#nextExpiryMs, atMs);
+      const { held } = slot;
+      if (expiryMs(held) > nowMs) {
+        if (!slot.isMissReported && missedAtMs(held) <= nowMs + missedTogetherMs) {
+          slot.isMissReported = true;
+          missed.push(election);
+        }
+        const atMs = slot.isMissReported ? expiryMs(held) : missedAtMs(held);
+        this.#nextAgedMs = Math.min(this.#nextAgedMs, atMs);
       } else {
         slot.isExpiryReported = true;
-        this.#outbox.emit({ kind: 'expired', election, version: slot.held.sealed.record.version });
+        this.#outbox.emit({ kind: 'expired', election, version: held.sealed.record.version });
       }
     }
+    return missed;
   }
 }
 
@@ -218,6 +243,14 @@ function expiryMs(held: HeldRecord): number {
   const { record } = held.sealed;
   if (record.kind === 'vacancy') return Infinity;
   return held.appliedAtMs + record.validityMs - held.ageAtApplyMs;
+}
+
+function missedAtMs(held: HeldRecord): number {
+  const { record } = held.sealed;
+  if (record.kind === 'vacancy') return Infinity;
+  const byAgeMs = expiryMs(held) - (1 - missedAtShare) * record.validityMs;
+  const bySilenceMs = held.appliedAtMs + silentShareMin * record.validityMs;
+  return Math.min(expiryMs(held), Math.max(byAgeMs, bySilenceMs));
 }
 
 function wordsOf(value: bigint): [number, number] {

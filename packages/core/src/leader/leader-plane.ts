@@ -33,6 +33,8 @@ export interface LeaderPeer {
   told: { readonly kind: 'graft' | 'prune'; readonly atMs: number } | undefined;
   /** The newest version of each election that it is known to hold: it sent that version, or we did. */
   readonly known: Map<ElectionName, Version>;
+  /** Elections whose overdue renewal it asked for while we lacked it, too. */
+  readonly awaited: Set<ElectionName>;
 }
 
 export class LeaderPlane {
@@ -75,7 +77,13 @@ export class LeaderPlane {
 
   /** A new link starts eager: at worst it brings one duplicate, and is pruned. */
   linkUp(link: Link): void {
-    this.peers.set(link.id, { link, eager: true, told: undefined, known: new Map() });
+    this.peers.set(link.id, {
+      link,
+      eager: true,
+      told: undefined,
+      known: new Map(),
+      awaited: new Set(),
+    });
   }
 
   linkDown(link: LinkId): void {

@@ -4,7 +4,17 @@ import { describe, it } from 'node:test';
 
 import { fc } from '@herald/testbed/properties';
 
-import { link1, payments, push, sealed, sent, version } from '../test-support/fixtures.ts';
+import {
+  Bench,
+  contacts,
+  link1,
+  link2,
+  payments,
+  push,
+  sealed,
+  sent,
+  version,
+} from '../test-support/fixtures.ts';
 import type { DigestFrame } from '../frames.ts';
 import { parseElectionName } from '../ids.ts';
 import type { ElectionName } from '../ids.ts';
@@ -74,6 +84,7 @@ describe('repair by digests', () => {
       return sent(bench.take(), 'push').length;
     };
     assert.equal(pushesTo(version(1, 4), treeGraceMs - 1), 0);
+    assert.equal(pushesTo(version(1, 3), treeGraceMs - 1), 1, 'one was missed');
     assert.equal(pushesTo(version(0), treeGraceMs - 1), 1);
     assert.equal(pushesTo(version(1, 4), treeGraceMs), 1);
   });
@@ -91,6 +102,39 @@ describe('repair by digests', () => {
     assert.equal(wantsAt(version(2), 0), 1, 'a change');
     assert.equal(wantsAt(version(1, 5), overdueMs), 0, 'the same');
     assert.equal(wantsAt(version(0), overdueMs), 0, 'an older one');
+  });
+
+  it('P3: asks every link once before a record expires, about that election only', () => {
+    const bench = new Bench({ tuning: { fanout: 0, roundMs: 1e9 } });
+    const links = contacts(6).map((peer) => bench.neighbour(peer));
+    const lasting = { election: parseElectionName('a'), version: version(1), validityMs: 60_000 };
+    for (const record of [sealed({ version: version(1) }), sealed(lasting)]) {
+      bench.input({ kind: 'publish', sealed: record, ageMs: 0 });
+    }
+    assert.deepEqual(sent(bench.live(2000), 'digest'), []);
+    const entries = [{ election: payments, version: version(1) }];
+    const digest = { kind: 'digest', after: 'a', upTo: payments, entries };
+    assert.deepEqual(
+      sent(bench.live(200), 'digest'),
+      links.map(() => digest),
+    );
+    assert.deepEqual(sent(bench.live(10_000), 'digest'), []);
+  });
+
+  it('P3: sends a renewal to a lazy link that asked for it too early, once', () => {
+    const bench = benchWith([[payments, version(1, 5)]]);
+    bench.linkUp(link2);
+    bench.tree.receivePrune(link1);
+    bench.repair.receiveDigest(
+      link1,
+      digestOf({ election: payments, version: version(1, 5) }),
+      2000,
+    );
+    const pushesOf = (renewal: number): number => {
+      bench.receive(link2, push(sealed({ version: version(1, renewal) })), 2100);
+      return sent(bench.take(), 'push', link1).length;
+    };
+    assert.deepEqual([pushesOf(6), pushesOf(7)], [1, 0]);
   });
 
   it('P6: answers a want that names an election many times once, and an unknown one never', () => {

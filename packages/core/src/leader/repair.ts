@@ -1,6 +1,6 @@
 /**
  * Repairs what the tree missed: two members tell each other which versions they hold, and send what the other one lacks.
- * When they do so is decided in `links/rounds.ts`.
+ * When they do so is decided in `links/rounds.ts`, and by records that are about to expire.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';
@@ -22,13 +22,37 @@ export class LeaderRepair {
     this.#plane = plane;
   }
 
-  /** Tells the other end all our versions, in pages. */
-  sendDigest(link: LinkId): void {
+  /**
+   * These records have missed a renewal: every link is asked, once. A neighbour that lacks the renewal too sends it when it
+   * has it. So it arrives in time over any path that stands, whichever links are dead without our knowing.
+   */
+  askAll(missed: readonly ElectionName[]): void {
+    if (missed.length === 0) return;
     const names = this.#plane.records.elections().sort();
-    let after: ElectionName | undefined;
+    const isMissed = new Set(missed);
+    const first = names.findIndex((name) => isMissed.has(name));
+    const last = names.findLastIndex((name) => isMissed.has(name));
+    for (const link of this.#plane.peers.keys()) {
+      this.#sendPages(link, names.slice(first, last + 1), names[first - 1], names[last]);
+    }
+  }
+
+  /** Tells the other end all our versions. */
+  sendDigest(link: LinkId): void {
+    this.#sendPages(link, this.#plane.records.elections().sort(), undefined, undefined);
+  }
+
+  /** @param names All that are held after `from` and up to `end`, in order. */
+  #sendPages(
+    link: LinkId,
+    names: ElectionName[],
+    from: ElectionName | undefined,
+    end: ElectionName | undefined,
+  ): void {
+    let after = from;
     do {
       const page = names.splice(0, limits.electionsPerFrameMax);
-      const upTo = names.length > 0 ? page.at(-1) : undefined;
+      const upTo = names.length > 0 ? page.at(-1) : end;
       const entries = page.map((election): DigestEntry => {
         const { held } = this.#plane.records.require(election);
         return { election, version: held.sealed.record.version };
@@ -47,9 +71,12 @@ export class LeaderRepair {
       if (!isInPage(election, frame)) continue;
       const { version } = held.sealed.record;
       const their = theirs.get(election);
-      if (!isNewer(version, their)) continue;
-      const isOnItsWay = ageMs(held, nowMs) < treeGraceMs;
-      if (isOnItsWay && their !== undefined && isSameChange(version, their)) continue;
+      if (!isNewer(version, their)) {
+        if (held.sealed.record.kind === 'leader' && isOverdue(held, nowMs))
+          peer.awaited.add(election);
+        continue;
+      }
+      if (isNextRenewal(version, their) && ageMs(held, nowMs) < treeGraceMs) continue;
       peer.known.delete(election); // what we sent is lost
       this.#plane.push([peer], election, 'repair', nowMs);
     }
@@ -62,7 +89,9 @@ export class LeaderRepair {
       }
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
       if (!isNewer(version, held.sealed.record.version)) continue;
-      if (!isRenewalOnItsWay(held, version, nowMs)) wanted.push(election);
+      const isOnItsWay =
+        isNextRenewal(version, held.sealed.record.version) && !isOverdue(held, nowMs);
+      if (!isOnItsWay) wanted.push(election);
     }
     for (let start = 0; start < wanted.length; start += limits.electionsPerFrameMax) {
       const elections = wanted.slice(start, start + limits.electionsPerFrameMax);
@@ -85,10 +114,15 @@ function isInPage(election: ElectionName, { after, upTo }: DigestFrame): boolean
   return (after === undefined || election > after) && (upTo === undefined || election <= upTo);
 }
 
-/** They hold the very next renewal, and ours is not overdue: the tree will bring it. */
-function isRenewalOnItsWay(held: HeldRecord, theirs: Version, nowMs: number): boolean {
+/** Only the very next renewal can be on its way along the tree. A member that is further behind has lost its branch. */
+function isNextRenewal(version: Version, before: Version | undefined): boolean {
+  return (
+    before !== undefined && isSameChange(version, before) && version.renewal === before.renewal + 1
+  );
+}
+
+/** Whether the tree should have brought the next renewal by now. A vacancy has none to wait for. */
+function isOverdue(held: HeldRecord, nowMs: number): boolean {
   const { record } = held.sealed;
-  if (record.kind !== 'leader' || !isSameChange(record.version, theirs)) return false;
-  const overdueMs = record.validityMs / 3 + treeGraceMs;
-  return theirs.renewal === record.version.renewal + 1 && ageMs(held, nowMs) < overdueMs;
+  return record.kind !== 'leader' || ageMs(held, nowMs) >= record.validityMs / 3 + treeGraceMs;
 }

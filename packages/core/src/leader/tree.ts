@@ -7,7 +7,7 @@
  * refreshed by renewals:
  *  - a lazy link pushes the record itself, not an announcement: one message instead of three;
  *  - two copies issued by *different* electors that meet are no sign of a cycle, so nobody is pruned;
- *  - renewals, which nobody waits for, go along the tree only; a round repairs the losses.
+ *  - renewals, which nobody waits for, go along the tree only; `repair.ts` makes up for losses.
  */
 import type { MemberContext } from '../context.ts';
 import type { PushFrame, PushMode } from '../frames.ts';
@@ -177,11 +177,14 @@ export class BroadcastTree {
     peer.told = undefined;
   }
 
-  /** Pushes news over the tree at once, and plans the lazy pushes of a change. */
+  /** Pushes news over the tree and to peers that await it, and plans the lazy pushes of a change. */
   #spread(election: ElectionName, from: LinkId | undefined, mode: PushMode, nowMs: number): void {
     const { peers, records } = this.#plane;
     const others = [...peers.values()].filter(({ eager, link }) => eager && link.id !== from);
     this.#plane.push(others, election, mode, nowMs);
+    for (const peer of peers.values()) {
+      if (peer.awaited.delete(election)) this.#plane.push([peer], election, 'repair', nowMs);
+    }
     const { held, trace } = records.require(election);
     if (held.sealed.record.version.renewal !== trace.version.renewal) return;
     const { random, tuning } = this.#context;

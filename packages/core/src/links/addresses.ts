@@ -1,9 +1,10 @@
 /**
- * Addresses to dial beside those of known members: seeds, which stay for ever, and members that others named when they had
- * no room for a link. Also keeps the back-off of every address that failed. The number of addresses is bounded.
+ * Addresses to dial beside those of known members: seeds, and members that others named when they had no room for a link.
+ * Also keeps the back-off of every address that failed. The number of both is bounded.
  */
 import { Backoff } from '../backoff.ts';
 import type { Contact, Role } from '../contact.ts';
+import type { RefuseReason } from '../frames.ts';
 import type { Address } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { OwnMember } from '../members/own.ts';
@@ -14,19 +15,41 @@ import type { EngineTuning } from '../tuning.ts';
 /** The first back-off of an address that failed. */
 const redialMs = 200;
 
+/** A member that has no room for a link is left alone for about this long; one that will never have it, longer. */
+const fullMs = 5000;
+const unwelcomeBackoffs = 6;
+
+/** A balancer may lead a member to itself, and to another one next time. So that pause begins with this, and doubles. */
+const selfMs = 1000;
+
+/** A member that another one named is tried for this long. If it exists, it is known as a member by then. */
+const namedForMs = 600_000;
+
 export interface AddressEntry {
   readonly address: Address;
-  readonly seed: boolean;
+  /** A seed was given by an operator, or found in etcd, or both. It stays until each has withdrawn it. */
+  isConfigured: boolean;
+  isInEtcd: boolean;
+  namedAtMs: number;
   /** The member there, once it greeted or others named it: a seed may be another name of a member's address. */
   contact: Contact | undefined;
   role: Role | undefined;
+}
+
+interface Pause {
   /** Not to be dialled before this. */
-  notBeforeMs: number;
+  untilMs: number;
+  selfDials: number;
   readonly backoff: Backoff;
+}
+
+export function isSeed({ isConfigured, isInEtcd }: AddressEntry): boolean {
+  return isConfigured || isInEtcd;
 }
 
 export class Addresses {
   readonly #entries = new Map<Address, AddressEntry>();
+  readonly #pauses = new Map<Address, Pause>();
   readonly #own: Pick<OwnMember, 'contact'>;
   readonly #tuning: EngineTuning;
   readonly #random: Random;
@@ -38,10 +61,8 @@ export class Addresses {
   }
 
   /** Seeds, and those that others named. */
-  *known(): IterableIterator<AddressEntry> {
-    for (const entry of this.#entries.values()) {
-      if (entry.seed || entry.contact !== undefined) yield entry;
-    }
+  known(): IterableIterator<AddressEntry> {
+    return this.#entries.values();
   }
 
   get(address: Address): AddressEntry | undefined {
@@ -49,88 +70,112 @@ export class Addresses {
   }
 
   isReady(address: Address, nowMs: number): boolean {
-    return (this.#entries.get(address)?.notBeforeMs ?? 0) <= nowMs;
+    return (this.#pauses.get(address)?.untilMs ?? 0) <= nowMs;
   }
 
-  /** Adds an address that is tried for ever, with the member that is known to be there. */
+  /**
+   * Adds an address that is tried until it is removed, with the member that is known to be there.
+   *
+   * @param role Known only of addresses that were found in etcd.
+   */
   addSeed(address: Address, role: Role | undefined, member: Contact | undefined): void {
     if (address === this.#own.contact.address) return;
-    const known = this.#entries.get(address);
-    this.#entries.delete(address);
-    const entry = this.#entryOf(address, true);
-    entry.contact = known?.contact ?? member;
-    entry.role = role ?? known?.role;
+    const entry = this.#entryOf(address);
+    entry[role === undefined ? 'isConfigured' : 'isInEtcd'] = true;
+    entry.contact = member ?? entry.contact;
+    entry.role = role ?? entry.role;
+    this.#pauses.delete(address);
   }
 
-  /** The address is no seed any more. A member there stays known as a member. */
-  removeSeed(address: Address): void {
-    if (this.#entries.get(address)?.seed === true) this.#entries.delete(address);
+  /** Withdraws what `addSeed` added with this role. A member there stays known as a member. */
+  removeSeed(address: Address, role: Role | undefined): void {
+    const entry = this.#entries.get(address);
+    if (entry === undefined) return;
+    entry[role === undefined ? 'isConfigured' : 'isInEtcd'] = false;
+    if (!isSeed(entry)) this.#entries.delete(address);
   }
 
   /** Another member says that this one is at its address. */
-  learn(contact: Contact): void {
+  learn(contact: Contact, nowMs: number): void {
     if (contact.address === this.#own.contact.address) return;
-    const entry = this.#entryOf(contact.address, false);
+    const entry = this.#entryOf(contact.address);
+    entry.namedAtMs = nowMs;
     const { generation = -1, nodeId = contact.nodeId } = entry.contact ?? {};
     if (nodeId === contact.nodeId && generation >= contact.generation) return;
     entry.contact = contact;
     entry.role = contact.role;
-    entry.notBeforeMs = 0;
-    entry.backoff.reset();
+    this.#pauses.delete(contact.address);
   }
 
   failed(address: Address, nowMs: number): void {
-    const entry = this.#entryOf(address, false);
-    entry.notBeforeMs = nowMs + redialMs / 2 + entry.backoff.nextMs();
+    const pause = this.#pauseOf(address, nowMs);
+    pause.untilMs = nowMs + redialMs / 2 + pause.backoff.nextMs();
   }
 
-  /** The member there refused a link: it is left alone for about this long. */
-  refused(address: Address, forMs: number, nowMs: number): void {
-    const entry = this.#entryOf(address, false);
-    entry.backoff.reset();
-    entry.notBeforeMs = nowMs + jittered(forMs, 0.5, this.#random);
+  /** The member there refused a link, and is left alone for a while. */
+  refused(address: Address, reason: RefuseReason, nowMs: number): void {
+    const pause = this.#pauseOf(address, nowMs);
+    let forMs = unwelcomeBackoffs * this.#tuning.redialMsMax;
+    if (reason === 'full' || reason === 'duplicate' || reason === 'superseded') {
+      forMs = fullMs;
+      pause.selfDials = 0;
+    } else if (reason === 'self') forMs = Math.min(forMs, selfMs * 2 ** pause.selfDials++);
+    pause.backoff.reset();
+    pause.untilMs = nowMs + jittered(forMs, 0.5, this.#random);
   }
 
   /** This member welcomed us there. */
   welcomed(address: Address, contact: Contact): void {
+    this.#pauses.delete(address);
     const entry = this.#entries.get(address);
-    if (entry?.seed === true) {
+    if (entry !== undefined && isSeed(entry)) {
       entry.contact = contact;
       entry.role = contact.role;
-      entry.backoff.reset();
     } else this.#entries.delete(address);
   }
 
-  /** A member has started there: failures before that do not count. */
+  /** A member has started there: failures before that do not count, and from now on it is dialled as a member. */
   restarted(member: Contact): void {
-    const entry = this.#entries.get(member.address);
-    if (entry === undefined) return;
-    entry.contact ??= member;
-    entry.notBeforeMs = 0;
-    entry.backoff.reset();
+    this.welcomed(member.address, member);
   }
 
   /** The entry of this address; a new one takes the place of the oldest that is no seed. */
-  #entryOf(address: Address, seed: boolean): AddressEntry {
+  #entryOf(address: Address): AddressEntry {
     const known = this.#entries.get(address);
     if (known !== undefined) return known;
     if (this.#entries.size >= limits.addressesMax) {
-      for (const old of this.#entries.values()) {
-        if (old.seed) continue;
-        this.#entries.delete(old.address);
-        break;
-      }
+      const old = [...this.#entries.values()].find((entry) => !isSeed(entry));
+      if (old !== undefined) this.#entries.delete(old.address);
     }
-    const range = { baseMs: redialMs, capMs: this.#tuning.redialMsMax };
     const added: AddressEntry = {
       address,
-      seed,
+      isConfigured: false,
+      isInEtcd: false,
+      namedAtMs: -Infinity,
       contact: undefined,
       role: undefined,
-      notBeforeMs: 0,
-      backoff: new Backoff({ ...range, random: this.#random }),
     };
     if (this.#entries.size < limits.addressesMax) this.#entries.set(address, added);
     return added;
+  }
+
+  /** A dial there gave no link. A new pause takes the place of the one that was used longest ago. */
+  #pauseOf(address: Address, nowMs: number): Pause {
+    const entry = this.#entries.get(address);
+    if (entry !== undefined && !isSeed(entry) && nowMs - entry.namedAtMs > namedForMs) {
+      this.#entries.delete(address);
+    }
+    const range = { baseMs: redialMs, capMs: this.#tuning.redialMsMax, random: this.#random };
+    const pause = this.#pauses.get(address) ?? {
+      untilMs: 0,
+      selfDials: 0,
+      backoff: new Backoff(range),
+    };
+    this.#pauses.delete(address);
+    const [oldest] = this.#pauses.keys();
+    if (oldest !== undefined && this.#pauses.size >= limits.addressesMax)
+      this.#pauses.delete(oldest);
+    this.#pauses.set(address, pause);
+    return pause;
   }
 }

@@ -81,7 +81,7 @@ describe('dialling', () => {
   });
 
   it('tries one that will not have us again much later', () => {
-    for (const reason of ['self', 'cluster-mismatch', 'protocol-mismatch', 'invalid'] as const) {
+    for (const reason of ['cluster-mismatch', 'protocol-mismatch', 'invalid'] as const) {
       const { againMs } = refusedBy(reason);
       assert.ok(againMs > 3 * redialMsMax && againMs < 10 * redialMsMax, `${againMs} ms`);
     }
@@ -149,6 +149,77 @@ describe('dialling: who was lost', () => {
         [restarted.self],
       );
     }
+  });
+});
+
+describe('dialling: seeds', () => {
+  const elector = contact('self', { role: 'elector' });
+  const balancer = contact('balancer');
+
+  /** How often a node dials a balancer in a minute, after it has met this member behind it. */
+  function dialsAfterMeeting(met: Contact): number {
+    const bench = new Bench({ seeds: [balancer], tuning: calm });
+    const { link } = bench.nextDial(100);
+    bench.welcomedBy(link, met);
+    bench.frame(link, membersFrame(member(met)));
+    bench.live(60_000, [met]);
+    assert.equal(bench.view(met)?.suspected, false);
+    return bench.dials(balancer.address).length - 1;
+  }
+
+  it('P3: a balancer is dialled again while no elector is known, and only then', () => {
+    const dials = dialsAfterMeeting(contact('node'));
+    assert.ok(dials >= 4 && dials <= 20, `${dials} dials`);
+    assert.equal(dialsAfterMeeting(contact('other', { role: 'elector' })), 0);
+  });
+
+  it('P3: a stranger behind a balancer is dialled at once', () => {
+    const bench = new Bench({ seeds: [balancer], tuning: calm });
+    const { link } = bench.nextDial(100);
+    bench.welcomedBy(link, contact('node'));
+    bench.frame(link, membersFrame(member(contact('node'))));
+    while (bench.dials(balancer.address).length < 2 && bench.nowMs < 30_000)
+      bench.live(10, 'pending');
+    bench.welcomedBy(bench.dials(balancer.address).at(-1) ?? link, contact('stranger'));
+    assert.equal(bench.dials(contact('stranger').address).length, 1);
+  });
+
+  it('P3: a seed that led to the member itself is dialled again soon, then less and less often', () => {
+    const bench = new Bench({ seeds: [balancer], tuning: calm });
+    const atMs = Array.from({ length: 10 }, () => {
+      const { link } = bench.nextDial(100_000);
+      bench.input({ kind: 'link-dialed', link });
+      bench.frame(link, { kind: 'refuse', reason: 'self', detail: '', contacts: [] });
+      return bench.nowMs;
+    });
+    assert.ok((atMs[1] ?? 0) < 4000 && (atMs[9] ?? 0) > 120_000, atMs.join(' '));
+  });
+
+  it('P6: the address of an elector that left is not dialled again, unless an operator gave it', () => {
+    const other = contact('other', { role: 'elector' });
+    const [role, addresses] = [other.role, [other.address]];
+    for (const seeds of [[], [other]]) {
+      const bench = new Bench({ self: elector, seeds });
+      bench.input({ kind: 'introduce', addresses, role });
+      const { link } = bench.nextDial(100);
+      bench.welcomedBy(link, other);
+      bench.frame(link, membersFrame(member(other, { status: 'left' })));
+      bench.closed(link, 'ended');
+      bench.input({ kind: 'introduce', addresses: [], role, gone: addresses });
+      assert.equal(dialledAtMs(bench, 60_000, 'refused').length > 0, seeds.length > 0);
+    }
+  });
+
+  it('P6: a member that another one named is given up', () => {
+    const bench = new Bench({ seeds: [balancer], tuning: calm });
+    const { link } = bench.nextDial(100);
+    bench.input({ kind: 'link-dialed', link });
+    const named = contact('named');
+    bench.frame(link, { kind: 'refuse', reason: 'full', detail: '', contacts: [named] });
+    bench.live(660_000, 'refused');
+    const dials = bench.dials(named.address).length;
+    bench.live(60_000, 'refused');
+    assert.ok(dials > 0 && bench.dials(named.address).length === dials);
   });
 });
 

@@ -1,15 +1,17 @@
 /**
  * Decides whom to dial and when: as many random live members as the fan-out wants, all other electors on top of that, now
  * and then a replacement so that the graph stays random, and one of the lost every few seconds so that partitions heal. A
- * member without a link tries every address that it knows.
+ * member without a link tries every address that it knows. No choice looks at all absent members.
  */
 import type { Contact, Role } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
 import type { Address } from '../ids.ts';
 import { limits } from '../limits.ts';
+import type { AbsenceKind, Absentee } from '../members/absences.ts';
 import type { MemberRecord } from '../members/state.ts';
 import { jittered, pickOne, pickSome } from '../random.ts';
-import type { Addresses } from './addresses.ts';
+import { isSeed } from './addresses.ts';
+import type { AddressEntry, Addresses } from './addresses.ts';
 import type { Dialled, Link } from './links.ts';
 
 /** While no link is up, so many dials are under way: the first welcome names better ones than seeds. */
@@ -36,6 +38,9 @@ const reconsiderMs = 1000;
  */
 const lostPerSecond = 0.5;
 const lostEveryMs = 4000;
+
+/** A member without a link chooses among so many absent members of each kind. */
+const absentDrawn = 16;
 
 interface DialTarget {
   readonly address: Address;
@@ -149,24 +154,45 @@ export class Dialling {
     if (candidate !== undefined) yield dialTo(candidate, 'replacement');
   }
 
-  /** Tries one of the unreachable members, and of the seeds behind which nobody live is known. */
+  /**
+   * Tries one of the addresses behind which nobody live is known, a balancer, and one of the absent members. Each has its
+   * own turn, so that thousands of dead members do not keep a seed waiting.
+   */
   *#dialLost(nowMs: number): IterableIterator<Dialled> {
     const { members, random } = this.#context;
     const taken = this.#taken();
-    // While no elector is known to be there nobody can lead: those that left are tried, too.
-    const isElector = ({ state }: MemberRecord): boolean => state.contact.role === 'elector';
-    const lost = this.#absentMembers(
-      (record) =>
-        members.presenceOf(record) === 'unreachable' ||
-        (isElector(record) && members.sample(1, isElector, random).length === 0),
-    );
-    const candidates = [...lost, ...this.#otherAddresses(taken, nowMs)];
-    const due = (candidates.length * lostPerSecond * lostEveryMs) / 1000;
-    if (random() * members.live >= due) return;
-    const candidate = pickOne(candidates, random);
-    if (candidate !== undefined && !taken.has(candidate.address)) {
-      yield dialTo(candidate, 'replacement');
+    const isDue = (count: number): boolean =>
+      random() * members.live < (count * lostPerSecond * lostEveryMs) / 1000;
+    const addresses = this.#otherAddresses(taken, nowMs);
+    const other = isDue(addresses.length) ? pickOne(addresses, random) : undefined;
+    if (other !== undefined) {
+      taken.add(other.address);
+      yield dialTo(other, 'replacement');
     }
+    const balancer = this.#chooseBalancer(nowMs);
+    if (balancer !== undefined && isDue(1)) yield dialTo(balancer, 'probe');
+    const lists = this.#absentToDial('left-elector');
+    const count = lists.reduce((sum, { length }) => sum + length, 0);
+    if (!isDue(count)) return;
+    // Each kind has the same chance, so that the long dead do not keep the others waiting.
+    const [lost] = this.#drawAbsent(pickOne(lists, random) ?? [], 1);
+    if (lost === undefined || taken.has(lost.address)) return;
+    const isReused = ({ state }: MemberRecord): boolean => state.contact.address === lost.address;
+    if (members.sample(1, isReused, random).length === 0) yield dialTo(lost, 'replacement');
+  }
+
+  /**
+   * A seed that is not the address of the member that answered there may be a balancer, with others behind it. Electors
+   * meet in etcd, so only members that know no live elector can be an island. It is probed, which replaces no link.
+   */
+  #chooseBalancer(nowMs: number): DialTarget | undefined {
+    const { members, random } = this.#context;
+    if (members.hasLiveElector) return undefined;
+    const balancers = [...this.#addresses.known()].filter(
+      ({ address, contact }) =>
+        (contact?.address ?? address) !== address && this.#addresses.isReady(address, nowMs),
+    );
+    return pickOne(balancers, random);
   }
 
   /** Every elector links to every other one that it knows, under a bound. */
@@ -221,34 +247,54 @@ export class Dialling {
     const { random } = this.#context;
     const isReady = ({ address }: DialTarget): boolean =>
       !taken.has(address) && this.#addresses.isReady(address, nowMs);
-    const seeds = [...this.#addresses.known()].filter((entry) => entry.seed && isReady(entry));
+    const seeds = [...this.#addresses.known()].filter((entry) => isSeed(entry) && isReady(entry));
     const live = this.#chooseLive(count, taken, nowMs);
-    const others = live.length > 0 ? live : this.#absentMembers(() => true).filter(isReady);
+    const absent = live.length > 0 ? [] : this.#absentToDial('left-elector', 'left-node');
+    const drawn = absent.flatMap((list) => this.#drawAbsent(list, absentDrawn)).filter(isReady);
+    const others = [...live, ...new Map(drawn.map((each) => [each.address, each])).values()];
     const seed = pickOne(seeds, random);
     if (seed === undefined) return pickSome(others, count, random);
     return [seed, ...others.filter(({ address }) => address !== seed.address)].slice(0, count);
   }
 
   /** Seeds, and members that others named, behind which no live member is known. */
-  #otherAddresses(taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
+  #otherAddresses(taken: ReadonlySet<string>, nowMs: number): AddressEntry[] {
     const { members } = this.#context;
-    return [...this.#addresses.known()].filter(({ address, contact, notBeforeMs }) => {
-      if (notBeforeMs > nowMs || taken.has(address)) return false;
+    return [...this.#addresses.known()].filter(({ address, contact }) => {
+      if (!this.#addresses.isReady(address, nowMs) || taken.has(address)) return false;
       if (contact === undefined) return true;
       const known = members.get(contact.nodeId);
       return !taken.has(contact.nodeId) && (known === undefined || !members.isLive(known));
     });
   }
 
-  /** Members that are unreachable or left. One that left may be back under another name: nobody is expected there. */
-  #absentMembers(fits: (record: MemberRecord) => boolean): DialTarget[] {
+  /**
+   * The lists of absent members that are worth a dial. The address of one that left may belong to a stranger by now, so it
+   * is tried only while no elector is known to be there, and nobody can lead.
+   */
+  #absentToDial(...left: readonly AbsenceKind[]): (readonly Absentee[])[] {
     const { members } = this.#context;
-    return [...members.absent()].flatMap(([nodeId, { reason }]) => {
-      const record = members.get(nodeId);
-      if (record === undefined || !fits(record)) return [];
-      const { contact } = record.state;
-      const { address, role } = contact;
-      return [{ address, role, contact: reason === 'left' ? undefined : contact }];
+    const kinds = ['dead', 'long-dead', ...(members.hasLiveElector ? [] : left)] as const;
+    return kinds.map((kind) => members.absent(kind)).filter(({ length }) => length > 0);
+  }
+
+  /**
+   * Up to `count` of these at random. The latest are the most likely to be back, so half of the draws are among them. One
+   * that left may be back under another name: nobody is expected there.
+   */
+  #drawAbsent(list: readonly Absentee[], count: number): DialTarget[] {
+    const { members, random } = this.#context;
+    const draw = (): Absentee | undefined => {
+      const among =
+        random() < 0.5 ? list.length : Math.min(list.length, members.live + absentDrawn);
+      return list.at(-1 - Math.floor(random() * among));
+    };
+    const drawn = list.length <= count ? list : Array.from({ length: count }, draw);
+    return drawn.flatMap((absentee) => {
+      const record = absentee && members.get(absentee.nodeId);
+      if (record === undefined) return [];
+      const candidate = asCandidate(record);
+      return record.state.status === 'left' ? { ...candidate, contact: undefined } : candidate;
     });
   }
 
@@ -288,6 +334,7 @@ function asCandidate({ state }: MemberRecord): DialTarget {
   return { address: contact.address, contact, role: contact.role };
 }
 
+/** A member is expected only at its own address: what happens at a balancer is no evidence about it. */
 function dialTo({ address, contact }: DialTarget, purpose: Dialled['purpose']): Dialled {
-  return { address, target: contact, purpose };
+  return { address, target: contact?.address === address ? contact : undefined, purpose };
 }

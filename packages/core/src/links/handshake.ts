@@ -18,10 +18,6 @@ import { timestamp } from './link-clock.ts';
 import type { Link } from './links.ts';
 import type { Overlay } from './overlay.ts';
 
-/** A member that has no room for a link is left alone for about this long; one that will never have it, longer. */
-const fullMs = 5000;
-const unwelcomeBackoffs = 6;
-
 export class Handshake {
   readonly #context: MemberContext;
   readonly #identity: Identity;
@@ -93,12 +89,12 @@ export class Handshake {
       return;
     }
     if (member.nodeId === own.contact.nodeId) {
-      this.#checkNodeId(member, nowMs);
+      this.#checkNodeId(member, 'greeted', nowMs);
       this.#overlay.violated(link, 'welcomed by ourselves', nowMs);
       return;
     }
     link.clock.measured(nowMs - link.sinceMs, welcome.sentAtMs, nowMs);
-    this.#overlay.welcomed(link, member);
+    this.#overlay.welcomed(link, member, nowMs);
     // Another member is there now.
     if (link.target?.nodeId !== member.nodeId) this.#dialEnded(link.target, 'refused');
     this.#dialEnded(member, 'answered');
@@ -109,13 +105,11 @@ export class Handshake {
   receiveRefuse(link: Link, refuse: RefuseFrame, nowMs: number): void {
     const { address, target } = link;
     const { contacts, detail, reason } = refuse;
-    for (const contact of contacts) this.#checkNodeId(contact, nowMs);
+    for (const contact of contacts) this.#checkNodeId(contact, 'heard', nowMs);
     if (address !== undefined && link.phase === 'greeting') {
       const isElsewhere = reason === 'cluster-mismatch' || reason === 'self';
       this.#dialEnded(target, isElsewhere ? 'refused' : 'answered');
-      const isForNow = reason === 'full' || reason === 'duplicate' || reason === 'superseded';
-      const longMs = unwelcomeBackoffs * this.#context.tuning.redialMsMax;
-      this.#overlay.refused(address, contacts, isForNow ? fullMs : longMs, nowMs);
+      this.#overlay.refused(address, refuse, nowMs);
       this.#context.outbox.emit({ kind: 'refused', address, reason, detail });
     }
     this.#overlay.close(link, `refused: ${reason}`, nowMs);
@@ -126,7 +120,7 @@ export class Handshake {
     const { member, probe } = hello;
     const imposture = impostureOf(link.vouched, member);
     if (imposture !== undefined) return { reason: 'invalid', detail: imposture };
-    this.#checkNodeId(member, nowMs);
+    this.#checkNodeId(member, 'greeted', nowMs);
     const objection = objectionTo(hello, this.#identity);
     if (objection !== undefined || probe) return objection;
     const { links, own, tuning } = this.#context;
@@ -183,10 +177,11 @@ export class Handshake {
   }
 
   /** Another process that has our node id is contradicted. */
-  #checkNodeId(contact: Contact, nowMs: number): void {
+  #checkNodeId(contact: Contact, how: 'greeted' | 'heard', nowMs: number): void {
     const { own } = this.#context;
     const { nodeId, address } = own.contact;
-    if (contact.nodeId === nodeId && contact.address !== address) own.nodeIdTaken(contact, nowMs);
+    if (contact.nodeId !== nodeId || contact.address === address) return;
+    own.nodeIdTaken(contact, how, nowMs);
   }
 
   #dialEnded(target: Contact | undefined, outcome: DialOutcome): void {

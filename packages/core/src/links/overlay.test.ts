@@ -213,9 +213,10 @@ describe('overlay: two members that dial each other', () => {
     bench.welcomedBy(link, contact('b'));
     bench.live(handshakeMs + 1);
     const inbound = bench.neighbour(contact('b')); // their dial, later than ours: it replaces it
+    bench.welcomedBy(bench.nextDial(10_000).link, contact('b')); // it may be a balancer
     bench.live(60_000);
     assert.ok(bench.isUp(inbound));
-    assert.equal(ofKind(bench.log, 'dial').length, 1);
+    assert.equal(ofKind(bench.log, 'dial').filter(({ how }) => how === 'link').length, 1);
   });
 });
 

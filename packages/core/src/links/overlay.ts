@@ -9,6 +9,7 @@
 import type { Contact, Role, CertifiedIdentity } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
 import type { CloseCause } from '../effects.ts';
+import type { RefuseFrame } from '../frames.ts';
 import { linkId } from '../ids.ts';
 import type { Address, LinkId } from '../ids.ts';
 import { limits } from '../limits.ts';
@@ -57,7 +58,7 @@ export class Overlay {
   }
 
   addSeeds(addresses: readonly Address[], role: Role | undefined): void {
-    const members = [...this.#context.members.records()].map(({ state }) => state.contact);
+    const members = [...this.#context.members.liveRecords()].map(({ state }) => state.contact);
     for (const address of addresses) {
       const member = members.find((contact) => contact.address === address);
       this.#addresses.addSeed(address, role, member);
@@ -65,8 +66,8 @@ export class Overlay {
     this.#dialling.reconsider();
   }
 
-  removeSeeds(addresses: readonly Address[]): void {
-    for (const address of addresses) this.#addresses.removeSeed(address);
+  removeSeeds(addresses: readonly Address[], role: Role | undefined): void {
+    for (const address of addresses) this.#addresses.removeSeed(address, role);
   }
 
   /** A member became known, moved, or began a new life. */
@@ -129,18 +130,22 @@ export class Overlay {
     outbox.raise({ kind: 'link-up', link });
   }
 
-  /** We were welcomed there. */
-  welcomed({ address }: Link, member: Contact): void {
+  /** We were welcomed there. A stranger that answers the probe of a balancer is dialled at its own address. */
+  welcomed({ address, purpose, target }: Link, member: Contact, nowMs: number): void {
     if (address !== undefined) this.#addresses.welcomed(address, member);
+    if (purpose !== 'probe' || target !== undefined) return;
+    const known = this.#context.members.get(member.nodeId);
+    if (known !== undefined && this.#context.members.isLive(known)) return;
+    this.#dial({ address: member.address, target: member, purpose: 'replacement' }, nowMs);
   }
 
-  /** The member there does not want a link for about this long. It may have named others. */
-  refused(address: Address, contacts: readonly Contact[], forMs: number, nowMs: number): void {
+  /** The member there does not want a link. It may have named others. */
+  refused(address: Address, { contacts, reason }: RefuseFrame, nowMs: number): void {
     for (const contact of contacts) {
       const isKnown = this.#context.members.get(contact.nodeId) !== undefined;
-      if (!isKnown) this.#addresses.learn(contact);
+      if (!isKnown) this.#addresses.learn(contact, nowMs);
     }
-    this.#addresses.refused(address, forMs, nowMs);
+    this.#addresses.refused(address, reason, nowMs);
     this.#dialling.failed(nowMs);
   }
 

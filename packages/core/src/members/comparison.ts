@@ -6,7 +6,6 @@ import type { Liveness, MembersFrame } from '../frames.ts';
 import type { LinkId } from '../ids.ts';
 import type { Outbox } from '../outbox.ts';
 import type { MemberRecord } from './state.ts';
-import { bucketOf } from './table.ts';
 import type { MemberTable } from './table.ts';
 import { livenessOf } from './update-queue.ts';
 
@@ -81,17 +80,13 @@ export class TableComparison {
 
   /** What differs from these hashes of another table's buckets. */
   differences(hashes: readonly number[]): Differences {
-    const differing = new Map<number, MemberRecord[]>();
-    this.#table.bucketHashes().forEach((hash, bucket) => {
-      if (hash !== hashes[bucket]) differing.set(bucket, []);
-    });
-    for (const record of this.#table.compared()) {
-      differing.get(bucketOf(record.state.idHash))?.push(record);
-    }
+    const differing = this.#table
+      .bucketHashes()
+      .flatMap((hash, bucket) => (hash === hashes[bucket] ? [] : bucket));
     const missing: MemberRecord[] = [];
     const liveness: Liveness[] = [];
     const buckets: number[] = [];
-    for (const [bucket, records] of differing) {
+    for (const [bucket, records] of this.#table.compared(differing)) {
       const more = missing.length + liveness.length >= membersAtOnce;
       if (more) return { missing, buckets, liveness, more };
       if (hashes[bucket] === 0) missing.push(...records);
@@ -106,10 +101,9 @@ export class TableComparison {
   /** The answer to our hashes. Returns the members that we hold in its buckets and that it does not list. */
   receiveDigest({ buckets, liveness, more }: MembersFrame): MemberRecord[] {
     if (!more) this.#underWay = undefined;
-    const compared = new Set(buckets);
     const listed = new Set(liveness.map(({ idHash }) => idHash));
-    return [...this.#table.compared()].filter(
-      ({ state }) => compared.has(bucketOf(state.idHash)) && !listed.has(state.idHash),
-    );
+    return [...this.#table.compared(buckets)]
+      .flatMap(([, records]) => records)
+      .filter(({ state }) => !listed.has(state.idHash));
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Decides how many unknown members a neighbour may introduce. A member that joins a fleet hears of all of it from one
  * neighbour, but a neighbour may also invent members by the thousand. So each has an allowance. When that is nearly used
- * up, one of the introduced members is checked, and if somebody is there, the allowance is doubled.
+ * up, one of the introduced members is checked, and if somebody is there, the allowance is doubled. Members that are
+ * introduced as dead cannot be checked, so they count only when they come back.
  */
 import type { LinkId, NodeId } from '../ids.ts';
 import { pickOne } from '../random.ts';
@@ -84,7 +85,8 @@ export class Introductions {
     for (const neighbour of this.#neighbours.values()) {
       if (!neighbour.latest.includes(nodeId)) continue;
       neighbour.latest = neighbour.latest.filter((other) => other !== nodeId);
-      if (neighbour.latest.length === 0) neighbour.introduced -= checkedMax;
+      if (neighbour.latest.length > 0) continue;
+      neighbour.introduced = Math.max(0, neighbour.introduced - checkedMax);
     }
   }
 }

@@ -12,11 +12,11 @@ import type { Liveness, MemberHashesFrame, MembersFrame } from '../frames.ts';
 import type { Address, LinkId, NodeId } from '../ids.ts';
 import type { LeaderPlane } from '../leader/leader-plane.ts';
 import { limits } from '../limits.ts';
+import type { Absence, AbsenceKind } from './absences.ts';
 import { TableComparison } from './comparison.ts';
 import { Introductions } from './introductions.ts';
 import { compareRecords, compareStates } from './state.ts';
 import type { CarriedMember, MemberRecord } from './state.ts';
-import type { Absence } from './table.ts';
 import { UpdateQueue, livenessOf, sendMembers } from './update-queue.ts';
 import type { MemberView } from './view.ts';
 
@@ -30,8 +30,16 @@ export interface MembershipCounters {
   readonly refused: number;
 }
 
-/** The long dead, and those that left, are looked through this often. */
-const tidyEveryMs = 15_000;
+/** Each kind of absence ends after so many times `forgetMs`. If the table is full, they make room in this order. */
+const lifetimes: readonly (readonly [AbsenceKind, number])[] = [
+  ['long-dead', 2],
+  ['left-node', 1],
+  ['left-elector', 1],
+  ['dead', 1],
+];
+
+/** Members that are forgotten in one step: those that went in one moment are due in one moment. */
+const forgottenAtOnce = 256;
 
 /** A member that is late receives refutations late, and waits this much longer for them at the most. */
 const lateMsMax = 5000;
@@ -48,16 +56,16 @@ export class Membership {
   #nextDeadlineMs = Infinity;
   /** Members that this one found dead itself at that address: claims in their name do not count. */
   readonly #foundDead = new Map<NodeId, Address>();
-  #tidyAtMs: number;
+  /** Members that were introduced as dead, and have not been live since. */
+  readonly #neverLive = new Set<NodeId>();
 
-  constructor(context: MemberContext, leaders: Pick<LeaderPlane, 'isEager'>, nowMs: number) {
+  constructor(context: MemberContext, leaders: Pick<LeaderPlane, 'isEager'>) {
     const { members, outbox, own, random } = context;
     this.#context = context;
     this.#leaders = leaders;
     this.#updates = new UpdateQueue(context);
     this.#introductions = new Introductions(random);
     this.#comparison = new TableComparison(members, outbox);
-    this.#tidyAtMs = nowMs + tidyEveryMs;
     members.set(own.record);
   }
 
@@ -226,19 +234,37 @@ export class Membership {
       this.#counts.duplicates++;
       return undefined;
     }
-    if (known === undefined && !this.#admits(offered, link, nowMs)) this.#counts.refused++;
-    else this.#apply(offered, known, link, nowMs);
+    if (this.#admits(offered, known, link, nowMs)) this.#apply(offered, known, link, nowMs);
+    else this.#counts.refused++;
     return undefined;
   }
 
-  /** A member that is forgotten everywhere is not taken back. Members that left or died make room for others. */
-  #admits({ state, unreachableForMs }: CarriedMember, link: LinkId, nowMs: number): boolean {
+  /**
+   * A member that is forgotten everywhere is not taken back. The dead are part of the hashes, so a newcomer takes all that
+   * it has room for: otherwise it would compare tables for ever. Absent members make room for others.
+   */
+  #admits(
+    offered: CarriedMember,
+    known: MemberRecord | undefined,
+    link: LinkId,
+    nowMs: number,
+  ): boolean {
     const { members, tuning } = this.#context;
-    if (unreachableForMs >= tuning.forgetMs) return false;
-    if (!this.#introductions.admits(link, state.contact.nodeId, nowMs)) return false;
-    if (members.size < limits.membersMax) return true;
-    const [oldest] = members.absent().keys();
-    const gone = oldest && members.get(oldest);
+    const { nodeId } = offered.state.contact;
+    if (known !== undefined) {
+      if (!this.#neverLive.has(nodeId) || offered.suspected) return true;
+      return this.#introductions.admits(link, nodeId, nowMs) && this.#neverLive.delete(nodeId);
+    }
+    if (offered.unreachableForMs >= tuning.forgetMs) return false;
+    const hasRoom = members.size < limits.membersMax;
+    if (isDead(offered)) {
+      if (hasRoom) this.#neverLive.add(nodeId);
+      return hasRoom;
+    }
+    if (!this.#introductions.admits(link, nodeId, nowMs)) return false;
+    if (hasRoom) return true;
+    const [oldest] = lifetimes.flatMap(([kind]) => members.absent(kind)[0] ?? []);
+    const gone = oldest && members.get(oldest.nodeId);
     if (gone !== undefined) this.#forget(gone);
     return gone !== undefined;
   }
@@ -265,7 +291,9 @@ export class Membership {
       const previous = known && this.view(known, before);
       outbox.emit({ kind: 'member-changed', view: this.view(record), previous });
     }
-    if (isNewLife || known.state.contact.address !== address) {
+    // Its death is no news: the others know of it, or find out by comparing.
+    if (known === undefined && members.presenceOf(record) === 'unreachable') return;
+    if (isLive && (isNewLife || known.state.contact.address !== address)) {
       outbox.raise({ kind: 'member-known', contact: state.contact });
     }
     if (known !== undefined && !suspected) outbox.raise({ kind: 'member-claimed', nodeId });
@@ -355,29 +383,45 @@ export class Membership {
 
   #carried(record: MemberRecord, nowMs: number): CarriedMember {
     const absence = this.#context.members.absenceOf(record);
-    const isDead = absence?.reason === 'unreachable';
-    const forMs = isDead ? Math.max(1, Math.floor(nowMs - absence.sinceMs)) : 0;
+    const isUnreachable = absence?.reason === 'unreachable';
+    const forMs = isUnreachable ? Math.max(1, Math.floor(nowMs - absence.sinceMs)) : 0;
     const { state, incarnation, suspected } = record;
     return { state, incarnation, suspected, unreachableForMs: Math.min(forMs, limits.ageMsMax) };
+  }
+
+  /** To the millisecond, because hashes differ from the first member that stops comparing a dead one to the last. */
+  get #tidyAtMs(): number {
+    const { members, tuning } = this.#context;
+    let atMs = Infinity;
+    for (const [kind, times] of lifetimes) {
+      const oldest = members.absent(kind)[0];
+      if (oldest) atMs = Math.min(atMs, oldest.absence.sinceMs + times * tuning.forgetMs);
+    }
+    return atMs;
   }
 
   /** The long dead are no longer compared with other tables, and are forgotten when that is so everywhere. */
   #tidy(nowMs: number): void {
     const { members, tuning } = this.#context;
-    this.#tidyAtMs = nowMs + tidyEveryMs;
-    for (const [nodeId, absence] of [...members.absent()]) {
-      const record = members.get(nodeId);
-      const forMs = nowMs - absence.sinceMs;
-      if (record === undefined || forMs < tuning.forgetMs) continue;
-      if (forMs >= 2 * tuning.forgetMs || absence.reason === 'left') this.#forget(record);
-      else if (absence.isCompared) members.setAbsent(record, { ...absence, isCompared: false });
+    for (const [kind, times] of lifetimes) {
+      for (const { absence, nodeId } of members.absent(kind).slice(0, forgottenAtOnce)) {
+        const record = members.get(nodeId);
+        if (record === undefined || nowMs < absence.sinceMs + times * tuning.forgetMs) break;
+        if (kind === 'dead') members.setAbsent(record, { ...absence, isCompared: false });
+        else this.#forget(record);
+      }
     }
   }
 
   #forget(record: MemberRecord): void {
     const previous = this.view(record);
     this.#foundDead.delete(record.state.contact.nodeId);
+    this.#neverLive.delete(record.state.contact.nodeId);
     this.#context.members.remove(record);
     this.#context.outbox.emit({ kind: 'member-changed', view: undefined, previous });
   }
+}
+
+function isDead({ state, suspected, unreachableForMs }: CarriedMember): boolean {
+  return state.status === 'up' && suspected && unreachableForMs > 0;
 }

@@ -87,6 +87,18 @@ describe('what is said of a member that lives', () => {
     });
   });
 
+  it('is no conflict if it is about former lives, as after the clock was set back', () => {
+    const bench = new Bench({ self, tuning: { fanout: 0 } });
+    const link = bench.neighbour(contact('peer'));
+    for (const generation of [5000, 9000]) {
+      const former = { ...self, generation, address: parseAddress(`before:${generation}`) };
+      bench.frame(link, membersFrame(member(former)));
+      bench.live(1000);
+      assert.ok(bench.engine.self.generation > generation, 'it takes its name back');
+    }
+    assert.deepEqual(ofKind(bench.log, 'identity-conflict'), []);
+  });
+
   it('is told as a conflict where another process uses its node id, every ten seconds at most', () => {
     const bench = new Bench({ self, tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));

@@ -95,7 +95,7 @@ export class OwnMember {
     if (this.#tuning.brokenRule === 'never-refute') return;
     const isLaterLife = contact.generation > this.#contact.generation;
     if (isLaterLife || (status === 'left' && this.#status !== 'left')) {
-      this.nodeIdTaken(contact, nowMs);
+      this.nodeIdTaken(contact, 'heard', nowMs);
     } else if (hash === this.#record.state.hash) {
       this.#incarnation = Math.max(this.#incarnation, theirs.incarnation + 1);
       if (this.#incarnation > limits.incarnationMax) this.#hasNewState = true;
@@ -115,10 +115,15 @@ export class OwnMember {
     this.#beginLifeAfter(this.#contact.generation, nowMs);
   }
 
-  /** Another process uses our node id. If its generation is as high as ours or higher, we begin a later one. */
-  nodeIdTaken(theirs: Contact, nowMs: number): void {
-    const isElsewhere = theirs.address !== this.#contact.address;
-    if (isElsewhere && nowMs - this.#conflictReportedAtMs >= conflictEveryMs) {
+  /**
+   * Another process uses our node id, or has used it. If its generation is as high as ours or higher, we begin a later one.
+   * Generations come from the clock, so a former life has a higher one after the clock was set back. A process is known to
+   * run only if it has greeted us, or has outbid this very life.
+   */
+  nodeIdTaken(theirs: Contact, how: 'greeted' | 'heard', nowMs: number): void {
+    const isRunning = how === 'greeted' || theirs.generation === this.#contact.generation + 1;
+    const isTwin = isRunning && theirs.address !== this.#contact.address;
+    if (isTwin && nowMs - this.#conflictReportedAtMs >= conflictEveryMs) {
       this.#conflictReportedAtMs = nowMs;
       this.#outbox.emit({ kind: 'identity-conflict', ours: this.#contact, theirs });
     }

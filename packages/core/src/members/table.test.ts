@@ -9,7 +9,7 @@ import { hashOf } from '../hash.ts';
 import { seededRandom } from '../random.ts';
 import type { MemberRecord } from './state.ts';
 import { MemberTable } from './table.ts';
-import type { Absence } from './table.ts';
+import type { Absence } from './absences.ts';
 
 /** Two node ids with the same hash, and some others. */
 function names(): readonly string[] {
@@ -91,7 +91,7 @@ describe('member table', () => {
         assert.deepEqual(table.counts, fresh.counts);
         assert.equal(table.size, records.length);
         for (const record of records) fresh.remove(record);
-        assert.deepEqual([fresh.hash, fresh.size, fresh.absent().size], [0, 0, 0]);
+        assert.deepEqual([fresh.hash, fresh.size, fresh.size - fresh.live], [0, 0, 0]);
       }),
       { numRuns: 500 },
     );

@@ -457,7 +457,7 @@ describe('the tier', { concurrency: 4 }, () => {
     assert.deepEqual(ground.gossip.published, []);
   });
 
-  test('electors are introduced to each other through etcd', async () => {
+  test('P6: electors are introduced to each other through etcd, until they leave', async () => {
     await using ground = newGround();
     const tiers = ['a', 'b'].map((name) => new MemoryGossip(parseNodeId(name)));
     const [a, b] = await Promise.all(
@@ -470,5 +470,7 @@ describe('the tier', { concurrency: 4 }, () => {
       );
     });
     assert.equal(tiers[0]?.introduced.includes(a!.candidacy.profile.electorAddress), false);
+    await b!.runtime.close();
+    await eventually('its address is no seed', () => tiers[0]?.introduced.length === 0);
   });
 });

@@ -24,6 +24,7 @@ import type { Profile } from './candidate.ts';
 import { isUrgent } from './decide.ts';
 import { ElectionReader } from './election-reader.ts';
 import type { ElectionsRead } from './election-reader.ts';
+import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { LeaseKeeperOptions } from './lease-keeper.ts';
 import { MembershipCheck } from './membership-check.ts';
@@ -42,6 +43,7 @@ export class ControlLoop implements LoopHandle {
   readonly #reader: ElectionReader;
   readonly #keeper: LeaseKeeper;
   readonly #membership: MembershipCheck;
+  readonly #seeds: ElectorSeeds;
   readonly #trouble: TroubleLog;
   readonly #reads = new Changes();
   readonly #closing = new AbortController();
@@ -65,6 +67,7 @@ export class ControlLoop implements LoopHandle {
     });
     this.#trouble = new TroubleLog('campaigning', logger, clock);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
+    this.#seeds = new ElectorSeeds(gossip);
     const { cache } = this.#reader;
     this.#all = [...profiles].map(
       ([election, profile]) => new Campaign(election, profile, cache, options, this),
@@ -228,6 +231,9 @@ export class ControlLoop implements LoopHandle {
     const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeading()) : [];
     await clock.inSlices(due, (reconciler) => {
       reconciler.act();
+      const { election } = reconciler;
+      const own = this.campaigns.get(election)?.profile.electorAddress;
+      this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
     });
     await clock.inSlices(leading, (campaign) => {
       campaign.publishRenewal();

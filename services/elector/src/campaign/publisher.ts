@@ -3,16 +3,16 @@
  * enters at several places, and records of equal version have equal content.
  */
 import { formatVersion, isSameChange } from '@herald/core';
-import type { Address, ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
+import type { ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { History } from '../history/index.ts';
 import type { Gossip } from '../gossip.ts';
 import { renewalOf } from './decide.ts';
-import type { ElectionView, ThisElector } from './decide.ts';
+import type { ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
-  readonly gossip: Pick<Gossip, 'introduce' | 'leader' | 'publish'>;
+  readonly gossip: Pick<Gossip, 'leader' | 'publish'>;
   readonly history: Pick<History, 'refusal'>;
   readonly logger: Logger;
 }
@@ -20,14 +20,9 @@ export interface PublisherOptions {
 export class Publisher {
   readonly #options: PublisherOptions;
   readonly #election: ElectionName;
-  readonly #issuer: Pick<ThisElector, 'id' | 'electorAddress'>;
-  #introduced = '';
+  readonly #issuer: Pick<ThisElector, 'id'>;
 
-  constructor(
-    election: ElectionName,
-    issuer: Pick<ThisElector, 'id' | 'electorAddress'>,
-    options: PublisherOptions,
-  ) {
+  constructor(election: ElectionName, issuer: Pick<ThisElector, 'id'>, options: PublisherOptions) {
     this.#election = election;
     this.#issuer = issuer;
     this.#options = options;
@@ -70,17 +65,5 @@ export class Publisher {
     const isRenewal = known !== undefined && isSameChange(known, version);
     const text = kind === 'leader' ? 'leader record published' : 'nobody leads';
     logger[isRenewal ? 'debug' : 'info'](fields, text);
-  }
-
-  /** Electors find each other by the addresses in their keys. */
-  introduce({ candidates }: ElectionView): void {
-    const own = this.#issuer.electorAddress;
-    const addresses = candidates
-      .map(({ proposal }) => proposal.leader.electorAddress)
-      .filter((address): address is Address => address !== undefined && address !== own);
-    const introduced = addresses.toSorted().join(' ');
-    if (introduced === this.#introduced) return;
-    this.#introduced = introduced;
-    this.#options.gossip.introduce(addresses, 'elector');
   }
 }

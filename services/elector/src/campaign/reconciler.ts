@@ -84,7 +84,6 @@ export class Reconciler {
     const steps = this.#steps;
     this.#steps = [];
     for (const step of steps) this.#act(step);
-    if (this.#view !== undefined) this.#campaign.publisher.introduce(this.#view);
   }
 
   /** When the leader that etcd showed has to be vouched for, by the elector's clock. */

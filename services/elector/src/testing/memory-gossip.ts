@@ -14,6 +14,7 @@ import type {
   HeldRecord,
   LeaderRecord,
   NodeId,
+  Role,
   Version,
 } from '@herald/core';
 import type { LeaseClock, MemberObserver } from '@herald/member';
@@ -28,7 +29,8 @@ export class MemoryGossip implements Gossip {
   readonly #clock: LeaseClock;
   /** Everything that was news, in order. */
   readonly published: LeaderRecord[] = [];
-  readonly introduced: Address[] = [];
+  /** Addresses that were introduced, and are not gone. */
+  introduced: readonly Address[] = [];
   /** What its records say that they are signed with. */
   signingKeyId = '';
   /** Ids of the members that answer. */
@@ -112,8 +114,8 @@ export class MemoryGossip implements Gossip {
     return { cluster: parseClusterName('test'), members };
   }
 
-  introduce(addresses: readonly Address[]): void {
-    this.introduced.push(...addresses);
+  introduce(addresses: readonly Address[], _role?: Role, gone: readonly Address[] = []): void {
+    this.introduced = [...this.introduced.filter((each) => !gone.includes(each)), ...addresses];
   }
 
   /** For assertions: `leader 0.5.5.0 a`. */

@@ -1,0 +1,71 @@
+/**
+ * The members that are unreachable or left. A fleet may remember a hundred of them for each live member, so they are kept
+ * in lists by kind and in the order of time: finding the oldest, or one at random, costs the same however many there are.
+ */
+import type { Contact } from '../contact.ts';
+import type { NodeId } from '../ids.ts';
+
+/** Why and since when a member is absent. Those that left, and the long dead, are no longer compared with other tables. */
+export interface Absence {
+  readonly reason: 'unreachable' | 'left';
+  readonly sinceMs: number;
+  readonly isCompared: boolean;
+}
+
+export type AbsenceKind = 'dead' | 'long-dead' | 'left-elector' | 'left-node';
+
+export interface Absentee {
+  readonly nodeId: NodeId;
+  readonly kind: AbsenceKind;
+  readonly absence: Absence;
+}
+
+export class Absences {
+  readonly #byId = new Map<NodeId, Absentee>();
+  readonly #lists: Record<AbsenceKind, Absentee[]> = {
+    dead: [],
+    'long-dead': [],
+    'left-elector': [],
+    'left-node': [],
+  };
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  get(nodeId: NodeId): Absence | undefined {
+    return this.#byId.get(nodeId)?.absence;
+  }
+
+  /** The oldest first. */
+  ofKind(kind: AbsenceKind): readonly Absentee[] {
+    return this.#lists[kind];
+  }
+
+  set({ nodeId, role }: Contact, absence: Absence | undefined): void {
+    const before = this.#byId.get(nodeId);
+    if (before !== undefined) {
+      const list = this.#lists[before.kind];
+      list.splice(list.lastIndexOf(before, placeAfter(list, before.absence.sinceMs) - 1), 1);
+      this.#byId.delete(nodeId);
+    }
+    if (absence === undefined) return;
+    const { isCompared, reason, sinceMs } = absence;
+    const kind = reason === 'left' ? (`left-${role}` as const) : isCompared ? 'dead' : 'long-dead';
+    const added: Absentee = { nodeId, kind, absence };
+    const list = this.#lists[kind];
+    list.splice(placeAfter(list, sinceMs), 0, added);
+    this.#byId.set(nodeId, added);
+  }
+}
+
+/** The first place whose member became absent later than this. */
+function placeAfter(list: readonly Absentee[], sinceMs: number): number {
+  let [low, high] = [0, list.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((list[middle]?.absence.sinceMs ?? Infinity) > sinceMs) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

@@ -1,0 +1,40 @@
+/**
+ * Electors find each other by the addresses in their keys. An address is a seed only while a candidate of some election
+ * has it, because afterwards it may be given to an elector of another etcd.
+ */
+import type { Address, ElectionName } from '@herald/core';
+import type { Gossip } from '../gossip.ts';
+import type { ElectionView } from './decide.ts';
+
+export class ElectorSeeds {
+  readonly #gossip: Pick<Gossip, 'introduce'>;
+  readonly #byElection = new Map<ElectionName, ReadonlySet<Address>>();
+  /** In how many elections each address stands. */
+  readonly #counts = new Map<Address, number>();
+
+  constructor(gossip: Pick<Gossip, 'introduce'>) {
+    this.#gossip = gossip;
+  }
+
+  /** @param own The address of this elector. */
+  update(
+    election: ElectionName,
+    candidates: ElectionView['candidates'],
+    own: Address | undefined,
+  ): void {
+    const addresses = candidates.flatMap(({ proposal }) => proposal.leader.electorAddress ?? []);
+    const now = new Set(addresses.filter((address) => address !== own));
+    const before = this.#byElection.get(election) ?? [];
+    this.#byElection.set(election, now);
+    const added = [...now].filter((address) => this.#count(address, 1) === 1);
+    const gone = [...before].filter((address) => this.#count(address, -1) === 0);
+    if (added.length + gone.length > 0) this.#gossip.introduce(added, 'elector', gone);
+  }
+
+  #count(address: Address, change: number): number {
+    const count = (this.#counts.get(address) ?? 0) + change;
+    if (count === 0) this.#counts.delete(address);
+    else this.#counts.set(address, count);
+    return count;
+  }
+}
