@@ -167,11 +167,11 @@ export class Simulation implements HostEnvironment {
     if (what === 'machine') this.network.setDark(member, true, this.nowMs);
   }
 
-  /** Starts a member that is down again, under the same node id and address, with nothing remembered. */
-  restart(member: number): void {
+  /** Starts a member that is down again, at the same address and by default under the same node id, with nothing remembered. */
+  restart(member: number, nodeId = this.host(member).contact.nodeId): void {
     const before = this.host(member);
     if (before.alive) throw new RangeError(`member ${member} is alive`);
-    const { contact } = before;
+    const contact = { ...before.contact, nodeId };
     const host = this.#newHost({ ...contact, generation: contact.generation + 1 }, [], before);
     this.network.setDark(member, false, this.nowMs);
     this.#start(host);

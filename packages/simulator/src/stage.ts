@@ -11,6 +11,7 @@ import { BrokenPromise } from './checks/broken-promise.ts';
 import type { PromiseCode } from './checks/broken-promise.ts';
 import { HeldRecordsCheck } from './checks/held-records-check.ts';
 import { MemberStatesCheck } from './checks/member-states-check.ts';
+import { RenewalsCheck } from './checks/renewals-check.ts';
 import { SpreadMeter, quantile } from './measures/spread.ts';
 import { WireMeter } from './measures/wire-meter.ts';
 import { simulatedElection } from './records.ts';
@@ -117,6 +118,7 @@ export class Stage {
     this.agreement = new Agreement(simulation);
     simulation.observers.push(
       new HeldRecordsCheck(simulation, this.etcd),
+      new RenewalsCheck(simulation),
       new BoundsCheck(options.tuning),
       ...[this.spread, this.agreement, new MemberStatesCheck(simulation), this.wire],
     );

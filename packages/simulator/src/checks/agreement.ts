@@ -87,6 +87,7 @@ export class Agreement implements SimulationObserver {
       const none = { listed: 0, listedRight: 0, unlistedAtMs: 0, declaredAtMs: -Infinity };
       this.#subjects[index] = { member, generation, row: new Uint16Array(), ...none };
     } else {
+      if (known.member.contact.nodeId !== contact.nodeId) this.#forgetName(known);
       known.member = member;
       this.#outdated -= known.listed;
       known.generation = generation;
@@ -154,6 +155,12 @@ export class Agreement implements SimulationObserver {
       }
     }
     return found;
+  }
+
+  /** Another member takes its place: what others believe of the former one is no longer followed. */
+  #forgetName({ member }: ObservedMember): void {
+    this.#indexOf.delete(member.contact.nodeId);
+    for (const observer of this.#subjects) this.#believe(observer, member.index, 0);
   }
 
   /** It claims a later life than before, without having died. */

@@ -1,4 +1,5 @@
 /** The scenarios by name. */
+import { churn } from './churn.ts';
 import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
 import { liars } from './liars.ts';
@@ -16,6 +17,7 @@ export const scenarios = {
   'power-loss-third': powerLossThird,
   'crowded-crash': crowdedCrash,
   liars,
+  churn,
   random,
 } as const satisfies Record<string, Scenario>;
 

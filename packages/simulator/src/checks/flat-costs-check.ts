@@ -1,0 +1,70 @@
+/**
+ * Checks that a fleet costs no more as it grows older (P6). Work is counted as the records of members that a step looks at,
+ * and memory as the records that a member keeps, so no clock is needed.
+ */
+import type { Effect, Input } from '@herald/core';
+import type { SimulatedMember, SimulationObserver } from '../observer.ts';
+import { BrokenPromise } from './broken-promise.ts';
+import { nameOf } from './held-records-check.ts';
+
+/** A step may look at each live member, and at each member that its frames name, so many times. */
+const visitsPerMember = 8;
+
+/** Members that are forgotten in one moment, or drawn to be dialled. */
+const visitsBeside = 100;
+
+/** What a span of time cost, for each member. */
+export interface Costs {
+  readonly visitsPerStep: number;
+  readonly records: number;
+  readonly bytesPerSecond: number;
+  readonly dialsPerSecond: number;
+}
+
+export class FlatCostsCheck implements SimulationObserver {
+  steps = 0;
+  visits = 0;
+  dials = 0;
+  readonly #visitsBefore = new WeakMap<SimulatedMember, number>();
+  /** Live members that each knew after its last step. */
+  readonly #liveBefore = new WeakMap<SimulatedMember, number>();
+
+  /** The check is the first observer and this is the last, because questions of observers count as visits, too. */
+  readonly after: SimulationObserver = {
+    stepped: (member) => this.#visitsBefore.set(member, member.engine.memberVisits),
+  };
+
+  stepped(member: SimulatedMember, input: Input, effects: readonly Effect[]): void {
+    const { memberCounts, memberVisits } = member.engine;
+    const visits = memberVisits - (this.#visitsBefore.get(member) ?? memberVisits);
+    const live = Math.max(memberCounts.live, this.#liveBefore.get(member) ?? 0);
+    this.#liveBefore.set(member, memberCounts.live);
+    this.steps++;
+    this.visits += visits;
+    let named = namedIn(input);
+    for (const effect of effects) {
+      if (effect.kind === 'dial') this.dials++;
+      named += namedIn(effect);
+    }
+    const visitsMax = visitsBeside + visitsPerMember * (live + named);
+    if (visits <= visitsMax) return;
+    const about = `${visits} records in one step (${input.kind}), with ${live} live members`;
+    throw new BrokenPromise('BOUND', `${nameOf(member)} looks at ${about}`);
+  }
+}
+
+/** No cost may be more than so many times what it was before. */
+export function expectFlat(before: Partial<Costs>, after: Costs, factor: number): void {
+  for (const [name, was] of Object.entries(before)) {
+    const is = after[name as keyof Costs];
+    if (is <= factor * was) continue;
+    throw new BrokenPromise('BOUND', `${name} grew from ${was.toFixed(2)} to ${is.toFixed(2)}`);
+  }
+}
+
+function namedIn(event: Input | Effect): number {
+  if (event.kind === 'member-changed') return 1;
+  if ((event.kind !== 'frame' && event.kind !== 'send') || event.frame.kind !== 'members') return 0;
+  const { liveness, states, wants } = event.frame;
+  return states.length + liveness.length + wants.length;
+}

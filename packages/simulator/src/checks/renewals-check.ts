@@ -1,0 +1,137 @@
+/**
+ * Checks that no member holds an expired record if a path to the living leader has stood, and lost nothing, for the last
+ * lease (P3). Members that were paused, or behind with what arrived, are no part of such a path.
+ */
+import { isSameChange } from '@herald/core';
+import type { Effect, ElectionName, Input, LinkId, Version } from '@herald/core';
+import type { StreamEnd } from '../network.ts';
+import type { SimulatedMember, SimulationObserver } from '../observer.ts';
+import { simulatedLeaseMs } from '../records.ts';
+import type { Simulation } from '../simulation.ts';
+import { BrokenPromise } from './broken-promise.ts';
+import { nameOf } from './held-records-check.ts';
+
+/** A leader that lives renews every third of its lease. */
+const renewsWithinMs = simulatedLeaseMs / 3 + 50;
+
+/** Members are looked at this often. One that has work waiting at two looks in a row is behind. */
+const lookEveryMs = 100;
+
+/** A frame that takes longer than this was held up. */
+const heldUpMs = 250;
+
+/** Renewals of one leadership by one elector, without a gap. */
+interface Renewals {
+  readonly publisher: SimulatedMember;
+  readonly sinceMs: number;
+  readonly version: Version;
+  readonly lastMs: number;
+}
+
+export class RenewalsCheck implements SimulationObserver {
+  readonly #simulation: Simulation;
+  readonly #renewals = new Map<ElectionName, Renewals>();
+  /** Since when nothing was wrong with an end of a stream, with a member, and with the frames of all. */
+  readonly #soundSinceMs = new WeakMap<StreamEnd | SimulatedMember, number>();
+  #losslessSinceMs = 0;
+  /** Elections of which each member holds an expired record. */
+  readonly #expired = new Map<SimulatedMember, Set<ElectionName>>();
+  #waiting = new Set<SimulatedMember>();
+  #lookAtMs = 0;
+
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation;
+  }
+
+  ended(member: SimulatedMember): void {
+    this.#expired.delete(member);
+  }
+
+  stepped(member: SimulatedMember, input: Input, effects: readonly Effect[]): void {
+    const { nowMs } = this.#simulation;
+    if (nowMs >= this.#lookAtMs) this.#look();
+    for (const effect of effects) {
+      if (effect.kind === 'link-up' || effect.kind === 'send') this.#recordUse(member, effect);
+      else if (effect.kind === 'expired') {
+        this.#expired.set(member, (this.#expired.get(member) ?? new Set()).add(effect.election));
+        this.#check(member, effect.election);
+      } else if (effect.kind === 'applied') {
+        const { election, version } = effect.held.sealed.record;
+        if (input.kind === 'publish') this.#recordPublished(member, election, version);
+        this.#expired.get(member)?.delete(election);
+      }
+    }
+  }
+
+  #recordPublished(publisher: SimulatedMember, election: ElectionName, version: Version): void {
+    const { nowMs } = this.#simulation;
+    const known = this.#renewals.get(election);
+    const goesOn =
+      known?.publisher === publisher &&
+      isSameChange(known.version, version) &&
+      nowMs - known.lastMs <= renewsWithinMs;
+    const sinceMs = goesOn ? known.sinceMs : nowMs;
+    this.#renewals.set(election, { publisher, sinceMs, version, lastMs: nowMs });
+  }
+
+  #recordUse({ index }: SimulatedMember, { kind, link }: { kind: string; link: LinkId }): void {
+    const { network, nowMs } = this.#simulation;
+    const end = network.end(index, link);
+    if (end === undefined) return;
+    if (kind === 'link-up' || end.stalled !== undefined || end.arrivesMs - nowMs > heldUpMs) {
+      this.#soundSinceMs.set(end, Math.max(nowMs, end.arrivesMs));
+    }
+  }
+
+  #look(): void {
+    const simulation = this.#simulation;
+    const { batchForgery, corruption, forgery, network, nowMs } = simulation;
+    this.#lookAtMs = nowMs + lookEveryMs;
+    if (network.frameLoss > 0 || (corruption ?? forgery ?? batchForgery) !== undefined) {
+      this.#losslessSinceMs = this.#lookAtMs;
+    }
+    const waiting = simulation
+      .alive()
+      .filter(({ index }) => simulation.host(index).inbox.length > 0);
+    for (const member of waiting) {
+      if (this.#waiting.has(member)) this.#soundSinceMs.set(member, nowMs);
+    }
+    this.#waiting = new Set(waiting);
+    for (const [member, elections] of this.#expired) {
+      if (elections.size === 0) this.#expired.delete(member);
+      for (const election of elections) this.#check(member, election);
+    }
+  }
+
+  #check(member: SimulatedMember, election: ElectionName): void {
+    const { nowMs } = this.#simulation;
+    const fromMs = nowMs - simulatedLeaseMs;
+    const renewals = this.#renewals.get(election);
+    if (renewals === undefined || nowMs - renewals.lastMs > renewsWithinMs) return;
+    if (Math.max(renewals.sinceMs, this.#losslessSinceMs) > fromMs) return;
+    if (this.#simulation.host(member.index).isCurrent(election)) return;
+    if (!this.#hasPath(member, renewals.publisher, fromMs)) return;
+    const about = `an expired record of "${election}", though a path to its leader has stood for a lease`;
+    throw new BrokenPromise('P3', `${nameOf(member)} holds ${about}`);
+  }
+
+  #hasPath(from: SimulatedMember, to: SimulatedMember, sinceMs: number): boolean {
+    const { members, network } = this.#simulation;
+    const carries = (end: StreamEnd): boolean =>
+      end.open &&
+      end.stalled === undefined &&
+      network.reaches(end.member, end.other.member) &&
+      (this.#soundSinceMs.get(end) ?? Infinity) <= sinceMs;
+    const reached = new Set([from]);
+    for (const member of reached) {
+      const troubledMs = Math.max(member.pausedUntilMs, this.#soundSinceMs.get(member) ?? 0);
+      if (!member.alive || troubledMs > sinceMs) continue;
+      if (member === to) return true;
+      for (const end of network.endsOf(member.index)) {
+        const other = members[end.other.member];
+        if (other !== undefined && carries(end) && carries(end.other)) reached.add(other);
+      }
+    }
+    return false;
+  }
+}

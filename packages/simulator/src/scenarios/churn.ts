@@ -1,0 +1,151 @@
+/**
+ * Three days of ordinary life: deployments, autoscaling and lost machines, each with a new name, at addresses that others
+ * had before. A day is the time after which members are forgotten, and is scaled down.
+ */
+import { counted, parseNodeId, pickOne } from '@herald/core';
+import { BrokenPromise } from '../checks/broken-promise.ts';
+import { FlatCostsCheck, expectFlat } from '../checks/flat-costs-check.ts';
+import type { Costs } from '../checks/flat-costs-check.ts';
+import { electors } from '../stage.ts';
+import type { Stage } from '../stage.ts';
+import { duration } from '../wording.ts';
+import type { Scenario } from './scenario.ts';
+
+/** Of the new names, so many belong to electors. Of the nodes that go, so many lose their machine, and so many crash. */
+const shares = { elector: 0.1, lost: 0.2, crashed: 0.3 } as const;
+
+/** An elector is replaced no more often, so that leaders have time to renew. */
+const electorEveryMs = 5000;
+
+/** Twice a day the fleet shrinks by up to this share, and grows again. */
+const swing = 0.2;
+
+/** Chance makes one half of a day dearer than another by up to this factor. */
+const flatWithin = 1.3;
+
+const recoversWithinMs = 40_000;
+
+/** Longer than it takes to notice a lost machine. */
+const unusedMs = 30_000;
+
+export function churnOf(dayMs: number, names: number): Scenario {
+  return {
+    summary: `three days of ${duration(dayMs)} each, in which ${names} members come and go; costs stay flat`,
+    conditions: () => ({ tuning: { forgetMs: dayMs } }),
+    play: (stage) => {
+      const { simulation } = stage;
+      stage.measureIdle();
+      const check = new FlatCostsCheck();
+      simulation.observers.unshift(check);
+      simulation.observers.push(check.after);
+      const fleet = new Fleet(stage, dayMs);
+      const halves = [1, 2, 3, 4, 5, 6].map((half) => {
+        const costs = measure(stage, check, () => {
+          for (let name = 0; name < names / 6; name++) {
+            fleet.replaceOne();
+            stage.wait((3 * dayMs) / names);
+          }
+        });
+        stage.log(`day ${half / 2}, ${counted(fleet.names, 'name')}: ${describe(costs)}`);
+        return costs;
+      });
+      // The dead are compared for one day, and kept for two.
+      const [, , compared, , kept, last] = halves;
+      if (compared === undefined || kept === undefined || last === undefined) return;
+      expectFlat({ ...compared, records: kept.records }, last, flatWithin);
+      stage.recover(recoversWithinMs);
+      expectNewcomerToSettle(stage, fleet);
+    },
+  };
+}
+
+export const churn = churnOf(15 * 60_000, 5000);
+
+/** Replaces members. Its machines, and so their addresses, are used again and again. */
+class Fleet {
+  names = 0;
+  readonly #stage: Stage;
+  readonly #dayMs: number;
+  /** Machines without a process, the one that was used longest ago first. */
+  readonly #free: number[] = [];
+  #electorAtMs = 0;
+
+  constructor(stage: Stage, dayMs: number) {
+    this.#stage = stage;
+    this.#dayMs = dayMs;
+  }
+
+  replaceOne(): void {
+    const { expected, nowMs, random, simulation } = this.#stage;
+    if (random() < shares.elector && nowMs >= this.#electorAtMs) {
+      this.#electorAtMs = nowMs + electorEveryMs;
+      const elector = pickOne(electors, random) ?? 0;
+      simulation.leave(elector);
+      simulation.restart(elector, parseNodeId(`elector-new-${++this.names}`));
+      return;
+    }
+    const shrunk = swing * Math.sin((2 * Math.PI * nowMs) / this.#dayMs) ** 2;
+    const surplus = simulation.alive().length + 1 - Math.round(expected * (1 - shrunk));
+    for (const node of this.#stage.someNodes(Math.min(surplus, 2))) {
+      const chance = random();
+      if (chance < shares.lost) simulation.kill(node, 'machine');
+      else if (chance < shares.lost + shares.crashed) simulation.kill(node, 'process');
+      else simulation.leave(node);
+      this.#free.push(node);
+    }
+    this.addNode();
+  }
+
+  addNode(): void {
+    const { nowMs, simulation } = this.#stage;
+    const [machine] = this.#free;
+    this.names++;
+    if (machine === undefined || nowMs - simulation.host(machine).disturbedAtMs < unusedMs) {
+      simulation.join('node');
+      return;
+    }
+    this.#free.shift();
+    simulation.restart(machine, parseNodeId(`node-new-${this.names}`));
+  }
+}
+
+/** A newcomer learns all the dead, and then no states travel but those of the dead that are just being forgotten. */
+function expectNewcomerToSettle(stage: Stage, fleet: Fleet): void {
+  fleet.addNode();
+  stage.recover(recoversWithinMs);
+  stage.wait(10_000);
+  const refused = (): number =>
+    stage.simulation
+      .alive()
+      .reduce((sum, { engine }) => sum + engine.membershipCounters.refused, 0);
+  const before = refused();
+  stage.expectTrafficBelow(3);
+  const count = refused() - before;
+  if (count <= stage.expected) return;
+  throw new BrokenPromise('BOUND', `${counted(count, 'state')} sent in vain long after a join`);
+}
+
+function measure(stage: Stage, check: FlatCostsCheck, live: () => void): Costs {
+  const { dials, steps, visits } = check;
+  const startMs = stage.nowMs;
+  stage.wire.start();
+  live();
+  const { bytes } = stage.wire.stop();
+  const memberSeconds = (stage.expected * (stage.nowMs - startMs)) / 1000;
+  const records = stage.simulation.alive().map(({ engine: { memberCounts } }) => {
+    return memberCounts.live + memberCounts.unreachable + memberCounts.left;
+  });
+  return {
+    visitsPerStep: (check.visits - visits) / (check.steps - steps),
+    records: Math.max(...records),
+    bytesPerSecond: bytes / memberSeconds,
+    dialsPerSecond: (check.dials - dials) / memberSeconds,
+  };
+}
+
+function describe({ bytesPerSecond, dialsPerSecond, records, visitsPerStep }: Costs): string {
+  return (
+    `a member keeps up to ${records} records, looks at ${visitsPerStep.toFixed(1)} in a step, ` +
+    `and sends ${Math.round(bytesPerSecond)} bytes and dials ${dialsPerSecond.toFixed(2)} times a second`
+  );
+}
