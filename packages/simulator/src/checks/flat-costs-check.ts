@@ -17,7 +17,9 @@ const visitsBeside = 100;
 export interface Costs {
   readonly visitsPerStep: number;
   readonly records: number;
-  readonly bytesPerSecond: number;
+  readonly framesPerSecond: number;
+  /** States, and members that are named in short. */
+  readonly namesPerSecond: number;
   readonly dialsPerSecond: number;
 }
 
@@ -25,6 +27,8 @@ export class FlatCostsCheck implements SimulationObserver {
   steps = 0;
   visits = 0;
   dials = 0;
+  frames = 0;
+  names = 0;
   readonly #visitsBefore = new WeakMap<SimulatedMember, number>();
   /** Live members that each knew after its last step. */
   readonly #liveBefore = new WeakMap<SimulatedMember, number>();
@@ -44,6 +48,10 @@ export class FlatCostsCheck implements SimulationObserver {
     let named = namedIn(input);
     for (const effect of effects) {
       if (effect.kind === 'dial') this.dials++;
+      if (effect.kind === 'send') {
+        this.frames++;
+        this.names += namedIn(effect);
+      }
       named += namedIn(effect);
     }
     const visitsMax = visitsBeside + visitsPerMember * (live + named);
@@ -54,9 +62,9 @@ export class FlatCostsCheck implements SimulationObserver {
 }
 
 /** No cost may be more than so many times what it was before. */
-export function expectFlat(before: Partial<Costs>, after: Costs, factor: number): void {
-  for (const [name, was] of Object.entries(before)) {
-    const is = after[name as keyof Costs];
+export function expectFlat(before: Costs, after: Costs, factor: number): void {
+  for (const name of Object.keys(before) as (keyof Costs)[]) {
+    const [was, is] = [before[name], after[name]];
     if (is <= factor * was) continue;
     throw new BrokenPromise('BOUND', `${name} grew from ${was.toFixed(2)} to ${is.toFixed(2)}`);
   }

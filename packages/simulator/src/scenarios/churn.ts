@@ -59,7 +59,7 @@ export function churnOf(dayMs: number, names: number): Scenario {
   };
 }
 
-export const churn = churnOf(15 * 60_000, 5000);
+export const churn = churnOf(10 * 60_000, 5000);
 
 /** Replaces members. Its machines, and so their addresses, are used again and again. */
 class Fleet {
@@ -109,7 +109,7 @@ class Fleet {
   }
 }
 
-/** A newcomer learns all the dead, and then no states travel but those of the dead that are just being forgotten. */
+/** A newcomer learns all the dead. Then traffic returns to rest, although the dead are being forgotten one by one. */
 function expectNewcomerToSettle(stage: Stage, fleet: Fleet): void {
   fleet.addNode();
   stage.recover(recoversWithinMs);
@@ -126,11 +126,9 @@ function expectNewcomerToSettle(stage: Stage, fleet: Fleet): void {
 }
 
 function measure(stage: Stage, check: FlatCostsCheck, live: () => void): Costs {
-  const { dials, steps, visits } = check;
+  const { dials, frames, names, steps, visits } = check;
   const startMs = stage.nowMs;
-  stage.wire.start();
   live();
-  const { bytes } = stage.wire.stop();
   const memberSeconds = (stage.expected * (stage.nowMs - startMs)) / 1000;
   const records = stage.simulation.alive().map(({ engine: { memberCounts } }) => {
     return memberCounts.live + memberCounts.unreachable + memberCounts.left;
@@ -138,14 +136,16 @@ function measure(stage: Stage, check: FlatCostsCheck, live: () => void): Costs {
   return {
     visitsPerStep: (check.visits - visits) / (check.steps - steps),
     records: Math.max(...records),
-    bytesPerSecond: bytes / memberSeconds,
+    framesPerSecond: (check.frames - frames) / memberSeconds,
+    namesPerSecond: (check.names - names) / memberSeconds,
     dialsPerSecond: (check.dials - dials) / memberSeconds,
   };
 }
 
-function describe({ bytesPerSecond, dialsPerSecond, records, visitsPerStep }: Costs): string {
+function describe(costs: Costs): string {
+  const { dialsPerSecond, framesPerSecond, namesPerSecond, records, visitsPerStep } = costs;
   return (
-    `a member keeps up to ${records} records, looks at ${visitsPerStep.toFixed(1)} in a step, ` +
-    `and sends ${Math.round(bytesPerSecond)} bytes and dials ${dialsPerSecond.toFixed(2)} times a second`
+    `a member keeps up to ${records} records and looks at ${visitsPerStep.toFixed(1)} in a step; each second it dials ` +
+    `${dialsPerSecond.toFixed(2)} times, and names ${namesPerSecond.toFixed(1)} members in ${framesPerSecond.toFixed(1)} frames`
   );
 }
