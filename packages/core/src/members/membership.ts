@@ -56,6 +56,7 @@ export class Membership {
   #nextDeadlineMs = Infinity;
   /** Members that this one found dead itself at that address: claims in their name do not count. */
   readonly #foundDead = new Map<NodeId, Address>();
+  #tidyAtMs = Infinity;
   /** Members that were introduced as dead, and have not been live since. */
   readonly #neverLive = new Set<NodeId>();
 
@@ -284,6 +285,7 @@ export class Membership {
     this.#comparison.tableChanged(nowMs);
     members.set(record);
     this.#updatePresence(record, known === undefined ? unreachableForMs : 0, nowMs);
+    this.#planTidy();
     const isNewState = known?.state !== state;
     const isNewLife = known?.state.contact.generation !== generation;
     const isLive = members.isLive(record);
@@ -347,6 +349,7 @@ export class Membership {
   #setAbsent(record: MemberRecord, absence: Absence | undefined): void {
     const previous = this.view(record);
     this.#context.members.setAbsent(record, absence);
+    this.#planTidy();
     this.#context.outbox.emit({ kind: 'member-changed', view: this.view(record), previous });
   }
 
@@ -390,14 +393,14 @@ export class Membership {
   }
 
   /** To the millisecond, because hashes differ from the first member that stops comparing a dead one to the last. */
-  get #tidyAtMs(): number {
+  #planTidy(): void {
     const { members, tuning } = this.#context;
     let atMs = Infinity;
     for (const [kind, times] of lifetimes) {
       const oldest = members.absent(kind)[0];
       if (oldest) atMs = Math.min(atMs, oldest.absence.sinceMs + times * tuning.forgetMs);
     }
-    return atMs;
+    this.#tidyAtMs = atMs;
   }
 
   /** The long dead are no longer compared with other tables, and are forgotten when that is so everywhere. */
@@ -411,6 +414,7 @@ export class Membership {
         else this.#forget(record);
       }
     }
+    this.#planTidy();
   }
 
   #forget(record: MemberRecord): void {
