@@ -135,7 +135,7 @@ function measure(stage: Stage, check: FlatCostsCheck, live: () => void): Costs {
   });
   return {
     visitsPerStep: (check.visits - visits) / (check.steps - steps),
-    records: Math.max(...records),
+    records: records.reduce((sum, count) => sum + count, 0) / records.length,
     framesPerSecond: (check.frames - frames) / memberSeconds,
     namesPerSecond: (check.names - names) / memberSeconds,
     dialsPerSecond: (check.dials - dials) / memberSeconds,
@@ -145,7 +145,7 @@ function measure(stage: Stage, check: FlatCostsCheck, live: () => void): Costs {
 function describe(costs: Costs): string {
   const { dialsPerSecond, framesPerSecond, namesPerSecond, records, visitsPerStep } = costs;
   return (
-    `a member keeps up to ${records} records and looks at ${visitsPerStep.toFixed(1)} in a step; each second it dials ` +
+    `a member keeps ${Math.round(records)} records and looks at ${visitsPerStep.toFixed(1)} in a step; each second it dials ` +
     `${dialsPerSecond.toFixed(2)} times, and names ${namesPerSecond.toFixed(1)} members in ${framesPerSecond.toFixed(1)} frames`
   );
 }
