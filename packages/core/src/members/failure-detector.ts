@@ -216,10 +216,13 @@ export class FailureDetector {
   }
 
   wake(nowMs: number): void {
-    const { links, random } = this.#context;
+    const { links, members, random } = this.#context;
     if (nowMs >= this.#randomCheckAtMs) {
       this.#randomCheckAtMs = nowMs + jittered(checkEveryMs, 0.5, random);
       this.#checkRandomMember(nowMs);
+      for (const nodeId of this.#suspectedByUs) {
+        if (members.get(nodeId) === undefined) this.#suspectedByUs.delete(nodeId);
+      }
     }
     if (nowMs < this.#nextMs) return;
     this.#nextMs = Infinity;

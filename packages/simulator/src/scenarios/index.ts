@@ -1,4 +1,5 @@
 /** The scenarios by name. */
+import { churn } from './churn.ts';
 import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
 import { liars } from './liars.ts';
@@ -18,6 +19,7 @@ export const scenarios = {
   'crowded-crash': crowdedCrash,
   overload,
   liars,
+  churn,
   random,
 } as const satisfies Record<string, Scenario>;
 
