@@ -278,6 +278,7 @@ export class Engine {
     switch (frame.kind) {
       case 'push':
         this.#tree.receivePush(id, frame, nowMs);
+        this.#rounds.pushArrived(link, nowMs);
         return;
       case 'prune':
         this.#tree.receivePrune(id);

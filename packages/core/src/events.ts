@@ -8,8 +8,9 @@ import type { Link } from './links/links.ts';
  * The outcome of a dial. answered: by the member, even if it refused a link. accepted: its address accepts connections.
  * refused: nobody listens there, or another member does. lost: nothing answered a look at its port.
  * ungreeted: a stream was not opened or not greeted, which does not tell a slow process from a lost machine.
+ * frozen: the same of a patient probe, which has waited for longer than a slow process takes.
  */
-export type DialOutcome = 'answered' | 'accepted' | 'refused' | 'lost' | 'ungreeted';
+export type DialOutcome = 'answered' | 'accepted' | 'refused' | 'lost' | 'ungreeted' | 'frozen';
 
 export type CoreEvent =
   | { readonly kind: 'link-up'; readonly link: Link }

@@ -23,6 +23,9 @@ const prices = {
   handshake: 12,
 } as const;
 
+/** A member whose tasks wait for this long is as silent as one that is paused, and may be taken for dead. */
+const stoppedMs = 9000;
+
 /** What the members have done since the last reading. */
 export interface Work {
   /** The share of all processors that it takes. */
@@ -101,6 +104,8 @@ export class Processors implements SimulationObserver {
     if (thread === undefined) return;
     // The host has charged the task itself.
     thread.freeAtMs = Math.max(thread.freeAtMs, this.#simulation.nowMs) + extraMs * this.#scale;
+    if (thread.freeAtMs - this.#simulation.nowMs > stoppedMs)
+      this.#simulation.host(index).disturb();
   }
 
   #priceOf(effect: Effect): number {

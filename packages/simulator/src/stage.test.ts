@@ -70,7 +70,8 @@ describe('faults', () => {
       assert.ok(late.length <= 1, `${late.length} after 200 ms`);
       const never = [...live].filter((index) => !afterMs.has(index));
       assert.deepEqual(never, []);
-      stage.wait(15_000);
+      // A silent link is given up after 5.5 s, and replaced within 8 s. A dial to another dead machine takes 5 s.
+      stage.wait(20_000);
       stage.checkOverlay();
       stage.renew(0);
       assert.deepEqual(stage.behind(), []);

@@ -16,6 +16,7 @@ import { limits } from '../limits.ts';
 import { compareVersions, isNewer, isSameChange } from '../version.ts';
 import { LazyPushes } from './lazy-pushes.ts';
 import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
+import { ageMs } from './record.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
 /**
@@ -74,8 +75,9 @@ export class BroadcastTree {
     else if (order === 0) this.#receivedDuplicate(peer, frame, held, nowMs);
     else {
       this.#plane.counters.stale++;
-      if (isSameChange(held.sealed.record.version, version)) return;
-      this.#plane.push([peer], election, 'repair', nowMs);
+      if (isSameChange(held.sealed.record.version, version))
+        this.#receivedOvertaken(peer, frame, nowMs);
+      else this.#plane.push([peer], election, 'repair', nowMs);
     }
   }
 
@@ -110,9 +112,18 @@ export class BroadcastTree {
     return {
       sealed: frame.sealed,
       appliedAtMs: nowMs,
-      ageAtApplyMs: Math.min(frame.ageMs + delayMs, limits.ageMsMax),
+      ageAtApplyMs: Math.min(frame.ageMs + delayMs, this.#ageMsMax(frame.sealed, nowMs)),
       hops: Math.min(frame.hops + 1, limits.hopsMax),
     };
+  }
+
+  /** A renewal is no older than the one that its issuer published before, however slow its link seems. */
+  #ageMsMax({ record }: SealedRecord, nowMs: number): number {
+    const held = this.#plane.held(record.election);
+    const before = held?.sealed.record;
+    const isRenewal =
+      before?.issuer === record.issuer && isSameChange(before.version, record.version);
+    return Math.min(limits.ageMsMax, held && isRenewal ? ageMs(held, nowMs) : Infinity);
   }
 
   /**
@@ -155,6 +166,17 @@ export class BroadcastTree {
       return;
     }
     this.#tell(peer, 'prune', nowMs);
+  }
+
+  /**
+   * P14.3: the next renewal has overtaken this copy, so its link is superfluous too. In an overloaded fleet most copies are
+   * that late, and all links would stay eager.
+   */
+  #receivedOvertaken(peer: LeaderPeer, { mode, sealed }: PushFrame, nowMs: number): void {
+    const { held, parent } = this.#plane.records.require(sealed.record.election);
+    if (mode !== 'eager' || parent === undefined || parent === peer.link.id) return;
+    if (sealed.record.issuer !== held.sealed.record.issuer) return;
+    if (this.#plane.isEager(parent)) this.#tell(peer, 'prune', nowMs);
   }
 
   #graft(peer: LeaderPeer, mode: PushMode, nowMs: number): void {

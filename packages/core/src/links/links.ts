@@ -45,7 +45,7 @@ export interface Dialled {
   readonly address: Address;
   readonly target: Contact | undefined;
   readonly purpose: DialPurpose;
-  /** Of a probe that waits longer than others. */
+  /** Of a patient probe, which waits longer than others. */
   readonly timeoutMs?: number | undefined;
 }
 

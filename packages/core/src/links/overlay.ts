@@ -204,7 +204,8 @@ export class Overlay {
     const { address, target } = link;
     if (address !== undefined) this.#addresses.failed(address, nowMs);
     if (target !== undefined && cause !== 'ended') {
-      const outcome = cause === 'lost' && link.purpose !== 'look' ? 'ungreeted' : cause;
+      const unanswered = link.timeoutMs === undefined ? 'ungreeted' : 'frozen';
+      const outcome = cause === 'lost' && link.purpose !== 'look' ? unanswered : cause;
       this.#context.outbox.raise({ kind: 'dial-ended', target, outcome });
     }
     if (!isTemporary(link)) this.#dialling.failed(nowMs);

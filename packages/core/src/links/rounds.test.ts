@@ -83,6 +83,27 @@ describe('rounds', () => {
     assert.ok(digests(2 * roundMs) > 0);
   });
 
+  it('P14.3: measure a slow link again when it brings a record, once a second at most', () => {
+    const bench = new Bench({ tuning: { fanout: 0 } });
+    const link = bench.neighbour(contact('peer'));
+    const asking = (): number[] => sent(bench.log, 'round').flatMap(({ nonce }) => nonce || []);
+    const reply = (afterMs: number): void => {
+      bench.nowMs += afterMs;
+      bench.frame(link, { kind: 'round-reply', sentAtMs: 0, nonce: asking().at(-1) ?? 0 });
+    };
+    let renewal = 0;
+    const renew = (): void =>
+      void bench.frame(link, push(sealed({ version: version(1, renewal++) })));
+    reply(2000);
+    for (let each = 0; each < 3; each++) renew();
+    assert.equal(asking().length, 2);
+    reply(5);
+    assert.equal(Math.round(bench.engine.links()[0]?.roundTripMs ?? 0), 5);
+    bench.nowMs += 1000;
+    renew();
+    assert.equal(asking().length, 2);
+  });
+
   it('do not find a leader overdue whose renewals come late, but come', () => {
     const { bench, link } = linked(5);
     for (let renewal = 0; renewal < 10; renewal++) {
@@ -99,7 +120,9 @@ describe('rounds', () => {
     const asking = rounds.filter(({ nonce }) => nonce !== 0);
     assert.ok(asking.length >= 2 && asking.length <= rounds.length / 2, `${asking.length} asked`);
     const roundTripMs = (): number | undefined => bench.engine.links()[0]?.roundTripMs;
-    for (;;) {
+    for (let wakes = 0; ; wakes++) {
+      assert.ok(wakes < 1000, 'it asks again');
+      bench.frame(link, { kind: 'round-reply', sentAtMs: 0, nonce: 0 });
       const [asked] = sent(bench.advance(bench.engine.nextWakeMs - bench.nowMs), 'round');
       if (asked === undefined || asked.nonce === 0) continue;
       bench.nowMs += 40;

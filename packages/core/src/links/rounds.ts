@@ -22,6 +22,13 @@ const measureEveryMs = 60_000;
 const measureAgainMs = 20_000;
 const firstSamples = 2;
 
+/**
+ * A link's round trip is added to the age of every record that it brings. One that is longer than this was probably
+ * measured while an end was overloaded, so it is measured again with each renewal.
+ */
+const slowRoundTripMs = 400;
+const measureSlowAgainMs = 900;
+
 /** Beats that are due within this go along with what is due now. */
 const beatTogetherMs = 150;
 
@@ -90,6 +97,12 @@ export class Rounds {
   ping(link: Link, nowMs: number): void {
     link.measureAtMs = 0;
     this.begin(link, nowMs);
+  }
+
+  /** The link has brought a record. */
+  pushArrived(link: Link, nowMs: number): void {
+    if (link.clock.roundTripMs <= slowRoundTripMs) return;
+    if (nowMs >= (link.asked?.atMs ?? -Infinity) + measureSlowAgainMs) this.ping(link, nowMs);
   }
 
   begin(link: Link, nowMs: number): void {

@@ -71,7 +71,7 @@ export class FailureDetector {
   readonly #links = new Map<LinkId, { heardAtMs: number; isSilent: boolean }>();
   /** Members that neighbours are trying to reach, until when, and which of these have not answered. */
   readonly #probes = new Map<NodeId, { readonly dueMs: number; readonly pending: Set<LinkId> }>();
-  /** Members that did not answer a dial, and when they are dialled once more; infinite while that is under way. */
+  /** Members that did not answer a dial, and when they are dialled once more. */
   readonly #redials = new Map<NodeId, number>();
   /** Neighbours that asked us to probe a member. */
   readonly #askers = new Map<NodeId, Set<LinkId>>();
@@ -129,10 +129,7 @@ export class FailureDetector {
     const { lateness, members, random } = this.#context;
     const { membership } = this.#watched;
     const record = members.get(nodeId);
-    if (record === undefined || record.state.contact.generation > generation) {
-      this.#redials.delete(nodeId);
-      return;
-    }
+    if (record === undefined || record.state.contact.generation > generation) return;
     if (outcome === 'accepted') {
       if (this.#isDisputed(nodeId)) this.#reached(nodeId, nowMs);
       else membership.foundAlive(nodeId);
@@ -144,10 +141,12 @@ export class FailureDetector {
     if (outcome === 'answered' || this.#isHeard(nodeId)) this.#reached(nodeId, nowMs);
     else if (outcome === 'refused') this.#suspect(record, true, nowMs);
     else if (membership.isFoundDead(nodeId)) this.#suspect(record, false, nowMs);
-    else if (wasAsked && !this.#isDisputed(nodeId)) this.#redials.delete(nodeId);
-    else if (outcome === 'ungreeted') this.#ungreeted(record, isUnsure, nowMs);
+    else if (wasAsked && !this.#isDisputed(nodeId)) return;
     else if (isUnsure) this.#checkAt(nodeId, nowMs + jittered(2 * beatLateMs, 0.5, random));
-    else this.#probeIndirectly(record, nowMs);
+    else if (outcome === 'lost') this.#probeIndirectly(record, nowMs);
+    else if (this.#assumedAlive.has(nodeId)) return;
+    else if (outcome === 'ungreeted') this.#planRedial(nodeId, nowMs);
+    else this.#suspect(record, false, nowMs);
   }
 
   /** A neighbour does not reach that member, and asks whether we do. A link that stands is asked instead of a new one. */
@@ -275,17 +274,11 @@ export class FailureDetector {
   }
 
   /** Neighbours judge a member that does not greet, but it may have none. So it gets one more dial, a patient one. */
-  #ungreeted(record: MemberRecord, isUnsure: boolean, nowMs: number): void {
-    const { nodeId } = record.state.contact;
-    const redialAtMs = this.#redials.get(nodeId);
-    if (redialAtMs === Infinity && !isUnsure) this.#suspect(record, false, nowMs);
-    else if (redialAtMs === Infinity || isUnsure) this.#redials.delete(nodeId);
-    else if (redialAtMs === undefined && !this.#assumedAlive.has(nodeId)) {
-      const atMs = nowMs + this.#context.tuning.handshakeMs;
-      this.#redials.set(nodeId, atMs);
-      this.#wakeBy(atMs);
-      this.check(nodeId, nowMs);
-    }
+  #planRedial(nodeId: NodeId, nowMs: number): void {
+    const atMs = this.#redials.get(nodeId) ?? nowMs + this.#context.tuning.handshakeMs;
+    this.#redials.set(nodeId, atMs);
+    this.#wakeBy(atMs);
+    this.check(nodeId, nowMs);
   }
 
   #redial(nodeId: NodeId, nowMs: number): void {
@@ -295,8 +288,7 @@ export class FailureDetector {
     if (record === undefined || this.#isJudged(record)) return;
     if (links.upTo(nodeId) !== undefined || lateness.isBusy(nowMs)) return;
     const timeoutMs = greetingSteps * tuning.silenceMs;
-    const isUnderWay = this.#watched.overlay.probe(record.state.contact, 'probe', nowMs, timeoutMs);
-    if (isUnderWay) this.#redials.set(nodeId, Infinity);
+    this.#watched.overlay.probe(record.state.contact, 'probe', nowMs, timeoutMs);
   }
 
   /** Its port is out of our reach, so a link to it is of no use. Asks some neighbours to reach it. */
