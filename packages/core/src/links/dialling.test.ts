@@ -101,6 +101,24 @@ describe('dialling', () => {
     assert.ok(new Set(gaps.map((gap) => Math.round(gap / 100))).size > 5, 'jitter');
   });
 
+  it('P14.2: replaces a lost link only when it is no longer late, if enough others stand', () => {
+    const others = contacts(20);
+    const bench = settled(20, { tuning: calm });
+    const dials = (): number =>
+      ofKind(bench.log, 'dial').filter(({ how }) => how !== 'look').length;
+    const before = dials();
+    bench.closed(bench.engine.links()[0]!.id, 'ended');
+    for (const untilMs = bench.nowMs + 30_000; bench.nowMs < untilMs;) {
+      bench.nowMs = Math.max(bench.nowMs, bench.engine.nextWakeMs) + 100;
+      for (const { link } of ofKind(bench.input({ kind: 'wake' }), 'dial'))
+        bench.closed(link, 'ended');
+      for (const { id } of bench.engine.links()) bench.frame(id, membersFrame());
+    }
+    assert.equal(dials(), before);
+    bench.live(11_000, others);
+    assert.equal(bench.engine.links().length, fanout);
+  });
+
   it('P6: spends a bounded number of dials on a thousand dead members, and still tries its seed', () => {
     const seed = contact('seed');
     const members = contacts(1000).map((of) => member(of));

@@ -82,9 +82,7 @@ export class Dialling {
 
   /** A link that stood is gone. */
   lost(nowMs: number): void {
-    if (this.#replaceAtMs <= nowMs) {
-      this.#replaceAtMs = nowMs + replaceWithinMs * this.#context.random();
-    }
+    this.#postpone(nowMs);
     this.#nextDialMs = 0;
   }
 
@@ -126,9 +124,16 @@ export class Dialling {
     return (lazy.length > 0 ? lazy : others).reduce((a, b) => (a.sinceMs <= b.sinceMs ? a : b));
   }
 
+  #postpone(nowMs: number): void {
+    if (this.#replaceAtMs > nowMs) return;
+    this.#replaceAtMs = nowMs + replaceWithinMs * this.#context.random();
+  }
+
   /** Also sets when to look again. */
   *#dialMissing(nowMs: number): IterableIterator<Dialled> {
     const up = this.#context.links.up().length;
+    // P14.2: further links can wait until this member has time for them.
+    if (up >= enoughLinks && this.#context.lateness.isBusy(nowMs)) this.#postpone(nowMs);
     if (up >= enoughLinks && nowMs < this.#replaceAtMs) {
       this.#nextDialMs = this.#replaceAtMs;
       return;

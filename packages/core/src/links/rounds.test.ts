@@ -4,6 +4,7 @@ import { describe, it } from 'node:test';
 
 import {
   Bench,
+  contact,
   contacts,
   ofKind,
   payments,
