@@ -7,15 +7,24 @@
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';
+import type { LeaderAnswer } from '@herald/wire';
 import { startPatientTimer } from './clock.ts';
 import type { CancelTimer } from './clock.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
-import type { NodeWatch } from './node-watch.ts';
 import { endpointTuning, monitorTuning, opinionTuning as tuning } from './tuning.ts';
+
+/** What opinions depend on of a `NodeWatch`. */
+interface WatchState {
+  readonly endpoint: Address;
+  readonly answer: LeaderAnswer;
+  readonly isSilent: boolean;
+  readonly isOverdue: boolean;
+  readonly leaderlessAtMs: number;
+}
 
 /** An election whose node is watched. */
 export interface Subject {
-  readonly watch: NodeWatch;
+  readonly watch: WatchState;
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
   /** The client has another home. */

@@ -24,12 +24,16 @@ export interface WatchOwner {
   askForOpinion(endpoint: Address, watched: Address): Promise<Found | undefined>;
 }
 
+interface Watched extends Subject {
+  readonly watch: NodeWatch;
+}
+
 export class WatchKeeper {
   readonly #parts: ClientParts;
   readonly #belief: Belief;
   readonly #owner: WatchOwner;
   readonly #reopenBackoff: Backoff;
-  #subject: Subject | undefined;
+  #subject: Watched | undefined;
   #overdueAtMs = -Infinity;
   /** The watch is not opened again before this. */
   reopenAtMs = 0;
@@ -83,7 +87,7 @@ export class WatchKeeper {
     this.#subject = undefined;
   }
 
-  #drop(subject: Subject, trouble: string | undefined): void {
+  #drop(subject: Watched, trouble: string | undefined): void {
     this.#parts.opinions.remove(subject);
     subject.watch.leave();
     if (trouble !== undefined) this.trouble = `${subject.watch.endpoint}: ${trouble}`;
@@ -103,7 +107,7 @@ export class WatchKeeper {
     opinions.moveTo(found.endpoint);
   }
 
-  #open(found: Found): Subject {
+  #open(found: Found): Watched {
     const { clock, endpoints, opinions } = this.#parts;
     const owner = this.#owner;
     const watch = new NodeWatch(this.#parts, this.#belief, found, {
@@ -120,7 +124,7 @@ export class WatchKeeper {
         owner.onChange(true);
       },
     });
-    const subject: Subject = {
+    const subject: Watched = {
       watch,
       ask: (endpoint) => this.#compare(watch, endpoint),
       onMove: () => owner.onMove(),
