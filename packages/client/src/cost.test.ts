@@ -37,7 +37,7 @@ for (const elections of [1, 20]) {
       if (how === 'silence') fleet.epoch = undefined;
       else fleet.vacate(how);
       const calls = async (): Promise<void> => {
-        while (fleet.epoch === undefined) {
+        while (fleet.epoch === undefined && !fleet.client.isClosed) {
           await fleet.client.getLeader({ timeoutMs: 300, maxAgeMs: 0 }).catch(() => undefined);
         }
       };

@@ -31,8 +31,8 @@ export interface Link {
   /** Whom we expect there; undefined for inbound links, and where an address is all we know. */
   readonly target: Contact | undefined;
   readonly clock: LinkClock;
-  /** The round that asked for a reply last, and has not got it. */
-  asked: { readonly nonce: number; readonly atMs: number } | undefined;
+  /** The round that asked for a reply last. */
+  asked: { readonly nonce: number; readonly atMs: number; isAnswered: boolean } | undefined;
   /** When its round trip is to be measured again. */
   measureAtMs: number;
   /** When this end sent something last, and when it sent a round last. */

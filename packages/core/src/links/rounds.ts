@@ -102,7 +102,10 @@ export class Rounds {
   /** The link has brought a record. */
   pushArrived(link: Link, nowMs: number): void {
     if (link.clock.roundTripMs <= slowRoundTripMs) return;
-    if (nowMs >= (link.asked?.atMs ?? -Infinity) + measureSlowAgainMs) this.ping(link, nowMs);
+    // A question that is still open keeps its turn, because only the reply to the last one counts.
+    const { asked, clock } = link;
+    const pauseMs = asked?.isAnswered === false ? clock.roundTripMs : measureSlowAgainMs;
+    if (nowMs >= (asked?.atMs ?? -Infinity) + pauseMs) this.ping(link, nowMs);
   }
 
   begin(link: Link, nowMs: number): void {
@@ -132,7 +135,9 @@ export class Rounds {
 
   receiveReply({ asked, clock }: Link, reply: RoundReplyFrame, nowMs: number): void {
     const { nonce, sentAtMs } = reply;
-    if (asked?.nonce === nonce) clock.measured(nowMs - asked.atMs, sentAtMs, nowMs);
+    if (asked?.nonce !== nonce) return;
+    asked.isAnswered = true;
+    clock.measured(nowMs - asked.atMs, sentAtMs, nowMs);
   }
 
   /** A reply is asked for now and then only: equal hashes need no answer, and answers cost. */
@@ -141,7 +146,7 @@ export class Rounds {
     const isNew = link.clock.samples < firstSamples;
     link.measureAtMs = nowMs + (isNew ? measureAgainMs : measureEveryMs);
     this.#nonce = (this.#nonce % 0xffff_ffff) + 1;
-    link.asked = { nonce: this.#nonce, atMs: nowMs };
+    link.asked = { nonce: this.#nonce, atMs: nowMs, isAnswered: false };
     return this.#nonce;
   }
 
