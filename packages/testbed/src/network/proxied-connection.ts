@@ -57,7 +57,9 @@ export class ProxiedConnection {
 
   destroy(): void {
     for (const socket of [this.#near, this.#far]) {
-      if (!socket.destroyed) socket.resetAndDestroy();
+      // libuv refuses to reset a socket that is shutting down. Node then never closes it, and spins at its exit.
+      if (socket.writableEnded) socket.destroy();
+      else if (!socket.destroyed) socket.resetAndDestroy();
     }
     for (const lane of this.#lanes) lane.stop();
     this.#onEnd();
