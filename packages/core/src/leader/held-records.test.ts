@@ -53,9 +53,9 @@ describe('an election without a leader', () => {
   it('is not forgotten because a neighbour says that its record is old', () => {
     const bench = new PlaneBench();
     bench.tree.publish(sealed({ version: version(1) }), 0, 0);
-    bench.receive(link1, push(sealed({ version: version(2) }), { ageMs: limits.ageMsMax }), 1);
+    bench.receive(link1, push(sealed({ version: version(1, 1) }), { ageMs: limits.ageMsMax }), 1);
     bench.wake(2 * minuteMs);
-    assert.deepEqual(bench.heldVersion(), version(2));
+    assert.deepEqual(bench.heldVersion(), version(1, 1));
     bench.wake(hourMs + minuteMs);
     assert.deepEqual(bench.plane.records.elections(), []);
   });

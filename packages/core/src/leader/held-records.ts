@@ -52,9 +52,6 @@ const missedAtShare = 0.7;
 /** Renewals that come late, but come every third of the validity, are not missed. */
 const silentShareMin = 0.4;
 
-/** Unless the record would expire first: then it is missed while there is still this time for an answer. */
-const answerMs = 300;
-
 /** Records that miss their renewal within this time are reported together. */
 const missedTogetherMs = 50;
 
@@ -253,7 +250,7 @@ function missedAtMs(held: HeldRecord): number {
   if (record.kind === 'vacancy') return Infinity;
   const byAgeMs = expiryMs(held) - (1 - missedAtShare) * record.validityMs;
   const bySilenceMs = held.appliedAtMs + silentShareMin * record.validityMs;
-  return Math.min(expiryMs(held) - answerMs, Math.max(byAgeMs, bySilenceMs));
+  return Math.min(expiryMs(held), Math.max(byAgeMs, bySilenceMs));
 }
 
 function wordsOf(value: bigint): [number, number] {

@@ -15,7 +15,6 @@ import {
 import { parseElectionName } from '../ids.ts';
 import { defaultTuning } from '../tuning.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
-import type { Version } from '../version.ts';
 
 const { lazyDelayMs } = defaultTuning;
 
@@ -54,17 +53,6 @@ describe('leader plane: the tree', () => {
     for (const link of [link1, link2])
       bench.receive(link, push(sealed({ version: version(1, 1) })), 1);
     assert.deepEqual([bench.plane.isEager(link1), bench.plane.isEager(link2)], [true, false]);
-  });
-
-  it('P14.3: a renewal is no older than the record before it, but a new change can be', () => {
-    const bench = new PlaneBench();
-    const ageOf = (next: Version, ageMs: number, nowMs: number): number | undefined => {
-      bench.receive(link1, push(sealed({ version: next }), { ageMs, sentAtMs: nowMs }), nowMs);
-      return bench.plane.held(payments)?.ageAtApplyMs;
-    };
-    assert.equal(ageOf(version(1), 0, 0), 0);
-    assert.equal(ageOf(version(1, 1), 5000, 1000), 1000);
-    assert.equal(ageOf(version(2), 5000, 2000), 5000);
   });
 
   it('duplicates of many elections at once cause one prune, which is repeated if they go on', () => {

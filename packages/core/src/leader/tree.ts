@@ -16,7 +16,6 @@ import { limits } from '../limits.ts';
 import { compareVersions, isNewer, isSameChange } from '../version.ts';
 import { LazyPushes } from './lazy-pushes.ts';
 import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
-import { ageMs } from './record.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
 /**
@@ -112,18 +111,9 @@ export class BroadcastTree {
     return {
       sealed: frame.sealed,
       appliedAtMs: nowMs,
-      ageAtApplyMs: Math.min(frame.ageMs + delayMs, this.#ageMsMax(frame.sealed, nowMs)),
+      ageAtApplyMs: Math.min(frame.ageMs + delayMs, limits.ageMsMax),
       hops: Math.min(frame.hops + 1, limits.hopsMax),
     };
-  }
-
-  /** A renewal is no older than the one that its issuer published before, however slow its link seems. */
-  #ageMsMax({ record }: SealedRecord, nowMs: number): number {
-    const held = this.#plane.held(record.election);
-    const before = held?.sealed.record;
-    const isRenewal =
-      before?.issuer === record.issuer && isSameChange(before.version, record.version);
-    return Math.min(limits.ageMsMax, held && isRenewal ? ageMs(held, nowMs) : Infinity);
   }
 
   /**

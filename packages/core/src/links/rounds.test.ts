@@ -84,6 +84,15 @@ describe('rounds', () => {
     assert.ok(digests(2 * roundMs) > 0);
   });
 
+  it('P4.1: repeat the first question of a link if records arrive without its reply', () => {
+    const bench = new Bench({ tuning: { fanout: 0 } });
+    const link = bench.neighbour(contact('peer'));
+    bench.nowMs += 500;
+    bench.frame(link, push(sealed({ version: version(1) })));
+    const [first, ...others] = sent(bench.log, 'round').map(({ nonce }) => nonce);
+    assert.deepEqual(others, [first]);
+  });
+
   it('P14.3: measure a slow link again when it brings a record, once a second at most', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));

@@ -29,6 +29,9 @@ const firstSamples = 2;
 const slowRoundTripMs = 400;
 const measureSlowAgainMs = 900;
 
+/** A link's first question is repeated after this, if records arrive and the reply has not. */
+const askAgainMs = 300;
+
 /** Beats that are due within this go along with what is due now. */
 const beatTogetherMs = 150;
 
@@ -101,6 +104,11 @@ export class Rounds {
 
   /** The link has brought a record. */
   pushArrived(link: Link, nowMs: number): void {
+    if (link.clock.samples === 0 && link.asked !== undefined) {
+      // P4.1: without a round trip its records look too young. The same nonce lets a late reply count.
+      if (nowMs >= link.roundAtMs + askAgainMs) this.begin(link, nowMs, link.asked.nonce);
+      return;
+    }
     if (link.clock.roundTripMs <= slowRoundTripMs) return;
     // A question that is still open keeps its turn, because only the reply to the last one counts.
     const { asked, clock } = link;
@@ -108,13 +116,13 @@ export class Rounds {
     if (nowMs >= (asked?.atMs ?? -Infinity) + pauseMs) this.ping(link, nowMs);
   }
 
-  begin(link: Link, nowMs: number): void {
+  begin(link: Link, nowMs: number, nonce = this.#nonceFor(link, nowMs)): void {
     const { leaders, membership } = this.#compared;
     link.roundAtMs = nowMs;
     const frame: RoundFrame = {
       kind: 'round',
       sentAtMs: timestamp(nowMs),
-      nonce: this.#nonceFor(link, nowMs),
+      nonce,
       changes: leaders.records.hash,
       members: membership.hash,
     };
@@ -135,7 +143,7 @@ export class Rounds {
 
   receiveReply({ asked, clock }: Link, reply: RoundReplyFrame, nowMs: number): void {
     const { nonce, sentAtMs } = reply;
-    if (asked?.nonce !== nonce) return;
+    if (asked?.nonce !== nonce || asked.isAnswered) return;
     asked.isAnswered = true;
     clock.measured(nowMs - asked.atMs, sentAtMs, nowMs);
   }
