@@ -122,6 +122,11 @@ export class Host implements SimulatedMember {
     this.#armTimer();
   }
 
+  /** How long a new task would wait for the thread that it shares. */
+  get backlogMs(): number {
+    return Math.max(0, (this.#thread?.freeAtMs ?? 0) - this.#world.nowMs);
+  }
+
   isCurrent(election: ElectionName): boolean {
     const held = this.engine.held(election);
     const nowMs = this.#clock.readMs(this.#world.nowMs);

@@ -20,6 +20,13 @@ const lookEveryMs = 100;
 /** A frame that takes longer than this was held up. */
 const heldUpMs = 250;
 
+/**
+ * The exception of P3.5. After a shared processor was this far behind, a record can arrive so old, or seem so by a round
+ * trip of that time, that it expires before its member finds the next renewal missing.
+ */
+const overloadedMs = 1000;
+const arrivesLateMs = 0.6 * simulatedLeaseMs;
+
 /** Renewals of one leadership by one elector, without a gap. */
 interface Renewals {
   readonly publisher: SimulatedMember;
@@ -38,6 +45,7 @@ export class RenewalsCheck implements SimulationObserver {
   readonly #expired = new Map<SimulatedMember, Set<ElectionName>>();
   #waiting = new Set<SimulatedMember>();
   #lookAtMs = 0;
+  #wasOverloaded = false;
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;
@@ -94,6 +102,7 @@ export class RenewalsCheck implements SimulationObserver {
       .alive()
       .filter(({ index }) => simulation.host(index).inbox.length > 0);
     for (const member of waiting) {
+      this.#wasOverloaded ||= simulation.host(member.index).backlogMs > overloadedMs;
       if (this.#waiting.has(member)) this.#soundSinceMs.set(member, nowMs);
     }
     this.#waiting = new Set(waiting);
@@ -110,6 +119,8 @@ export class RenewalsCheck implements SimulationObserver {
     if (renewals === undefined || nowMs - renewals.lastMs > renewsWithinMs) return;
     if (Math.max(renewals.sinceMs, this.#losslessSinceMs) > fromMs) return;
     if (this.#simulation.host(member.index).isCurrent(election)) return;
+    const { ageAtApplyMs = 0 } = member.engine.held(election) ?? {};
+    if (this.#wasOverloaded && ageAtApplyMs > arrivesLateMs) return;
     if (!this.#hasPath(member, renewals.publisher, fromMs)) return;
     const about = `an expired record of "${election}", though a path to its leader has stood for a lease`;
     throw new BrokenPromise('P3', `${nameOf(member)} holds ${about}`);
