@@ -38,8 +38,169 @@ const handOvers = ['simulation/planned-change', 'simulation/electors-scenario'];
 
 const batches = ['packages/wire/src/signing/batches'];
 const gate = ['packages/member/src/record-gate'];
+const cost = ['packages/client/src/cost'];
+const detector = ['packages/core/src/members/failure-detector'];
 
 export const mutations = [
+  editsOf('packages/client/src/clock.ts', cost, [
+    ['P13.3', "a client's own pause counts against its node", 'lateMs < lateAfterMs ||', 'true ||'],
+  ]),
+  editsOf('packages/client/src/second-opinions.ts', cost, [
+    [
+      'P13.1',
+      'second opinions open any number of connections',
+      '!this.#dials.take(nowMs)',
+      'false',
+    ],
+    [
+      'P13.1',
+      'an ordinary change of leader opens a connection',
+      'nowMs - watch.leaderlessAtMs < monitorTuning.changeMs',
+      'false',
+    ],
+    [
+      'P13.1',
+      'a withdrawn record sends all clients to the electors',
+      'record?.validityMs === 0',
+      'false',
+    ],
+    [
+      'P13.3',
+      'busy members get new connections',
+      'this.#open > 0 || nowMs < this.#busyUntilMs',
+      'false',
+    ],
+    ['P13.2', 'every connection is kept', 'transport.keepOnly?.(endpoints.standing);', ''],
+  ]),
+  editsOf('packages/client/src/pace.ts', cost, [
+    [
+      'P13.2',
+      'every election searches while nobody can be reached',
+      'this.failedSearch !== undefined',
+      'false',
+    ],
+    ['P13.3', 'a slow answer is thrown away', ': tuning.questionMaxMs;', ': 1000;'],
+    [
+      'P13.3',
+      'a hedge delay that the program set is adapted',
+      'if (this.#isHedgeFixed)',
+      'if (false)',
+    ],
+  ]),
+  editsOf('packages/client/src/watch-keeper.ts', cost, [
+    [
+      'P13.4',
+      'a client stays on an elector',
+      'isNodeForElector && isAsGood(found, watch)',
+      'false',
+    ],
+  ]),
+  editsOf(
+    'packages/client/src/member-lists.ts',
+    ['packages/client/src/targets'],
+    [
+      [
+        'P13.4',
+        'the member that named an address confirms it',
+        'new Set([namedBy, ...askedLately])',
+        'new Set(askedLately)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/question-queue.ts',
+    ['packages/member/src/question-queue'],
+    [
+      [
+        'P13.5',
+        'all questions are answered in one turn',
+        'this.#served < questionLimits.perTurn && this.#waiting.length === 0',
+        'true',
+      ],
+      ['P13.5', 'operators wait among clients', '!this.#isClient(call)', 'false'],
+      ['P13.5', 'a few callers are refused', ' && this.#hasCrowd()', ''],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/tls/handshake-queue.ts',
+    ['packages/member/src/tls/handshake-queue'],
+    [
+      [
+        'P13.6',
+        'any number of handshakes begin in one turn',
+        ' && this.#begunInTurn < perTurnMax',
+        '',
+      ],
+    ],
+  ),
+  editsOf('packages/core/src/members/failure-detector.ts', detector, [
+    [
+      'P14.1',
+      'a frozen member is never suspected',
+      'watched.heardAtMs + tuning.silenceMs',
+      'watched.heardAtMs + 1e9',
+    ],
+    [
+      'P14.1',
+      'a slow member is suspected after two beats',
+      'watched.heardAtMs + tuning.silenceMs',
+      'watched.heardAtMs + 2 * tuning.beatMs',
+    ],
+    ['P14.2', 'a neighbour dials although it has a link', 'standing !== undefined', 'false'],
+    [
+      'P14.1',
+      'a member whose links are all silent dials no other',
+      'this.#heardLinks().length === 0',
+      'false',
+    ],
+  ]),
+  editsOf(
+    'packages/core/src/links/dialling.ts',
+    ['packages/core/src/links/dialling'],
+    [
+      [
+        'P14.2',
+        'a late member dials all its links',
+        'up >= enoughLinks && this.#context.lateness.isBusy(nowMs)',
+        'false',
+      ],
+      [
+        'P3.6',
+        'an island does not probe its balancer',
+        'balancer !== undefined && isDue(1)',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/tree.ts',
+    ['packages/core/src/leader/tree'],
+    [['P14.3', 'a late copy prunes no link', 'this.#plane.isEager(parent)', 'false']],
+  ),
+  editsOf(
+    'packages/core/src/links/rounds.ts',
+    ['packages/core/src/links/rounds'],
+    [
+      [
+        'P14.3',
+        'a round trip from an overload is kept',
+        'link.clock.roundTripMs <= slowRoundTripMs',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/repair.ts',
+    ['packages/core/src/leader/repair'],
+    [
+      [
+        'P3.5',
+        'a member that is several renewals behind waits for the tree',
+        'version.renewal === before.renewal + 1',
+        'true',
+      ],
+    ],
+  ),
   editsOf('packages/wire/src/record-messages.ts', gate, [
     [
       'P7.2',

@@ -95,7 +95,7 @@ export { Backoff } from './backoff.ts';
 export type { BackoffRange } from './backoff.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { Rate } from './token-bucket.ts';
-export { jittered, pickOne, pickSome, seededRandom } from './random.ts';
+export { jittered, pickOne, pickSome, pickSomeInPlace, seededRandom } from './random.ts';
 export type { Random } from './random.ts';
 export type { LinkView } from './engine.ts';
 export type { CloseCause, Effect, Input } from './effects.ts';

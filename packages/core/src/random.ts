@@ -30,9 +30,13 @@ export function pickOne<T>(items: readonly T[], random: Random): T | undefined {
   return items[Math.floor(random() * items.length)];
 }
 
-/** Up to `count` different elements in random order, none below one (partial Fisher–Yates on a copy). */
+/** Up to `count` different elements in random order, and none if `count` is below one. */
 export function pickSome<T>(items: readonly T[], count: number, random: Random): T[] {
-  const pool = items.slice();
+  return pickSomeInPlace(items.slice(), count, random);
+}
+
+/** As `pickSome`, but it reorders `pool` (partial Fisher–Yates), so it costs only `count` steps. */
+export function pickSomeInPlace<T>(pool: T[], count: number, random: Random): T[] {
   const taken = Math.max(0, Math.min(count, pool.length));
   for (let index = 0; index < taken; index++) {
     const other = index + Math.floor(random() * (pool.length - index));

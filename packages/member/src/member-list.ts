@@ -1,4 +1,5 @@
 /** The lists of members that a member answers with: all, a page, or a sample. */
+import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
@@ -64,8 +65,8 @@ export class MemberLists {
     const ids = new Set([
       this.#source.self.nodeId,
       ...addresses.flatMap((address) => idsByAddress.get(address) ?? []),
-      ...draw(nodes, size, this.#random),
-      ...draw(electors, sampleBounds.electorsMax, this.#random),
+      ...pickSomeInPlace(nodes, size, this.#random),
+      ...pickSomeInPlace(electors, sampleBounds.electorsMax, this.#random),
       ...addresses.flatMap((address) => this.#source.absentAt(address).map(idOf)),
     ]);
     return this.#listOf(this.#listed(ids, membersPerPageMax, nowMs), nowMs);
@@ -126,15 +127,6 @@ function indexOf(views: readonly MemberView[], revision: number): Index {
     index[role === 'node' ? 'nodes' : 'electors'].push(nodeId);
   }
   return index;
-}
-
-/** Up to `count` different ids at random. Unlike `pickSome` it shuffles `ids` in place, so it costs only `count` steps. */
-function draw(ids: NodeId[], count: number, random: Random): NodeId[] {
-  for (let place = 0; place < Math.min(count, ids.length); place++) {
-    const other = place + Math.floor(random() * (ids.length - place));
-    [ids[place], ids[other]] = [ids[other], ids[place]] as [NodeId, NodeId];
-  }
-  return ids.slice(0, count);
 }
 
 function idOf({ state }: MemberView): NodeId {
