@@ -1,6 +1,5 @@
-/** Assertions: a failure here is a mistake in Herald, never in its input. */
+/** Assertions. A failed assertion is a bug in Herald, never a fault of its input. */
 
-/** Throws when `condition` does not hold. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`assertion failed: ${message}`);
 }

@@ -19,7 +19,7 @@ test('delays are spread from 0 to a bound that doubles up to its maximum', () =>
   );
 });
 
-test('a generator that draws zeros makes no busy loop', () => {
+test('a random generator that returns zeros does not cause a busy loop', () => {
   const backoff = new Backoff({ baseMs: 50, capMs: 2_000, random: () => 0 });
   assert.ok(backoff.nextMs() > 0);
 });

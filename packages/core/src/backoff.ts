@@ -11,7 +11,7 @@ export interface BackoffRange {
   readonly capMs: number;
 }
 
-/** A generator that draws zeros must not make a busy loop. */
+/** The shortest delay, so that a random generator that returns zeros causes no busy loop. */
 const floorMs = 2;
 
 export class Backoff {

@@ -1,4 +1,4 @@
-/** A member is who its certificate says, at both ends of a link, or there is no link. */
+/** Each end of a link must be the member that its certificate names, or the link is refused. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -28,29 +28,29 @@ function greeted(
   return bench.frame(link, hello(from));
 }
 
-/** What follows when the peer, of which that is vouched, welcomes us. */
+/** Returns the effects of a welcome from a peer whose certificate holds this identity. */
 function welcomed(bench: Bench, vouched: CertifiedIdentity): ReturnType<Bench['frame']> {
   const { link } = bench.nextDial(100);
   bench.input({ kind: 'link-dialed', link, vouched });
   return bench.frame(link, welcome(peer));
 }
 
-describe('P10: a link to whom the certificate names', () => {
+describe('P10: the peer of a link must match its certificate', () => {
   for (const vouched of fitting) {
-    it(`stands when ${JSON.stringify(vouched)} greets or welcomes as node/peer`, () => {
+    it(`the link comes up when ${JSON.stringify(vouched)} greets or welcomes as node/peer`, () => {
       assert.equal(ofKind(greeted(new Bench(), peer, vouched), 'link-up').length, 1);
       assert.equal(ofKind(welcomed(new Bench({ seeds: [peer] }), vouched), 'link-up').length, 1);
     });
   }
 
   for (const vouched of unfitting) {
-    it(`is refused, with what both say, when ${JSON.stringify(vouched)} greets as node/peer`, () => {
+    it(`the refusal names both identities when ${JSON.stringify(vouched)} greets as node/peer`, () => {
       const [refusal] = sent(greeted(new Bench(), peer, vouched), 'refuse');
       assert.equal(refusal?.reason, 'invalid');
       assert.match(refusal.detail, new RegExp(`that of ${vouched.role}/.* that of node/peer`));
     });
 
-    it(`is ended, and its address let alone, when ${JSON.stringify(vouched)} welcomes as it`, () => {
+    it(`the link is closed and its address backed off when ${JSON.stringify(vouched)} welcomes as node/peer`, () => {
       const bench = new Bench({ seeds: [peer] });
       const [close] = ofKind(welcomed(bench, vouched), 'close');
       assert.match(close?.reason ?? '', /the greeting that of node\/peer/);
@@ -59,7 +59,7 @@ describe('P10: a link to whom the certificate names', () => {
     });
   }
 
-  it('an impostor does not make a member take its own name back', () => {
+  it('an impostor does not make a member reclaim its node id', () => {
     const bench = new Bench();
     const impostor = { ...bench.self, address: parseAddress('elsewhere:1') };
     const effects = greeted(bench, impostor, { role: 'node', nodeId: peer.nodeId });

@@ -3,7 +3,7 @@ import type { Address, NodeId } from './ids.ts';
 
 export type Role = 'node' | 'elector';
 
-/** How to reach a member, and which of its lives is meant. */
+/** How to reach a member. Each run of a member, from a start to its end, is called a life. */
 export interface Contact {
   readonly nodeId: NodeId;
   /** Grows with each restart of the same node id. */

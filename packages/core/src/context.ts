@@ -1,4 +1,4 @@
-/** What all parts of one member work with. */
+/** The state that all parts of one member share. */
 import type { Lateness } from './lateness.ts';
 import type { LinkTable } from './links/links.ts';
 import type { OwnMember } from './members/own.ts';

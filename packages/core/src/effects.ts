@@ -1,6 +1,6 @@
 /**
- * The boundary of the core: what goes in, what comes out. The shell feeds inputs with the time and
- * carries out effects in order; it decides nothing.
+ * The inputs and effects of the core. The shell passes in each input with the current time, and
+ * carries out the effects in order. It makes no decisions.
  */
 import type { Contact, Role, CertifiedIdentity } from './contact.ts';
 import type { Frame, RefuseReason } from './frames.ts';
@@ -10,16 +10,18 @@ import type { Census, MemberView } from './members/view.ts';
 import type { Version } from './version.ts';
 
 /**
- * How a stream came to its end. refused: nobody listens at that port, which is strong evidence that
- * the process is gone. lost: it broke or could not be opened in time. ended: the other end, or we, closed it in good
- * order; also what says nothing of the other end, such as a want of descriptors here.
+ * How a stream ended.
+ * - `refused`: no process listens on the port, which is strong evidence that the member is gone.
+ * - `lost`: the stream broke, or could not be opened in time.
+ * - `ended`: one end closed it gracefully. Also used for failures that reveal nothing about the
+ *   other end, such as running out of file descriptors here.
  */
 export type CloseCause = 'refused' | 'lost' | 'ended';
 
 export type Input =
   /**
-   * Another member opened a stream to us; the id comes from `Engine.newLinkId`. Where links are authenticated, the
-   * certificate of the other end vouches for it.
+   * Another member opened a stream to us. The id comes from `Engine.newLinkId`. If links are
+   * authenticated, `vouched` is the identity in the peer's certificate.
    */
   | {
       readonly kind: 'link-accepted';
@@ -40,15 +42,23 @@ export type Input =
       readonly cause: CloseCause;
     }
   | { readonly kind: 'frame'; readonly link: LinkId; readonly frame: Frame }
-  /** Our elector has news, issued `ageMs` ago. */
+  /** Our elector publishes a record that it issued `ageMs` ago. */
   | { readonly kind: 'publish'; readonly sealed: SealedRecord; readonly ageMs: number }
-  /** The keys that signed the held records of these elections are no longer trusted: forget the records. */
+  /**
+   * Forget the held records of these elections, because the keys that signed them are no longer
+   * trusted.
+   */
   | { readonly kind: 'disown'; readonly elections: readonly ElectionName[] }
-  /** A client knows a newer version than we hold: compare with others at once. */
+  /** A client knows a newer version than we hold, so compare with other members at once. */
   | { readonly kind: 'pull' }
-  /** Count the members that have applied the newest change of this election. `counted` answers, within some seconds. */
+  /**
+   * Count the members that have applied the newest change of this election. The effect `counted`
+   * follows within a few seconds.
+   */
   | { readonly kind: 'count'; readonly election: ElectionName; readonly details: boolean }
-  /** This member is about to end all links: its departure, and all pushes that wait, go out now. */
+  /**
+   * This member is about to close all links, so its departure and all pending pushes are sent now.
+   */
   | { readonly kind: 'leave' }
   /** Addresses learnt elsewhere: seeds, or electors found in etcd. */
   | {
@@ -58,9 +68,9 @@ export type Input =
       /** Addresses that were introduced before with this role, and are no longer in use. */
       readonly gone?: readonly Address[] | undefined;
     }
-  /** Others reach this member here from now on. */
+  /** This member's advertised address has changed. */
   | { readonly kind: 'moved'; readonly address: Address }
-  /** Time passed; due no later than `Engine.nextWakeMs`. */
+  /** The timer fired. The shell must send this no later than `Engine.nextWakeMs`. */
   | { readonly kind: 'wake' };
 
 export type Effect =
@@ -69,13 +79,15 @@ export type Effect =
       readonly link: LinkId;
       readonly address: Address;
       /**
-       * link: open a stream. probe: the same, but perhaps nobody is there: find out cheaply first. look: only find out
-       * whether anybody accepts; `link-closed` follows, ended if so.
+       * - `link`: open a stream.
+       * - `probe`: open a stream, but check the port cheaply first, because the member may be gone.
+       * - `look`: only check whether the port accepts connections. `link-closed` follows, with the
+       *   cause `ended` if it does.
        */
       readonly how: 'link' | 'probe' | 'look';
     }
   | { readonly kind: 'send'; readonly link: LinkId; readonly frame: Frame }
-  /** Write what was sent, then end the stream; `link-closed` follows. */
+  /** Flush the frames that were sent, then end the stream. `link-closed` follows. */
   | { readonly kind: 'close'; readonly link: LinkId; readonly reason: string }
   | {
       readonly kind: 'applied';
@@ -83,7 +95,7 @@ export type Effect =
       readonly previous: HeldRecord | undefined;
       /** False for a renewal of what was held before. */
       readonly isChange: boolean;
-      /** A renewal of a record that had expired: it is valid again. */
+      /** True if this renewal makes an expired record valid again. */
       readonly revives: boolean;
     }
   /** The held record of this election has expired. */
@@ -113,5 +125,5 @@ export type Effect =
       readonly view: MemberView | undefined;
       readonly previous: MemberView | undefined;
     }
-  /** Another process that is alive uses our node id. It receives the same effect. */
+  /** Another running process uses our node id. That process gets the same effect. */
   | { readonly kind: 'identity-conflict'; readonly ours: Contact; readonly theirs: Contact };

@@ -1,6 +1,6 @@
 /**
- * The engine under any inputs: it never throws, never takes back what it holds, never breaks a
- * bound, never writes to a link that is gone, and never asks for wakes without end.
+ * For any inputs, the engine never throws, goes back to an older record, exceeds a bound, writes to
+ * a closed link or requests wakes in an endless loop.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -11,8 +11,8 @@ import { arbitraryRun, shellAfter } from './test-support/checked-shell.ts';
 
 const wakesPerSecondMax = 50;
 
-describe('engine, whatever happens to it', () => {
-  it('P2: never throws, never goes back, never breaks a bound', () => {
+describe('the engine, with arbitrary inputs', () => {
+  it('P2: never throws, never goes back to an older version and never exceeds a bound', () => {
     fc.assert(
       fc.property(arbitraryRun, (run) => {
         shellAfter(run);
@@ -22,12 +22,12 @@ describe('engine, whatever happens to it', () => {
   });
 
   for (const brokenRule of ['accept-older', 'revive-left'] as const) {
-    it(`is caught when a rule is broken (${brokenRule})`, () => {
+    it(`fails the checks when a rule is broken (${brokenRule})`, () => {
       const { failed } = fc.check(
         fc.property(arbitraryRun, (run) => {
           shellAfter(run, brokenRule);
         }),
-        // That it fails is all we ask: to find the smallest run that does takes a minute of arithmetic.
+        // Any failure is enough, because shrinking it to the smallest run would take a minute.
         { numRuns: 1000, endOnFailure: true },
       );
       assert.ok(failed, 'the checks of the shell notice it');
@@ -35,7 +35,7 @@ describe('engine, whatever happens to it', () => {
   }
 
   for (const answer of ['nobody answers', 'all refuse'] as const) {
-    it(`P6: is quiet when nothing happens, and of all that it dials ${answer}`, () => {
+    it(`P6: wakes rarely when nothing happens and, of the members that it dials, ${answer}`, () => {
       fc.assert(
         fc.property(arbitraryRun, (run) => {
           const shell = shellAfter(run);
@@ -44,7 +44,7 @@ describe('engine, whatever happens to it', () => {
               shell.input({ kind: 'link-closed', link, reason: 'refused', cause: 'refused' });
             }
           };
-          shell.run(1000, refuseDials); // lazy pushes and the like run out
+          shell.run(1000, refuseDials); // lets pending lazy pushes and other timers run out
           for (let second = 0; second < 30; second++) {
             const wakes = shell.run(1000, refuseDials);
             assert.ok(wakes <= wakesPerSecondMax, `${wakes} wakes in second ${second}`);

@@ -1,7 +1,8 @@
 /**
- * One gossip member as a pure state machine: inputs and the time in, effects out. It hands each input to the part that
- * handles it, and the events of that part to the others: the links (`links/`), the leader records (`leader/`) and the members
- * (`members/`). It runs in `@herald/member` over gRPC, and in `@herald/simulator` by the thousand.
+ * One gossip member as a pure state machine: it takes inputs and the time, and returns effects. It
+ * has three parts: the links (`links/`), the leader records (`leader/`) and the members
+ * (`members/`). The engine passes each input to the part that handles it, and that part's events to
+ * the others. `@herald/member` runs it over gRPC, and `@herald/simulator` runs thousands of them.
  */
 import type { Contact } from './contact.ts';
 import type { MemberContext } from './context.ts';
@@ -41,13 +42,13 @@ export interface EngineOptions {
   /** Labels that all other members receive. */
   readonly facts?: Partial<MemberLabels>;
   readonly tuning?: Partial<EngineTuning>;
-  /** Members that are known from the start: a simulation may begin with a fleet that has formed. */
+  /** Members that are known from the start, so that a simulation can begin with a formed fleet. */
   readonly members?: Iterable<MemberRecord>;
   readonly random: Random;
   readonly nowMs: number;
 }
 
-/** A link as others may see it. */
+/** A read-only view of a link. */
 export interface LinkView {
   readonly id: LinkId;
   readonly direction: LinkDirection;
@@ -68,10 +69,10 @@ export class Engine {
   readonly #rounds: Rounds;
   readonly #detector: FailureDetector;
   readonly #census: CensusTaker;
-  /** Of a new member: at once. */
+  /** Starts at 0, so that a new member wakes at once. */
   #nextWakeMs = 0;
 
-  /** @throws InvalidValueError when the facts break a bound. */
+  /** @throws InvalidValueError if the labels in `facts` exceed a limit. */
   constructor({ cluster, facts = {}, nowMs, random, seeds, self, ...options }: EngineOptions) {
     const tuning = { ...defaultTuning, ...options.tuning };
     const links = new LinkTable();
@@ -96,7 +97,9 @@ export class Engine {
     this.#overlay.addSeeds(seeds, undefined);
   }
 
-  /** Takes one input and returns what is to be done about it, in order. Time never goes back. */
+  /**
+   * Handles one input and returns the effects to carry out, in order. `nowMs` must never decrease.
+   */
   handle(input: Input, nowMs: number): readonly Effect[] {
     const { lateness, outbox } = this.#context;
     outbox.nowMs = nowMs;
@@ -108,7 +111,7 @@ export class Engine {
     return outbox.takeEffects();
   }
 
-  /** When `wake` is due at the latest. */
+  /** The latest time at which the shell must send the next `wake`. */
   get nextWakeMs(): number {
     return this.#nextWakeMs;
   }
@@ -125,7 +128,7 @@ export class Engine {
     return this.#leaders.records.elections();
   }
 
-  /** How the last change of this election came here and went on. */
+  /** How the latest change of this election reached this member, and how it was forwarded. */
   trace(election: ElectionName): ChangeTrace | undefined {
     return this.#leaders.trace(election);
   }
@@ -142,7 +145,7 @@ export class Engine {
     return this.#overlay.isolated;
   }
 
-  /** This member's contact. Its generation rises when it has to take its node id back. */
+  /** This member's contact. Its generation rises when it has to reclaim its node id. */
   get self(): Contact {
     return this.#context.own.contact;
   }
@@ -156,12 +159,12 @@ export class Engine {
     });
   }
 
-  /** All members that this one knows, itself and those that left lately included. */
+  /** All known members, including this one and those that left recently. */
   members(): readonly MemberView[] {
     return this.#context.members.records().map((record) => this.#membership.view(record));
   }
 
-  /** Those that are reachable. The cost does not depend on how many others there are. */
+  /** The reachable members. The cost does not depend on the number of absent members. */
   liveMembers(): readonly MemberView[] {
     return Array.from(this.#context.members.liveRecords(), (each) => this.#membership.view(each));
   }
@@ -171,12 +174,12 @@ export class Engine {
     return this.#context.members.absentAt(address).map((record) => this.#membership.view(record));
   }
 
-  /** How many records of members were looked at so far: a measure of work that needs no clock. */
+  /** How many member records were visited so far. Tests use it to measure work without a clock. */
   get memberVisits(): number {
     return this.#context.members.visits;
   }
 
-  /** While this is the same, so are the members, their states, and which of them are reachable. */
+  /** Changes whenever the set of members, their states or their reachability changes. */
   get membersRevision(): number {
     return this.#context.members.revision;
   }

@@ -19,6 +19,6 @@ test('instanceof accepts the errors of another copy and of an earlier release, a
   assert.ok(!(renamed instanceof Special));
 });
 
-test('the message of an error of another realm is read as any other', () => {
+test('messageOf reads the message of an error from another realm', () => {
   assert.equal(messageOf(runInNewContext('new Error("foreign")')), 'foreign');
 });

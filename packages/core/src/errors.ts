@@ -1,6 +1,6 @@
 /**
- * The one error of this package: a value from the outside world broke a rule of the domain.
- * Our own mistakes are assertions (`assert.ts`), never this.
+ * The only error class of this package: a value from outside is invalid. Herald's own bugs throw
+ * assertions instead (`assert.ts`).
  */
 export class InvalidValueError extends Error {
   static {
@@ -8,9 +8,9 @@ export class InvalidValueError extends Error {
   }
 
   readonly code = 'INVALID_VALUE';
-  /** What the value was meant to be, in the words of the glossary, e.g. `node id`; or the option's name. */
+  /** The name of the option, or the glossary's term for the value, such as `node id`. */
   readonly field: string;
-  /** What is wrong, without the field. */
+  /** The message without the name of the field. */
   readonly rule: string;
 
   constructor(field: string, rule: string) {
@@ -23,7 +23,7 @@ export class InvalidValueError extends Error {
 
 const charactersShownMax = 60;
 
-/** A value that was refused, for the end of a message: `, got …`. Without passwords in URLs. */
+/** Formats a rejected value for the `, got …` part of a message. Passwords in URLs are redacted. */
 export function describeGiven(value: unknown): string {
   if (typeof value === 'string') {
     const redacted = value.replace(/\/\/[^/\s]*@/, '//…@');
@@ -34,7 +34,7 @@ export function describeGiven(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
-/** What went wrong, whatever was thrown. */
+/** The message of any thrown value. */
 export function messageOf(thrown: unknown): string {
   // Not `instanceof Error`, which fails for errors of another realm, such as Node's own under Jest.
   const hasMessage = typeof thrown === 'object' && thrown !== null && 'message' in thrown;

@@ -1,27 +1,31 @@
-/** What the parts of a member report to each other, by way of the outbox. */
+/** Events that the parts of a member send to each other through the outbox. */
 import type { Contact } from './contact.ts';
 import type { CloseCause } from './effects.ts';
 import type { LinkId, NodeId } from './ids.ts';
 import type { Link } from './links/links.ts';
 
 /**
- * The outcome of a dial. answered: by the member, even if it refused a link. accepted: its address accepts connections.
- * refused: nobody listens there, or another member does. lost: nothing answered a look at its port.
- * ungreeted: a stream was not opened or not greeted, which does not tell a slow process from a lost machine.
- * frozen: the same of a patient probe, which has waited for longer than a slow process takes.
+ * The outcome of a dial.
+ * - `answered`: the member answered, even if it refused a link.
+ * - `accepted`: its address accepts connections.
+ * - `refused`: no process listens there, or a different member does.
+ * - `lost`: a look at its port got no answer.
+ * - `ungreeted`: the stream did not open, or no greeting came. The cause may be a slow process or a
+ *   lost machine.
+ * - `frozen`: like `ungreeted`, but the probe waited longer than a slow process would need.
  */
 export type DialOutcome = 'answered' | 'accepted' | 'refused' | 'lost' | 'ungreeted' | 'frozen';
 
 export type CoreEvent =
   | { readonly kind: 'link-up'; readonly link: Link }
-  /** `cause` is undefined where we ended the link ourselves. */
+  /** `cause` is undefined if we ended the link ourselves. */
   | { readonly kind: 'link-down'; readonly link: Link; readonly cause: CloseCause | undefined }
   | { readonly kind: 'dial-ended'; readonly target: Contact; readonly outcome: DialOutcome }
-  /** One page did not hold all in which our members differ from those at the other end. */
+  /** Our member table differs from the peer's in more entries than one page could hold. */
   | { readonly kind: 'more-differs'; readonly link: LinkId }
-  /** A member became known, moved, or began a new life. */
+  /** A member became known, moved or restarted. */
   | { readonly kind: 'member-known'; readonly contact: Contact }
-  /** A neighbour introduced many members, of which this one is to be checked: is anybody there? */
+  /** A neighbour introduced many members. This one is to be checked, to see whether they exist. */
   | { readonly kind: 'introduced'; readonly nodeId: NodeId }
   /** A member is suspected, by this one or by another. */
   | { readonly kind: 'suspected' }

@@ -1,6 +1,6 @@
 /**
- * What members say to each other on a link, in the domain's types. `@herald/wire` turns these into
- * bytes and back, and is the only place that checks them against the limits.
+ * The frames that members exchange on a link. `@herald/wire` encodes and decodes them, and is the
+ * only place that checks them against the limits.
  */
 import type { Contact } from './contact.ts';
 import type { ClusterName, ElectionName } from './ids.ts';
@@ -28,7 +28,10 @@ export type RefuseReason =
 
 export type PushMode = 'eager' | 'lazy' | 'repair';
 
-/** When its sender sent a frame: that one's monotonic clock in whole milliseconds, as a signed 32-bit number. */
+/**
+ * A frame with the time of sending: the sender's monotonic clock in whole milliseconds, as a signed
+ * 32-bit number.
+ */
 interface Timed {
   readonly sentAtMs: number;
 }
@@ -40,18 +43,18 @@ export interface HelloFrame extends Timed {
   readonly protocolMin: number;
   readonly protocolMax: number;
   readonly member: Contact;
-  /** "I only want to know whether you answer": welcomed, and ended. */
+  /** The dialler only checks whether the member answers. The stream is closed after the welcome. */
   readonly probe: boolean;
 }
 
-/** The acceptor's answer: the link stands. */
+/** The acceptor's answer if it accepts the link. */
 export interface WelcomeFrame extends Timed {
   readonly kind: 'welcome';
   readonly protocol: number;
   readonly member: Contact;
 }
 
-/** The acceptor's other answer: no link, and other members to try. */
+/** The acceptor's answer if it refuses the link. It names other members to try. */
 export interface RefuseFrame {
   readonly kind: 'refuse';
   readonly reason: RefuseReason;
@@ -59,7 +62,7 @@ export interface RefuseFrame {
   readonly contacts: readonly Contact[];
 }
 
-/** A record, with its age and the hops it made up to the sender. */
+/** A record, with its age and the number of hops that it took to reach the sender. */
 export interface PushFrame extends Timed {
   readonly kind: 'push';
   readonly mode: PushMode;
@@ -68,24 +71,31 @@ export interface PushFrame extends Timed {
   readonly hops: number;
 }
 
-/** "Your eager push was a duplicate: push lazily from here on." */
+/**
+ * Tells the receiver that its eager push was a duplicate, so it should push lazily on this link.
+ */
 export interface PruneFrame {
   readonly kind: 'prune';
 }
 
-/** "Your lazy push or repair was news: push eagerly from here on." */
+/**
+ * Tells the receiver that its lazy push or repair was news, so it should push eagerly on this link.
+ */
 export interface GraftFrame {
   readonly kind: 'graft';
 }
 
-/** "This is what I hold, in two hashes": who holds something else answers with digests. Also the beat of a link. */
+/**
+ * Two hashes of what the sender holds. A receiver with different hashes starts a comparison. A
+ * round is also the heartbeat of a link.
+ */
 export interface RoundFrame extends Timed {
   readonly kind: 'round';
-  /** To be sent back at once; 0 when that is not wanted. */
+  /** The receiver echoes this at once. 0 asks for no reply. */
   readonly nonce: number;
-  /** Of all changes of leaders held. */
+  /** The hash of all leader changes that the sender holds. */
   readonly changes: number;
-  /** Of all members held but those that left. */
+  /** The hash of all members that the sender holds, except those that left. */
   readonly members: number;
 }
 
@@ -122,26 +132,35 @@ export interface Liveness {
   readonly suspected: boolean;
 }
 
-/** News of members; also what two members send each other when their tables differ. */
+/** Updates about members. Two members also exchange this frame when their tables differ. */
 export interface MembersFrame {
   readonly kind: 'members';
   readonly states: readonly CarriedMember[];
   readonly liveness: readonly Liveness[];
-  /** Whose states are asked for, by the hashes of their node ids. */
+  /** The hashes of the node ids whose states the sender requests. */
   readonly wants: readonly number[];
-  /** A digest: of the members in these buckets the sender holds no others than those that this frame speaks of. */
+  /**
+   * If not empty, the frame is a digest: it lists every member that the sender holds in these
+   * buckets.
+   */
   readonly buckets: readonly number[];
-  /** In a digest: there are more differences. In the answer to it: "go on", by a round. */
+  /**
+   * In a digest, this means that more differences remain. In the answer to a digest, it asks the
+   * receiver to continue with another round.
+   */
   readonly more: boolean;
 }
 
-/** "We differ": the hash of what the sender holds in each of `limits.memberBuckets` buckets. */
+/**
+ * Sent when two member tables differ: the sender's hash of each of the `limits.memberBuckets`
+ * buckets.
+ */
 export interface MemberHashesFrame {
   readonly kind: 'member-hashes';
   readonly hashes: readonly number[];
 }
 
-/** "I cannot reach this member: can you?" */
+/** Asks the receiver to probe a member that the sender cannot reach. */
 export interface ProbeRequestFrame {
   readonly kind: 'probe-request';
   readonly idHash: number;
@@ -156,19 +175,22 @@ export interface ProbeReplyFrame {
   readonly outcome: ProbeOutcome;
 }
 
-/** "How many of you, and of all beyond you, have this change?" */
+/** Asks how many members have applied a change, among the receiver and its subtree. */
 export interface CensusRequestFrame {
   readonly kind: 'census-request';
-  /** Drawn at random by the member that begins. */
+  /** Chosen at random by the member that starts the census. */
   readonly id: number;
   readonly election: ElectionName;
   readonly version: Version | undefined;
   readonly details: boolean;
-  /** The answer is waited for this long. */
+  /** How long the sender waits for the answer. */
   readonly withinMs: number;
 }
 
-/** What a member and all beyond it answered. Entries may come ahead, in pages; the last frame has the counts. */
+/**
+ * The answer of a member and its subtree. Entries may be sent ahead in pages, and the last frame
+ * has the counts.
+ */
 export interface CensusReplyFrame {
   readonly kind: 'census-reply';
   readonly id: number;

@@ -19,7 +19,7 @@ describe('hash', () => {
     assert.equal(new Set(hashes).size, hashes.length);
   });
 
-  it('spreads neighbours evenly: no more of them collide than by chance', () => {
+  it('gives similar inputs no more collisions than chance would', () => {
     const seen = new Set<number>();
     for (let name = 0; name < 1000; name++) {
       for (let n = 0; n < 300; n++) seen.add(hashOf(`node-${name}`, n) | 0);

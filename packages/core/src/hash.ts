@@ -1,6 +1,7 @@
 /**
- * 32-bit hashes, as signed numbers. What is held is compared by the XOR of the hashes of its parts, which is kept up
- * to date in one step per change. Two states that differ have the same hash once in 2^32, until the next change.
+ * Signed 32-bit hashes. Members compare their data by the XOR of the hashes of its parts, which
+ * takes one step to update after a change. Two different states collide with a probability of 1 in
+ * 2^32, and only until the next change.
  */
 const basis = 0x811c9dc5;
 

@@ -1,4 +1,4 @@
-/** What a valid name and address is, and that a refusal names the field and the rule. */
+/** Which names and addresses are valid. Each error names the field and the rule. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -28,7 +28,7 @@ for (const { field, parse } of namings) {
       'eu-1.payments_v2',
       'x'.repeat(limits.nameBytesMax),
     ]) {
-      it(`takes ${text.slice(0, 20)} (${text.length})`, () => {
+      it(`accepts ${text.slice(0, 20)} (${text.length})`, () => {
         assert.equal(parse(text), text);
       });
     }
@@ -67,7 +67,7 @@ describe('address', () => {
     longest,
   ];
   for (const text of good) {
-    it(`takes ${text.slice(0, 40)}`, () => {
+    it(`accepts ${text.slice(0, 40)}`, () => {
       assert.equal(parseAddress(text), text);
     });
   }

@@ -1,11 +1,14 @@
 /**
- * Decides what a valid name is. Every id is a branded string that only the parsing constructors of
- * this file can make, so that code behind the edge never meets an unchecked one.
+ * Validates names and addresses. Every id is a branded string that only the parsers in this file
+ * can create, so the rest of the code never sees an unchecked one.
  */
 import { describeGiven, InvalidValueError } from './errors.ts';
 import { limits } from './limits.ts';
 
-/** The brand exists for the compiler only; a string key, so that other packages can infer through it. */
+/**
+ * The brand exists only for the compiler. Its key is a string, so that other packages can infer
+ * types through it.
+ */
 type Branded<Base, Name extends string> = Base & { readonly '~brand': Name };
 
 /** Name of a cluster: members of different clusters refuse each other. */
@@ -14,7 +17,7 @@ export type ClusterName = Branded<string, 'ClusterName'>;
 export type ElectionName = Branded<string, 'ElectionName'>;
 /** Stable name of a member or candidate. */
 export type NodeId = Branded<string, 'NodeId'>;
-/** `host:port`, the host a DNS name, an IPv4 address, or an IPv6 address in brackets. */
+/** `host:port`. The host is a DNS name, an IPv4 address, or an IPv6 address in brackets. */
 export type Address = Branded<string, 'Address'>;
 /** Handle of a link within one member; never sent to others. */
 export type LinkId = Branded<number, 'LinkId'>;
@@ -75,7 +78,7 @@ export function parseAddress(text: string, field = 'address'): Address {
   return text as Address;
 }
 
-/** Link handles are small integers that a member counts up. */
+/** Link ids are small integers that each member assigns in sequence. */
 export function linkId(value: number): LinkId {
   return value as LinkId;
 }

@@ -1,6 +1,7 @@
 /**
- * Lets `JSON.stringify` write what Herald hands to programs. It throws on a bigint, so epochs become decimal texts. The
- * objects stay plain, and the method is not enumerable, so that `deepStrictEqual` and `structuredClone` do not see it.
+ * Makes the objects that Herald returns work with `JSON.stringify`, which throws on a bigint.
+ * Epochs become decimal strings. The objects stay plain and `toJSON` is not enumerable, so that
+ * `deepStrictEqual` and `structuredClone` do not see it.
  */
 
 /** A `toJSON` method: the object's own fields, with each bigint as a decimal text. */

@@ -1,11 +1,11 @@
-/** How late a member is with what arrives, and whether it is busy. */
+/** How late a member handles its inputs, and when it counts as busy. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { Lateness } from './lateness.ts';
 
 describe('lateness', () => {
-  it('is what a wake comes later than asked for, and the worst counts for a while', () => {
+  it('is the delay of a wake, and the worst value is kept for a while', () => {
     const lateness = new Lateness(0);
     lateness.inputHandled(100, 0);
     assert.equal(lateness.inputArrived(true, 110), 10);
@@ -19,7 +19,7 @@ describe('lateness', () => {
     assert.ok(!lateness.isBusy(5000));
   });
 
-  it('counts a frame that comes while a wake is overdue, and no silence of others', () => {
+  it('includes a frame that arrives while a wake is overdue, but not the silence of peers', () => {
     const lateness = new Lateness(0);
     lateness.inputHandled(100, 0);
     assert.equal(lateness.inputArrived(false, 50), 0);

@@ -1,27 +1,30 @@
 /**
- * Measures how late this member handles its inputs. Its timer waits in the same queue as others' frames, so it is as late
- * as they are. A member that is late does not take its own slowness for others' silence
- * (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", 2018).
+ * Measures how late this member handles its inputs. Its timer waits in the same queue as incoming
+ * frames, so the timer's delay is also theirs. A late member uses this to avoid mistaking its own
+ * slowness for the silence of others (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness
+ * for More Accurate Failure Detection", 2018).
  */
 
-/** Lateness comes and goes: the worst within this time counts. */
+/** Lateness fluctuates, so the worst value within this window is used. */
 const worstOfMs = 2000;
 
-/** Above what timers and a garbage collection take now and then. */
+/**
+ * A member that is later than this is busy. Timer jitter and garbage collection usually take less.
+ */
 const busyMs = 60;
 
 export class Lateness {
   #lastMs: number;
   #worstMs = 0;
   #worstAtMs = -Infinity;
-  /** The earliest moment for which a wake was requested and has not come. */
+  /** The due time of the earliest wake that was requested and has not arrived. */
   #wakeDueMs = Infinity;
 
   constructor(nowMs: number) {
     this.#lastMs = nowMs;
   }
 
-  /** Returns by how much the input is late at least. */
+  /** Returns a lower bound on how late this input is. */
   inputArrived(isWake: boolean, nowMs: number): number {
     const dueMs = isWake ? this.#wakeDueMs : Math.max(this.#wakeDueMs, this.#lastMs);
     this.#lastMs = nowMs;
@@ -34,17 +37,17 @@ export class Lateness {
     return lateMs;
   }
 
-  /** The next wake is requested for that moment. One that is overdue stays so. */
+  /** Records when the next wake is due. An overdue wake stays overdue. */
   inputHandled(nextWakeMs: number, nowMs: number): void {
     if (this.#wakeDueMs > nowMs) this.#wakeDueMs = Math.max(nextWakeMs, nowMs);
   }
 
-  /** By how much inputs are late now, in milliseconds: the most of the last two seconds. */
+  /** The worst lateness of the last two seconds, in milliseconds. */
   ms(nowMs: number): number {
     return nowMs - this.#worstAtMs > worstOfMs ? 0 : this.#worstMs;
   }
 
-  /** Whether this member is too busy to tell others' slowness from its own. */
+  /** Whether this member is too busy to distinguish the slowness of others from its own. */
   isBusy(nowMs: number): boolean {
     return this.ms(nowMs) > busyMs;
   }

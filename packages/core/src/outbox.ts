@@ -1,6 +1,7 @@
 /**
- * What comes of one input: effects for the shell, and events for the other parts of this member. The engine passes events
- * on when the part that raised them is done, so that none is called while it is at work.
+ * Collects the results of one input: effects for the shell, and events for the other parts of this
+ * member. The engine delivers events only after the part that raised them has returned, so no part
+ * is re-entered.
  */
 import type { Effect } from './effects.ts';
 import type { CoreEvent } from './events.ts';
@@ -35,7 +36,7 @@ export class Outbox {
     this.#events.push(event);
   }
 
-  /** Hands over the events so far, and those that are raised meanwhile. */
+  /** Delivers the queued events, including those that are raised during delivery. */
   passOn(handle: (event: CoreEvent) => void): void {
     if (this.#events.length === 0) return;
     for (const event of this.#events) handle(event);

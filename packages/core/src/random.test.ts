@@ -1,4 +1,4 @@
-/** Seeded randomness: it replays, it is spread evenly, and what is picked is picked once. */
+/** Seeded randomness is repeatable and uniform, and no element is picked twice. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -7,7 +7,7 @@ import { fc } from '@herald/testbed/properties';
 import { jittered, pickOne, pickSome, seededRandom } from './random.ts';
 
 describe('randomness', () => {
-  it('replays by its seed, and neighbouring seeds differ', () => {
+  it('repeats for the same seed, and differs for neighbouring seeds', () => {
     const draw = (seed: number): number[] => Array.from({ length: 20 }, seededRandom(seed));
     assert.deepEqual(draw(7), draw(7));
     assert.notDeepEqual(draw(7), draw(8));
@@ -24,7 +24,7 @@ describe('randomness', () => {
     for (const count of buckets) assert.ok(count > 9500 && count < 10_500, `${count}`);
   });
 
-  it('picks different elements, as many as there are, and leaves the list alone', () => {
+  it('picks distinct elements, at most all of them, and does not modify the list', () => {
     fc.assert(
       fc.property(fc.nat(), fc.nat({ max: 20 }), fc.nat({ max: 25 }), (seed, length, count) => {
         const items = Array.from({ length }, (_, n) => n);
@@ -50,7 +50,7 @@ describe('randomness', () => {
     for (const count of counts) assert.ok(count > 3800 && count < 4200, `${count}`);
   });
 
-  it('jitters within the share, both ways', () => {
+  it('jitters in both directions within the given share', () => {
     assert.equal(
       jittered(100, 0.2, () => 0),
       80,

@@ -1,4 +1,7 @@
-/** Randomness as an argument: the shell passes what is random, simulator and tests what replays. */
+/**
+ * Randomness is passed as an argument. The shell passes a real source, and the simulator and tests
+ * pass a seeded one.
+ */
 
 /** A source of uniformly distributed numbers in [0, 1). */
 export type Random = () => number;
@@ -25,7 +28,7 @@ export function seededRandom(seed: number): Random {
   return next;
 }
 
-/** One element, or undefined of an empty list. */
+/** A random element, or undefined if the list is empty. */
 export function pickOne<T>(items: readonly T[], random: Random): T | undefined {
   return items[Math.floor(random() * items.length)];
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { TokenBucket } from './token-bucket.ts';
 
-test('a token bucket lets no more through than its burst and its rate, whenever it is asked', () => {
+test('a token bucket never admits more than its burst and rate allow', () => {
   const waits = fc.array(fc.double({ min: 0, max: 400, noNaN: true }), { maxLength: 200 });
   fc.assert(
     fc.property(
@@ -24,7 +24,7 @@ test('a token bucket lets no more through than its burst and its rate, whenever 
   );
 });
 
-test('a token bucket fills again, and a clock that steps back takes nothing away', () => {
+test('a token bucket refills, and loses no tokens if the clock steps back', () => {
   const bucket = new TokenBucket({ perSecond: 10, burst: 2 }, 1_000);
   assert.deepEqual(
     [bucket.take(1_000), bucket.take(1_000), bucket.take(1_000)],

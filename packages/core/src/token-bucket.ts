@@ -1,8 +1,8 @@
-/** A token bucket: bursts are let through, as long as the rate holds over time. */
+/** A token bucket, which allows bursts but limits the average rate. */
 
 export interface Rate {
   readonly perSecond: number;
-  /** How many may come at once after a quiet time. */
+  /** How many tokens can be taken at once after an idle period. */
   readonly burst: number;
 }
 
@@ -17,7 +17,7 @@ export class TokenBucket {
     this.#filledAtMs = nowMs;
   }
 
-  /** Takes one; false, and nothing is taken, when there is none. */
+  /** Takes one token. Returns false if there is none. */
   take(nowMs: number): boolean {
     const grownMs = Math.max(0, nowMs - this.#filledAtMs);
     this.#filledAtMs += grownMs;
@@ -27,7 +27,7 @@ export class TokenBucket {
     return true;
   }
 
-  /** Adds tokens beside those of the rate. What exceeds the burst is lost. */
+  /** Adds extra tokens, up to the burst size. */
   add(tokens: number): void {
     this.#tokens = Math.min(this.#rate.burst, this.#tokens + tokens);
   }

@@ -6,7 +6,7 @@ import type { TokenLike } from './token.ts';
 
 const epochMax = 2n ** 63n - 1n;
 
-test('a token is the same as numbers, as bigints and as decimal texts', () => {
+test('a token parses the same from numbers, bigints and decimal strings', () => {
   const lineages = fc.nat(2 ** 32 - 1);
   fc.assert(
     fc.property(lineages, fc.bigInt({ min: 0n, max: epochMax }), (lineage, epoch) => {
@@ -19,7 +19,7 @@ test('a token is the same as numbers, as bigints and as decimal texts', () => {
   );
 });
 
-test('all else is refused, with the field, the value and what is wanted', () => {
+test('any other value is rejected with the field, the value and the expected form', () => {
   const wanted = 'must be a whole number from 0 to 2^63 - 1';
   const notExact = 'must be a bigint or a text above 2^53 - 1, where a number is not exact';
   for (const [epoch, rule] of [

@@ -1,11 +1,15 @@
 /**
- * The fencing token, and the one way in which it comes in. SQL drivers, headers and the environment hold 64-bit numbers as
- * texts, and JavaScript compares texts letter by letter: "9" would be later than "10".
+ * The fencing token and its parser. SQL drivers, headers and environment variables deliver 64-bit
+ * numbers as strings. They must be parsed, because JavaScript compares strings by character, so "9"
+ * would be later than "10".
  */
 import { refuse } from './input/index.ts';
 import { withJson } from './json.ts';
 
-/** Names one leadership. Every later one has a higher token: compared by lineage, then by epoch. */
+/**
+ * Identifies one leadership. A later leadership always has a higher token. Tokens are compared by
+ * lineage, then by epoch.
+ */
 export interface FencingToken {
   /** 0, until an operator raises it because etcd lost its data. */
   readonly lineage: number;
@@ -13,7 +17,7 @@ export interface FencingToken {
   readonly epoch: bigint;
 }
 
-/** A whole number as programs have it: `17n`, `17` or `'17'`. */
+/** A whole number in any of these forms: `17n`, `17` or `'17'`. */
 export type WholeNumber = bigint | number | string;
 
 /** A token as it comes from a database, a header or the environment. */
@@ -22,20 +26,20 @@ export interface TokenLike {
   readonly epoch: WholeNumber;
 }
 
-/** As wide as the wire has them. */
+/** The largest values that the wire can carry. */
 const lineageMax = { value: 2n ** 32n - 1n, name: '2^32 - 1' };
 const epochMax = { value: 2n ** 63n - 1n, name: '2^63 - 1' };
 
 /**
- * A token for programs: `${token}` is `0:17`, and its JSON is `{"lineage":0,"epoch":"17"}`. The text has no dot, because
- * it would pass for a number, and 0.9 is more than 0.10.
+ * Makes a token printable: `${token}` is `0:17`, and its JSON is `{"lineage":0,"epoch":"17"}`. The
+ * separator is not a dot, because the text would look like a number, and 0.9 is greater than 0.10.
  */
 export function printableToken({ lineage, epoch }: FencingToken): FencingToken {
   const toString = { value: () => `${lineage}:${epoch}`, writable: true, configurable: true };
   return Object.defineProperty(withJson({ lineage, epoch }), 'toString', toString);
 }
 
-/** @throws InvalidValueError that names the field, its value and what is wanted */
+/** @throws InvalidValueError that names the field, its value and the expected form */
 export function parseToken(
   token: TokenLike | string | null | undefined,
   field?: string,
@@ -77,6 +81,6 @@ function parseWholeNumber(value: unknown, field: string, max: typeof epochMax): 
 function toBigInt(value: unknown): bigint | undefined {
   if (typeof value === 'bigint') return value;
   if (typeof value === 'number') return Number.isInteger(value) ? BigInt(value) : undefined;
-  // Nothing longer is a token, and a long text is not worth reading as a number.
+  // A token has at most 19 digits, and parsing a long text would be expensive.
   return typeof value === 'string' && /^[0-9]{1,19}$/.test(value) ? BigInt(value) : undefined;
 }

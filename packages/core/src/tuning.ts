@@ -1,55 +1,75 @@
 /**
- * What an operator may want to turn, each with the trade in it. Other numbers stand beside what they govern; bounds
- * that protect are in `limits.ts`.
+ * The settings that an operator may want to tune, each with its trade-off. Other constants are next
+ * to the code that uses them, and protective limits are in `limits.ts`.
  */
 export interface EngineTuning {
   /**
-   * Links a member dials. The overlay is then a random graph of average degree 2 × fan-out, whose
-   * diameter is about ln N / ln(2 × fan-out): 3 to 4 for 500 members at 4. More links mean fewer hops
-   * when every link pushes and more survivors of a mass failure, at the price of idle traffic and memory.
+   * How many links a member dials. The overlay is then a random graph with an average degree of 2 ×
+   * fan-out and a diameter of about ln N / ln(2 × fan-out), which is 3 to 4 hops for 500 members at
+   * the default. More links mean fewer hops and more survivors of a mass failure, but cost idle
+   * traffic and memory.
    */
   readonly fanout: number;
-  /** Inbound links accepted before a dialler is sent elsewhere: `fanout` is the average. Bounds the burst that a push costs. */
+  /**
+   * How many inbound links are accepted before a dialler is redirected. The average member has
+   * `fanout` of them. This limits the burst of frames that one push causes.
+   */
   readonly inboundLinks: number;
   /**
-   * A lazy link pushes a change after about this long, unless the other end turns out to hold it by then. Longer: fewer needless
-   * pushes on a slow network. Shorter: a broken tree is by-passed sooner.
+   * A lazy link pushes a change after about this long, unless the peer has it by then. A longer
+   * delay avoids needless pushes on a slow network. A shorter one bypasses a broken tree sooner.
    */
   readonly lazyDelayMs: number;
-  /** Time between anti-entropy rounds. A lost message is repaired within about one. */
+  /** The time between anti-entropy rounds. A lost message is repaired within about one round. */
   readonly roundMs: number;
-  /** Each link carries a frame at least this often. Shorter: a silent death is noticed sooner, for more frames. */
+  /**
+   * Each link carries a frame at least this often. A shorter interval detects a silent failure
+   * sooner, but costs more frames.
+   */
   readonly beatMs: number;
   /**
-   * How long a link may be silent while its port accepts. It includes one beat, so 10 s of a stall are borne with. Longer: a
-   * frozen process is found later.
+   * How long a link may be silent while its port accepts connections. This includes one beat, so
+   * the default tolerates a stall of 10 s. With a longer time, a frozen process is detected later.
    */
   readonly silenceMs: number;
-  /** How long the answer to a probe is waited for. Longer: slower networks are no deaths, and deaths are found later. */
+  /**
+   * How long to wait for the answer to a probe. A longer time tolerates slower networks, but
+   * detects failures later.
+   */
   readonly probeTimeoutMs: number;
-  /** How long a suspected member has to refute before it is considered dead. Above the time of a frame to it and back. */
+  /**
+   * How long a suspected member has to refute before it is considered dead. It must exceed the time
+   * that a frame needs to reach the member and come back.
+   */
   readonly suspicionMs: number;
   /** How long a link may take to greet. */
   readonly handshakeMs: number;
-  /** An address that fails is left alone for 200 ms, twice as long each time, and up to this. */
+  /**
+   * The longest back-off of an address that fails. The back-off starts at 200 ms and doubles each
+   * time.
+   */
   readonly redialMsMax: number;
-  /** An outbound link is replaced about this often, so that the graph stays random; 0 never. */
+  /**
+   * An outbound link is replaced about this often, so that the graph stays random. 0 turns this
+   * off.
+   */
   readonly rotationMs: number;
-  /** Without a link for this long, a member that knows of others is isolated: an alarm. */
+  /** A member that knows of others raises the isolation alarm after this long without a link. */
   readonly isolationMs: number;
   /**
-   * The dead, those that left, and elections without a leader are forgotten after this. Longer than any
-   * partition that is to heal by itself.
+   * Dead members, members that left and elections without a leader are forgotten after this time.
+   * It must be longer than any partition that should heal by itself.
    */
   readonly forgetMs: number;
-  /** Breaks one rule, so that a checker can show that it notices. Never set outside of such a test. */
+  /** Breaks one rule, so that a test can show that its checker notices. Never set it elsewhere. */
   readonly brokenRule: BrokenRule | undefined;
 }
 
 /**
- * `accept-older`: a record of a member replaces any other, newer ones too. `revive-left`: a late message brings back a
- * member that left. `never-refute`: a member does not refute a suspicion. `ignore-delay`: the time that a leader record was
- * on its way is not part of its age.
+ * - `accept-older`: any record of a member replaces the held one, even a newer one.
+ * - `revive-left`: a late message brings back a member that left.
+ * - `never-refute`: a member does not refute a suspicion.
+ * - `ignore-delay`: a leader record's time in transit is not added to its age.
  */
 export type BrokenRule = 'accept-older' | 'revive-left' | 'never-refute' | 'ignore-delay';
 

@@ -1,4 +1,4 @@
-/** The laws of the version order, which is the whole conflict resolution. */
+/** The laws of the version order, which alone resolves all conflicts. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -72,7 +72,7 @@ describe('version order', () => {
     );
   });
 
-  it('is behind a newer change, never behind a renewal', () => {
+  it('a member is behind if it lacks a newer change, but not if it lacks only a renewal', () => {
     fc.assert(
       fc.property(arbitraryVersion, arbitraryVersion, (a, b) => {
         const older = compareVersions({ ...a, renewal: 0 }, { ...b, renewal: 0 }) < 0;

@@ -1,6 +1,7 @@
 /**
- * Decides which of two claims is the newer. This order is the whole conflict resolution of Herald:
- * lineage first (an operator said that etcd's history was lost), then epoch, sequence, renewal.
+ * Decides which of two records is newer. This order alone resolves all conflicts in Herald. It
+ * compares the lineage first, which an operator raises after etcd lost its history, then the epoch,
+ * the sequence and the renewal.
  */
 
 /** Version of a leader record. All parts are ≥ 0 and only grow. */
@@ -30,14 +31,17 @@ export function isNewer(a: Version, b: Version | undefined): boolean {
 }
 
 /**
- * Whether both versions are the same change: they differ, if at all, in the renewal only. A
- * renewal refreshes what everybody knows already; only a change is urgent.
+ * Whether two versions differ at most in the renewal. A renewal only refreshes what all members
+ * know already, so only a change is urgent.
  */
 export function isSameChange(a: Version, b: Version): boolean {
   return a.lineage === b.lineage && a.epoch === b.epoch && a.sequence === b.sequence;
 }
 
-/** Whether who holds `version` lacks a change that `newest` has; renewals are on their way all the time. */
+/**
+ * Whether a member that holds `version` lacks a change that `newest` has. Renewals are ignored,
+ * because some are always in transit.
+ */
 export function isBehind(version: Version | undefined, newest: Version | undefined): boolean {
   if (newest === undefined || version === undefined) return newest !== undefined;
   return isNewer(newest, version) && !isSameChange(newest, version);
@@ -48,7 +52,7 @@ export function changeOf(version: Version): Version {
   return version.renewal === 0 ? version : { ...version, renewal: 0 };
 }
 
-/** `lineage.epoch.sequence.renewal`, for people. */
+/** Formats a version as `lineage.epoch.sequence.renewal`. */
 export function formatVersion(version: Version): string {
   return `${version.lineage}.${version.epoch}.${version.sequence}.${version.renewal}`;
 }

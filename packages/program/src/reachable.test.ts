@@ -1,4 +1,4 @@
-/** What others are told of where a member and its service are. */
+/** The addresses that are advertised for a member and its service. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseListenAddress } from './listen-address.ts';
@@ -22,26 +22,27 @@ test('a wildcard address becomes this machine if all others are on it', () => {
   assert.equal(service('[::]:8080', networkOf('0.0.0.0:7400', members)), '[::1]:8080');
   const secured = networkOf('127.0.0.1:7400', { insecure: false });
   assert.equal(service('0:8080', secured), '127.0.0.1:8080');
-  // Not [::1]: it does not listen there.
+  // Not [::1], because the member does not listen there.
   assert.equal(advertised('[::]:7400', networkOf('127.0.0.1:7400')), '127.0.0.1:7400');
   assert.equal(warnings.length, 4);
 });
 
-test('otherwise it is refused, with an address that would do', () => {
+test('a wildcard address is refused if others are on other machines, with an address that would work', () => {
   const networks = [
     networkOf('0.0.0.0:7400', { insecure: false }),
     networkOf('10.0.0.7:7400'),
     networkOf('127.0.0.1:7400', { others: ['127.0.0.1:7400', '10.0.0.8:7400'] }),
   ];
   for (const network of networks) {
-    const message = /: must be the host:port by which others reach it; whoever calls 0\.0\.0\.0 /;
+    const message =
+      /: must be the host:port by which others reach it; a caller that dials 0\.0\.0\.0 /;
     assert.throws(() => service('0.0.0.0:8080', network), { field: 'address', message });
     assert.throws(() => advertised('0.0.0.0:7400', network), { field: 'advertise', message });
     assert.equal(service('10.0.0.7:8080', network), '10.0.0.7:8080');
   }
 });
 
-test('a member needs an address for others, unless it listens there or all are on this machine', () => {
+test('a member needs an advertised address, unless its listen address works or all others are local', () => {
   const others = ['10.0.0.8:7400'];
   for (const listen of ['0.0.0.0:7400', '0:7400', '[::]:7400', '127.0.0.1:7400']) {
     assert.equal(advertised(undefined, networkOf(listen)), undefined);

@@ -1,4 +1,7 @@
-/** Addresses that are right for listening, and nobody's destination, in all spellings that systems take. */
+/**
+ * Wildcard addresses in every spelling that systems accept. They are valid for listening, but not
+ * as destinations.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { takeDestination } from './destinations.ts';
@@ -19,7 +22,7 @@ const others = [
   ...['[:]', '[:::]', '[0:0:0]', '[::0::]', '[::ffff:0.0.0.x]'],
 ];
 
-test('a host is known in every spelling', () => {
+test('a host is classified correctly in every spelling', () => {
   for (const host of wildcards) assert.equal(hostKind(host), 'wildcard', host);
   for (const host of loopbacks) assert.equal(hostKind(host), 'loopback', host);
   for (const host of others) assert.equal(hostKind(host), 'other', host);
@@ -27,7 +30,7 @@ test('a host is known in every spelling', () => {
   assert.deepEqual(addresses.map(hostOf), ['a', 'a', 'a', '[::1]', '[::1]']);
 });
 
-test('an IPv6 host has brackets beside a port, and none for a socket', () => {
+test('an IPv6 host has brackets before a port, and none when passed to a socket', () => {
   for (const [host, address] of [
     ['::1', '[::1]:80'],
     ['10.0.0.1', '10.0.0.1:80'],
@@ -41,7 +44,7 @@ test('an IPv6 host has brackets beside a port, and none for a socket', () => {
   }
 });
 
-test('what listens on all addresses is reached at loopback, and all else where it is', () => {
+test('a wildcard listener is reached at loopback, and any other listener at its own host', () => {
   const hosts = ['0.0.0.0', '0', '::', '[::]', '::ffff:0.0.0.0', '::1', '10.0.0.7', 'node-1'];
   const dialled = [
     '127.0.0.1',
@@ -56,7 +59,7 @@ test('what listens on all addresses is reached at loopback, and all else where i
   assert.deepEqual(hosts.map(dialableHost), dialled);
 });
 
-test('where all are on one machine a wildcard has one meaning, which is told; elsewhere it is refused', () => {
+test('a wildcard destination is replaced with a warning if all callers are local, and rejected otherwise', () => {
   const warnings: string[] = [];
   const take = (given: string, isLocal: boolean, here?: string): string =>
     takeDestination(given, 'address', {
@@ -71,7 +74,7 @@ test('where all are on one machine a wildcard has one meaning, which is told; el
     assert.throws(() => take(`${host}:80`, false), {
       field: 'address',
       message:
-        /^address: must be the host:port by which others reach it; whoever calls .* reaches itself, got "/,
+        /^address: must be the host:port by which others reach it; a caller that dials .* reaches its own machine, got "/,
     });
   }
   assert.equal(warnings.length, wildcards.length);

@@ -1,29 +1,29 @@
 /**
- * Addresses that others are to call. `0.0.0.0` and `[::]` are right for listening and are copied from there, but a caller
- * reaches its own machine by them.
+ * Validates addresses that other processes will call. Users copy `0.0.0.0` or `[::]` from a listen
+ * address, but a caller that dials these reaches its own machine.
  */
 import { parseAddress } from '../ids.ts';
 import type { Address } from '../ids.ts';
 import { dialableHost, hostKind, hostOf } from './hosts.ts';
 import { refuse, takeName } from './values.ts';
 
-/** Told of what was taken, but not as it was written. */
+/** Called when a value is accepted, but interpreted differently from how it was written. */
 export type Warn = (field: string, text: string) => void;
 
 export interface CallerLocation {
-  /** Whether all who call it do so from this machine: then there is one meaning. */
+  /** Whether all callers run on this machine. If so, a wildcard address is unambiguous. */
   readonly isLocal: boolean;
-  /** By which host they reach it. Default: the loopback address of its kind. */
+  /** The host that replaces a wildcard. Default: the loopback address of the same IP family. */
   readonly here?: string;
   readonly warn: Warn;
 }
 
-/** `host:port`. */
+/** Parses `host:port`. */
 export function takeAddress(value: unknown, field: string): Address {
   return takeName(value, field, parseAddress);
 }
 
-/** `host:port` that others can call. */
+/** Parses a `host:port` that other processes can call. */
 export function takeDestination(
   value: unknown,
   field: string,
@@ -33,7 +33,7 @@ export function takeDestination(
   const host = hostOf(given);
   if (hostKind(host) !== 'wildcard') return given;
   if (!isLocal) {
-    const rule = `must be the host:port by which others reach it; whoever calls ${host} reaches itself`;
+    const rule = `must be the host:port by which others reach it; a caller that dials ${host} reaches its own machine`;
     return refuse(field, rule, given);
   }
   const meant = parseAddress(`${here ?? dialableHost(host)}${given.slice(host.length)}`);

@@ -1,8 +1,12 @@
-/** Decides whose a host is, in all spellings that systems take: `0`, `127.1`, `0x7f.0.0.1` and `::ffff:0.0.0.0` as well. */
+/**
+ * Parses and classifies hosts in every spelling that systems accept, including `0`, `127.1`,
+ * `0x7f.0.0.1` and `::ffff:0.0.0.0`.
+ */
 
 /**
- * - `wildcard`: all addresses of a machine, for listening. To dial it reaches the caller's own machine.
- * - `loopback`: this machine, and nobody else reaches it there.
+ * - `wildcard`: all addresses of a machine, for listening. A caller that dials it reaches its own
+ *   machine.
+ * - `loopback`: this machine, at an address that other machines cannot reach.
  */
 export type HostKind = 'wildcard' | 'loopback' | 'other';
 
@@ -13,13 +17,13 @@ export function hostKind(host: string): HostKind {
   return bare.includes(':') ? kindOfIpv6(bare) : kindOfIpv4(ipv4In(bare));
 }
 
-/** IPv6 hosts without their brackets, as sockets take them. */
+/** An IPv6 host has no brackets here, because sockets expect none. */
 export interface HostAndPort {
   readonly host: string;
   readonly port: number;
 }
 
-/** Reads `host:port`. Without a port, all is the host. */
+/** Splits `host:port`. If there is no port, the whole text is the host. */
 export function splitAddress(address: string): HostAndPort {
   const [, host = address, port] = /^(.*):([0-9]+)$/.exec(address) ?? [];
   return { host: bareHost(host), port: Number(port) };
@@ -39,7 +43,7 @@ function bracketed(host: string): string {
   return host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
 }
 
-/** IPv4 peers of a server that listens for both families come as `::ffff:10.0.0.1`: here they are written as everywhere. */
+/** Turns `::ffff:10.0.0.1`, which is how a dual-stack server sees an IPv4 peer, into `10.0.0.1`. */
 export function plainPeer(peer: string): string {
   return peer.replace(/^::ffff:(?=\d+\.)/i, '');
 }
@@ -50,20 +54,26 @@ export function hostOf(address: string): string {
 }
 
 /**
- * What Node is told to listen on. Without a host it takes all addresses, as for `::`, and those of IPv4 alone on a machine
- * that has no IPv6, where `::` would be an error.
+ * The host to pass to Node's `listen`. `::` becomes an empty host, because Node then listens on all
+ * addresses and falls back to IPv4 on a machine without IPv6, where `::` would fail.
  */
 export function hostToListenOn(host: string): string {
   const bare = bareHost(host);
   return bare === '::' ? '' : bare;
 }
 
-/** How this machine reaches its own listener. What listens on `::` is there for IPv4, too, which every machine has. */
+/**
+ * The host at which this machine reaches its own listener. A listener on `::` also accepts IPv4,
+ * which every machine has.
+ */
 export function ownHost(listening: string): string {
   return hostKind(listening) === 'wildcard' ? '127.0.0.1' : dialableHost(listening);
 }
 
-/** How this machine reaches what it listens on: an IPv6 host is in brackets. */
+/**
+ * A host that this machine can dial to reach a listener. A wildcard becomes loopback, and an IPv6
+ * host gets brackets.
+ */
 export function dialableHost(host: string): string {
   if (hostKind(host) !== 'wildcard') return bracketed(host);
   return host.includes(':') && !/ffff/i.test(host) ? '[::1]' : '127.0.0.1';
@@ -83,7 +93,10 @@ function kindOfIpv6(text: string): HostKind {
   return low === 0 ? 'wildcard' : 'loopback';
 }
 
-/** As `inet_aton` reads it: up to four parts, decimal, octal or hexadecimal, the last of which fills the rest. */
+/**
+ * Parses like `inet_aton`: up to four decimal, octal or hexadecimal parts. The last part fills the
+ * remaining bytes.
+ */
 function ipv4In(text: string): number | undefined {
   const parts = text.replace(/\.$/, '').split('.').map(numberIn);
   const last = parts.pop() ?? NaN;
@@ -98,7 +111,7 @@ function numberIn(part: string): number {
   return /^[0-9]+$/.test(part) ? Number(part) : NaN;
 }
 
-/** Its eight groups. */
+/** Parses an IPv6 address into its eight groups. */
 function ipv6In(text: string): readonly number[] | undefined {
   // The last two may be written as an IPv4 address.
   const [, before, ending] = /^(.*:)([^:]*\.[^:]*)$/.exec(text) ?? [];

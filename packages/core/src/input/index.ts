@@ -1,4 +1,4 @@
-/** The rules for what people hand in. */
+/** Validation of user input. */
 export { takeAddress, takeDestination } from './destinations.ts';
 export type { CallerLocation, Warn } from './destinations.ts';
 export {

@@ -1,4 +1,7 @@
-/** What programs without a compiler hand in: taken where it has one meaning, else refused with field, rule and value. */
+/**
+ * Values from untyped programs are accepted if they are unambiguous. Otherwise the error names the
+ * field, the rule and the value.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidValueError } from '../errors.ts';
@@ -20,7 +23,7 @@ import {
 } from './values.ts';
 import type { Take } from './values.ts';
 
-/** What `take` makes of each value, or what it refuses it with. */
+/** Returns the result of `take` for each value, or its error message. */
 function results(take: Take<unknown>, ...given: readonly unknown[]): readonly unknown[] {
   return given.map((value) => {
     try {
@@ -33,7 +36,7 @@ function results(take: Take<unknown>, ...given: readonly unknown[]): readonly un
   });
 }
 
-test('texts: numbers, and yes and no, count as the texts that they were written as', () => {
+test('numbers and booleans are accepted as text', () => {
   assert.deepEqual(results(takeText, 'a', '', 8080, 7n, true, NaN), [
     'a',
     '',
@@ -56,7 +59,7 @@ test('texts: numbers, and yes and no, count as the texts that they were written 
   assert.deepEqual(results(takeId, 7, ''), ['7', 'x: must not be empty']);
 });
 
-test('numbers: their digits as text are compared as numbers', () => {
+test('a number given as text is compared as a number', () => {
   const range = { min: 20, max: 100 };
   const take: Take<number> = (value, field) => takeWholeNumber(value, field, range);
   assert.deepEqual(results(take, 100, '100', 20n), [100, 100, 20]);
@@ -73,7 +76,7 @@ test('numbers: their digits as text are compared as numbers', () => {
   ]);
 });
 
-test('yes and no: a text means what it says, and all else is as JavaScript takes it', () => {
+test('a boolean given as text is parsed, and any other value follows JavaScript truthiness', () => {
   assert.deepEqual(results(takeYesNo, true, 'true', 'YES', '1', 1, {}), Array(6).fill(true));
   assert.deepEqual(
     results(takeYesNo, false, 'false', 'Off', '0', 0, '', undefined),
@@ -82,7 +85,7 @@ test('yes and no: a text means what it says, and all else is as JavaScript takes
   assert.deepEqual(results(takeYesNo, 'fasle'), ['x: must be true or false, got "fasle"']);
 });
 
-test('lists: one value alone, a set, and a text with commas', () => {
+test('a list may be a single value, a set or a comma-separated text', () => {
   const take: Take<unknown> = (value, field) =>
     takeList(value, field, takeFilledText, { min: 1, max: 3 });
   assert.deepEqual(results(take, 'a', ['a'], new Set(['a']), 'a,'), Array(4).fill(['a']));
@@ -96,7 +99,7 @@ test('lists: one value alone, a set, and a text with commas', () => {
   ]);
 });
 
-test('texts by name, as YAML and JSON have them', () => {
+test('a map of texts accepts the values that YAML and JSON produce', () => {
   const given = { port: 8080, canary: true, zone: 'eu-1', rack: undefined, row: null };
   const meant = { port: '8080', canary: 'true', zone: 'eu-1' };
   assert.deepEqual(results(takeTexts, given, new Map(Object.entries(given)), false), [
@@ -111,7 +114,7 @@ test('texts by name, as YAML and JSON have them', () => {
   ]);
 });
 
-test('words, functions and objects are looked at, not trusted', () => {
+test('keywords, functions and objects are validated', () => {
   const takeWord: Take<string> = (value, field) => takeOneOf(value, field, ['on', 'off']);
   assert.deepEqual(results(takeWord, 'on', 'ON'), ['on', 'x: must be one of on, off, got "ON"']);
   assert.deepEqual(results(takeFunction, 'f', {}), [
@@ -128,7 +131,7 @@ test('words, functions and objects are looked at, not trusted', () => {
   assert.equal(takeLogger(logger, 'x'), logger);
 });
 
-test('what programs write for nothing counts as not given', () => {
+test('undefined, null and false count as not given', () => {
   const given = [undefined, null, false, '', 0, 7];
   const read = given.map((value) => ifGiven(value, 'x', takeText));
   assert.deepEqual(read, [undefined, undefined, undefined, '', '0', '7']);
@@ -136,7 +139,7 @@ test('what programs write for nothing counts as not given', () => {
   assert.deepEqual(any, [...Array<undefined>(5).fill(undefined), '7']);
 });
 
-test('a message shows neither a password in a URL nor all of a long text', () => {
+test('a message hides the password in a URL and truncates a long text', () => {
   const [short, long] = results(takeYesNo, 'http://root:secret@etcd:2379', 'x'.repeat(1_000));
   assert.equal(short, 'x: must be true or false, got "http://…@etcd:2379"');
   assert.ok(String(long).length < 110);

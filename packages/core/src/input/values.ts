@@ -1,19 +1,20 @@
 /**
- * What people hand in: options of programs without a compiler, values out of JSON, YAML and the environment. Decides which
- * forms of a value are taken: those that have one meaning. All others are refused with the field, the rule and what was
- * given. `null` and `false` count as not given, since programs write `isWanted && value`.
+ * Validates user input: options from untyped programs, and values from JSON, YAML and the
+ * environment. A value is accepted in any form that is unambiguous. Otherwise the error names the
+ * field, the rule and the given value. `null` and `false` count as not given, because programs
+ * write `isWanted && value`.
  */
 import { describeGiven, InvalidValueError } from '../errors.ts';
 
-/** Reads the value of `field`. */
+/** Validates the value of `field`, and returns it in its parsed form. */
 export type Take<Value> = (value: unknown, field: string) => Value;
 
-/** @throws InvalidValueError that tells what was given. */
+/** @throws InvalidValueError whose message includes the given value. */
 export function refuse(field: string, rule: string, given: unknown): never {
   throw new InvalidValueError(field, `${rule}, got ${describeGiven(given)}`);
 }
 
-/** Undefined when nothing was given. */
+/** Applies `take` to the value, or returns undefined if no value was given. */
 export function ifGiven<Given, Value>(
   value: Given,
   field: string,
@@ -23,7 +24,10 @@ export function ifGiven<Given, Value>(
   return isGiven ? take(value, field) : undefined;
 }
 
-/** The same of a function or an object. Here an empty text and 0 also come from `isWanted && value`. */
+/**
+ * Like `ifGiven`, for a function or an object. An empty text and 0 also count as not given, because
+ * `isWanted && value` can produce them.
+ */
 export function ifAny<Given, Value>(
   value: Given,
   field: string,
@@ -33,8 +37,8 @@ export function ifAny<Given, Value>(
 }
 
 /**
- * A text. Numbers, and true and false, count as theirs: YAML makes them of `8080` and `yes`. So does an object that has one, such
- * as a URL, a date or a list.
+ * Accepts a string. Numbers and booleans are converted, because YAML turns `8080` and `yes` into
+ * them. So is an object with its own `toString`, such as a URL, a date or an array.
  */
 export function takeText(value: unknown, field: string): string {
   if (typeof value === 'string') return value;
@@ -55,7 +59,7 @@ export function takeFilledText(value: unknown, field: string): string {
   return text;
 }
 
-/** A name, by its parsing constructor, such as `parseNodeId`. */
+/** Accepts a name that passes `parse`, such as `parseNodeId`. */
 export function takeName<Name>(
   value: unknown,
   field: string,
@@ -67,11 +71,11 @@ export function takeName<Name>(
 export interface NumberRange {
   /** Default: 0. */
   readonly min?: number;
-  /** Default: any. */
+  /** Default: no limit. */
   readonly max?: number;
 }
 
-/** A number, such as a time. Also as text; and false, as programs write it for none. */
+/** Accepts a number, also as text. `false` counts as 0, because programs write it for "none". */
 export function takeNumber(value: unknown, field: string, range: NumberRange = {}): number {
   const isOther = typeof value === 'string' || typeof value === 'bigint' || value === false;
   const number = isOther ? Number(value) : value;
@@ -102,7 +106,10 @@ const isYesByWord: ReadonlyMap<string, boolean> = new Map([
   ...['false', 'off', 'no', '0', ''].map((word) => [word, false] as const),
 ]);
 
-/** Yes or no. As a text it is one of these words: to JavaScript, `'false'` is as good as true. Else as JavaScript takes it. */
+/**
+ * Accepts a boolean. A text must be one of the words above, because `'false'` is truthy in
+ * JavaScript. Any other value follows JavaScript truthiness.
+ */
 export function takeYesNo(value: unknown, field: string): boolean {
   if (typeof value !== 'string') return Boolean(value);
   return isYesByWord.get(value.toLowerCase()) ?? refuse(field, 'must be true or false', value);
@@ -117,12 +124,12 @@ export function takeOneOf<const Word extends string>(
   return known ?? refuse(field, `must be one of ${words.join(', ')}`, value);
 }
 
-/** Only whether it is one: what it takes and gives is the caller's to know. */
+/** Checks only that the value is a function, not its signature. */
 export function takeFunction<Given>(value: Given, field: string): NonNullable<Given> {
   return typeof value === 'function' ? value : refuse(field, 'must be a function', value);
 }
 
-/** An object that can do what is asked of it, such as a logger. `what` completes "must be …". */
+/** Accepts an object that has all of `methods`, such as a logger. `what` completes "must be …". */
 export function takeObject<Given>(
   value: Given,
   field: string,
@@ -135,7 +142,7 @@ export function takeObject<Given>(
   return isMeant ? (value as NonNullable<Given>) : refuse(field, `must be ${what}`, value);
 }
 
-/** Several values: a list or a set, one value alone, or a text with commas between them. */
+/** Accepts an array, a set, a single value or a comma-separated text. */
 export function takeList<Item>(
   value: unknown,
   field: string,
@@ -156,7 +163,10 @@ export function takeList<Item>(
   return items.map((item, index) => takeItem(item, isOne ? field : `${field}[${index}]`));
 }
 
-/** The values in a text, without spaces around them. What holds no value is one, for others to refuse. */
+/**
+ * Splits a text at commas and trims the parts. A text of commas only is returned whole, so that the
+ * caller rejects it.
+ */
 export function splitAtCommas(text: string): readonly string[] {
   if (!text.includes(',')) return [text];
   const values = text.split(',').map((part) => part.trim());
@@ -164,7 +174,7 @@ export function splitAtCommas(text: string): readonly string[] {
   return filled.length === 0 ? [text] : filled;
 }
 
-/** Texts by their names; see `takeText`. A name without a value is left out. */
+/** Accepts an object or map whose values pass `takeText`. Entries without a value are dropped. */
 export function takeTexts(value: unknown, field: string): Readonly<Record<string, string>> {
   if (!value) return {};
   const isOne = typeof value === 'object' && !Array.isArray(value);

@@ -1,4 +1,7 @@
-/** P2: what is disowned is as if it had never come: here, in the hash, in what links know, in what we say. */
+/**
+ * P2: a disowned record leaves no trace in the held records, the hash, the versions known of peers
+ * or the frames that are sent.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -22,7 +25,7 @@ import { PlaneBench } from '../test-support/plane-bench.ts';
 const orders = parseElectionName('orders');
 
 describe('a record that is disowned', () => {
-  it('P2: makes room for any other, and leaves nothing behind in the hash', () => {
+  it('P2: can be replaced by any version, and leaves nothing behind in the hash', () => {
     fc.assert(
       fc.property(arbitraryVersion, arbitraryVersion, (forged, honest) => {
         const bench = new PlaneBench();
@@ -45,7 +48,7 @@ describe('a record that is disowned', () => {
     );
   });
 
-  it('keeps nothing true from those who showed it', () => {
+  it('does not keep a valid record from being sent to the peers that held it', () => {
     const bench = new PlaneBench();
     bench.receive(link1, push(sealed({ version: version(2 ** 50) })), 0);
     bench.plane.disown([payments]);

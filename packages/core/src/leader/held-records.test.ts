@@ -1,4 +1,4 @@
-/** Elections that nobody leads any more are forgotten, cost nothing until then, and make room for others. */
+/** Elections without a leader cost nothing, make room for others, and are eventually forgotten. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -39,7 +39,7 @@ describe('an election without a leader', () => {
         { kind: 'forgotten', election: payments, version: version(5) },
       ]);
 
-      // Somebody who looks for old records a moment later still has it, and tells.
+      // A member that tidies a moment later still holds the record, and sends it.
       other.repair.receiveWant(link1, { kind: 'want', elections: [payments] }, forgetMs);
       const copies = sent(other.take(), 'push', link1).filter(({ mode }) => mode === 'repair');
       assert.equal(copies.length, 1);
@@ -50,7 +50,7 @@ describe('an election without a leader', () => {
     });
   }
 
-  it('is not forgotten because a neighbour says that its record is old', () => {
+  it('is not forgotten just because a neighbour claims that its record is old', () => {
     const bench = new PlaneBench();
     bench.tree.publish(sealed({ version: version(1) }), 0, 0);
     bench.receive(link1, push(sealed({ version: version(1, 1) }), { ageMs: limits.ageMsMax }), 1);
@@ -60,7 +60,7 @@ describe('an election without a leader', () => {
     assert.deepEqual(bench.plane.records.elections(), []);
   });
 
-  it('P6: is asked about for a while only: later rounds are those of a fleet without it', () => {
+  it('P6: causes requests only for a while, and adds nothing to later rounds', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     for (const name of ['a', 'b', 'c']) bench.neighbour(contact(name));
     bench.input({ kind: 'publish', sealed: sealed({ version: version(1) }), ageMs: 0 });
@@ -71,11 +71,14 @@ describe('an election without a leader', () => {
   });
 });
 
-describe('a member that holds as many elections as it may', () => {
+describe('a member that holds the maximum number of elections', () => {
   const names = Array.from({ length: limits.electionsMax }, (_, n) => parseElectionName(`e${n}`));
   const late = parseElectionName('late');
 
-  /** Of the elections with these numbers somebody leads; the others have been vacant since their number in ms. */
+  /**
+   * Elections for which `isLed` is true have a leader. Any other election `n` has been vacant since
+   * `n` ms.
+   */
   function full(isLed: (n: number) => boolean): PlaneBench {
     const bench = new PlaneBench();
     names.forEach((election, n) => {
@@ -85,7 +88,7 @@ describe('a member that holds as many elections as it may', () => {
     return bench;
   }
 
-  it('P6: gives the place of the oldest one without a leader to a newer one', () => {
+  it('P6: evicts the oldest election without a leader for a newer one', () => {
     const bench = full((n) => n < 7);
     bench.receive(link1, push(sealed({ version: version(1), election: late })), 5000);
     const expected = new Set([...names, late]);
@@ -93,14 +96,14 @@ describe('a member that holds as many elections as it may', () => {
     assert.deepEqual(new Set(bench.plane.records.elections()), expected);
   });
 
-  it('P6: takes none that is older than all it holds, so that all members keep the same ones', () => {
+  it('P6: rejects an election that is older than all it holds, so that all members keep the same ones', () => {
     const bench = full(() => false);
     const old = push(sealed({ version: version(1), election: late }), { ageMs: 6000 });
     bench.receive(link1, old, 5000);
     assert.deepEqual(new Set(bench.plane.records.elections()), new Set(names));
   });
 
-  it('P6: takes none while somebody leads all of them, and does not ask for it', () => {
+  it('P6: neither accepts nor requests another election while all of them have a leader', () => {
     const bench = full(() => true);
     bench.receive(link1, push(sealed({ version: version(1), election: late })), 5000);
     assert.deepEqual(new Set(bench.plane.records.elections()), new Set(names));

@@ -15,23 +15,23 @@ import type { Version } from '../version.ts';
 import { ageMs, recordStatus } from './record.ts';
 import type { HeldRecord } from './record.ts';
 
-/** How one change of leader (not its renewals) came and went on. */
+/** How one change of leader reached this member and was forwarded. Renewals are not traced. */
 export interface ChangeTrace {
   readonly version: Version;
   readonly appliedAtMs: number;
-  /** How old it was on arrival, and how many links it had crossed. */
+  /** Its age on arrival. `hops` is the number of links that it had crossed. */
   readonly ageAtApplyMs: number;
   readonly hops: number;
-  /** The member that brought it; undefined where it was published. */
+  /** The member that sent it; undefined if it was published here. */
   readonly parent: NodeId | undefined;
-  /** Pushes of this very version that this member sent, by mode. */
+  /** How many pushes of exactly this version this member sent, by mode. */
   readonly pushesSent: Readonly<Record<PushMode, number>>;
 }
 
 /** One election as this member knows it. */
 export interface HeldElection {
   held: HeldRecord;
-  /** The link that brought it; undefined where it was published. */
+  /** The link that delivered the record; undefined if it was published here. */
   parent: LinkId | undefined;
   isMissReported: boolean;
   isExpiryReported: boolean;
@@ -40,27 +40,31 @@ export interface HeldElection {
   };
 }
 
-/** After so many validities without a renewal none is expected any more: the leader's elector is gone. */
+/** After this many validity periods without a renewal, the leader's elector is presumed gone. */
 const silentValiditiesMax = 10;
 
 /**
- * A record whose age is this share of its validity has missed a renewal. Earlier: a fleet that is only slow asks for
- * nothing. Later: too little time is left for the answer to travel some hops.
+ * A record has missed a renewal when its age reaches this share of its validity. With a smaller
+ * share, a fleet that is merely slow would send requests. With a larger one, the answer would have
+ * too little time to travel several hops.
  */
 const missedAtShare = 0.7;
 
-/** Renewals that come late, but come every third of the validity, are not missed. */
+/**
+ * A renewal is missed only after a silence of this share of the validity, so late but regular
+ * renewals do not count as missed.
+ */
 const silentShareMin = 0.4;
 
 /** Records that miss their renewal within this time are reported together. */
 const missedTogetherMs = 50;
 
-/** Very old records are looked for this often. */
+/** How often very old records are removed. */
 const tidyEveryMs = 60_000;
 
 /**
- * A neighbour may claim any age. So a record is forgotten only after this member has held it for this share of `forgetMs`,
- * and none is taken that others forget within this time.
+ * A neighbour can claim any age. So a record is forgotten only after this member has held it for
+ * this share of `forgetMs`, and a record that others will forget within that time is not accepted.
  */
 const heldShareMin = 1 / 24;
 
@@ -77,7 +81,10 @@ export class HeldRecords {
     this.#outbox = outbox;
   }
 
-  /** Of the changes held. Renewals come so often that two members seldom hold the same one: they are not in it. */
+  /**
+   * The hash of the held changes. Renewals are excluded, because they are so frequent that two
+   * members seldom hold the same one.
+   */
   get hash(): number {
     return this.#hash;
   }
@@ -87,7 +94,7 @@ export class HeldRecords {
     return this.#slots.size === 0 ? Infinity : Math.min(this.#nextAgedMs, this.#tidyAtMs);
   }
 
-  /** Whether an election that is not held yet would not be kept. */
+  /** Whether the limit on the number of elections is reached. */
   get isFull(): boolean {
     return this.#slots.size >= limits.electionsMax;
   }
@@ -100,7 +107,7 @@ export class HeldRecords {
     return [...this.#slots.keys()];
   }
 
-  /** An election that is held. */
+  /** Like `get`, but asserts that the election is held. */
   require(election: ElectionName): HeldElection {
     const slot = this.#slots.get(election);
     assert(slot !== undefined, 'the election is held');
@@ -112,8 +119,9 @@ export class HeldRecords {
   }
 
   /**
-   * Takes the record if it is newer than what is held and there is room for its election. A record that is so old that
-   * others forget it is not taken: ages travel with records, so no late copy brings an election back.
+   * Stores the record if it is newer than the held one and there is room for its election. A record
+   * that is old enough for others to forget is rejected. Records carry their age, so a late copy
+   * cannot bring an election back.
    *
    * @param from The link that brought it; undefined if it was published here.
    */
@@ -156,7 +164,6 @@ export class HeldRecords {
     return true;
   }
 
-  /** Holds nothing of this election any longer. */
   forget(election: ElectionName): void {
     const slot = this.#slots.get(election);
     if (slot === undefined) return;
@@ -166,7 +173,10 @@ export class HeldRecords {
     this.#outbox.emit({ kind: 'forgotten', election, version });
   }
 
-  /** Whether a leader's renewals seem to miss this member. They come every third of the validity, by the link that brought the last one. */
+  /**
+   * Whether a leader's renewals seem not to reach this member. They normally arrive every third of
+   * the validity, over the link that delivered the last one.
+   */
   isOverdue(isUp: (link: LinkId) => boolean, nowMs: number): boolean {
     for (const { held, parent } of this.#slots.values()) {
       const { record } = held.sealed;
@@ -196,7 +206,10 @@ export class HeldRecords {
     }
   }
 
-  /** The oldest election without a leader goes, if it is older than the newcomer: so all keep the same ones. */
+  /**
+   * Evicts the oldest election without a leader if it is older than the newcomer, so that all
+   * members keep the same elections.
+   */
   #makeRoom(newcomer: HeldRecord): boolean {
     const nowMs = newcomer.appliedAtMs;
     let oldest: ElectionName | undefined;
@@ -210,7 +223,7 @@ export class HeldRecords {
     return oldest !== undefined;
   }
 
-  /** Adds to the hash what was absent, or removes what was there. */
+  /** Adds a version to the hash, or removes it. With XOR, both are the same operation. */
   #toggle(election: ElectionName, { lineage, epoch, sequence }: Version): void {
     this.#hash ^= hashOf(election, lineage, ...wordsOf(epoch), ...wordsOf(sequence));
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseElectionName } from '../ids.ts';
 import { LazyPushes } from './lazy-pushes.ts';
 
-test('lazy pushes leave in their order, none before its time and none put off by its next change', () => {
+test('lazy pushes are sent in order, never early, and a later change does not postpone them', () => {
   const [a, b, c] = [parseElectionName('a'), parseElectionName('b'), parseElectionName('c')];
   const lazy = new LazyPushes();
   lazy.plan(a, 50);

@@ -1,11 +1,11 @@
 /**
- * Elections whose change has yet to go to lazy links. They leave in the order in which they came, so the changes of one
- * moment leave together, and the next due time is known without a search.
+ * The queue of elections whose change has yet to be pushed to lazy links. It is first in, first
+ * out, so simultaneous changes are sent together, and the next due time is known without a search.
  */
 import type { ElectionName } from '../ids.ts';
 
 export class LazyPushes {
-  /** Due times, which ascend. */
+  /** Due times, in ascending order. */
   readonly #planned = new Map<ElectionName, number>();
   #nextDueMs = Infinity;
   #lastDueMs = -Infinity;
@@ -14,7 +14,7 @@ export class LazyPushes {
     return this.#nextDueMs;
   }
 
-  /** A later change does not put off a push that is planned. */
+  /** A later change does not postpone a push that is already planned. */
   plan(election: ElectionName, dueMs: number): void {
     if (this.#planned.has(election)) return;
     this.#lastDueMs = Math.max(this.#lastDueMs, dueMs);

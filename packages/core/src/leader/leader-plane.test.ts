@@ -1,4 +1,4 @@
-/** What is held: newest wins, age and hops, expiry. */
+/** The held records: the newest version wins, age and hops are counted, and records expire. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -20,8 +20,8 @@ import { isNewer } from '../version.ts';
 import type { Version } from '../version.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
 
-describe('leader plane: what is held', () => {
-  it('P2: takes only what is newer, and says what it replaced', () => {
+describe('leader plane: held records', () => {
+  it('P2: accepts only a newer record, and reports the one that it replaced', () => {
     const bench = new PlaneBench();
     bench.receive(link1, push(sealed({ version: version(5) })), 0);
     bench.receive(link2, push(sealed({ version: version(4) })), 1);
@@ -43,7 +43,7 @@ describe('leader plane: what is held', () => {
     );
   });
 
-  it('P2: whatever is published and pushed in whatever order, the newest is held at the end', () => {
+  it('P2: ends with the newest record, whatever the order of publications and pushes', () => {
     fc.assert(
       fc.property(
         fc.array(fc.record({ epoch: fc.nat(5), renewal: fc.nat(3), publish: fc.boolean() }), {
@@ -66,7 +66,7 @@ describe('leader plane: what is held', () => {
     );
   });
 
-  it('P4: counts the time that it held a record into the age that it sends on, and a hop', () => {
+  it('P4: forwards a record with the time that it held it added to the age, and one more hop', () => {
     const bench = new PlaneBench();
     bench.receive(link1, push(sealed({ version: version(1) }), { ageMs: 30, hops: 2 }), 100);
     bench.take();
@@ -85,7 +85,7 @@ describe('leader plane: what is held', () => {
     assert.deepEqual([frame?.ageMs, frame?.hops], [limits.ageMsMax, limits.hopsMax]);
   });
 
-  it('tells once that a record expired, and again only of a later one', () => {
+  it('reports the expiry of each record once', () => {
     const bench = new PlaneBench();
     bench.tree.publish(sealed({ version: version(1), validityMs: 3000 }), 500, 0);
     bench.tree.publish(sealed({ version: version(1, 1), validityMs: 3000 }), 0, 1000);
@@ -105,7 +105,7 @@ describe('leader plane: what is held', () => {
     assert.equal(ofKind(bench.take(), 'expired').length, 1);
   });
 
-  it('P4: tells that a renewal revives what had expired, told or not, and of no other renewal', () => {
+  it('P4: marks a renewal as reviving only if the record had expired, whether or not that was reported', () => {
     const bench = new PlaneBench();
     const renewed = (renewal: number, atMs: number): boolean | undefined => {
       bench.tree.publish(sealed({ version: version(1, renewal), validityMs: 1000 }), 0, atMs);
@@ -120,7 +120,7 @@ describe('leader plane: what is held', () => {
     assert.equal(ofKind(bench.take(), 'applied')[0]?.revives, false, 'a change is a change');
   });
 
-  it('tells of each election by itself', () => {
+  it('reports the expiry of each election separately', () => {
     const bench = new PlaneBench();
     const other = parseElectionName('other');
     bench.tree.publish(sealed({ version: version(1), validityMs: 1000 }), 0, 0);

@@ -1,7 +1,7 @@
 /**
- * The leader records that this member holds, and what it knows of the other end of each link: which versions are held
- * there, and whether the link is a branch of the broadcast tree. How news travels is decided in `tree.ts`, and how
- * losses are repaired in `repair.ts`.
+ * The leader records that this member holds, and what it knows of the other end of each link: which
+ * versions are held there, and whether the link is a branch of the broadcast tree. `tree.ts`
+ * spreads new records, and `repair.ts` repairs losses.
  */
 import type { MemberContext } from '../context.ts';
 import type { PushFrame, PushMode } from '../frames.ts';
@@ -18,7 +18,10 @@ import type { HeldRecord } from './record.ts';
 
 export interface LeaderCounters {
   readonly pushesSent: Record<PushMode, number>;
-  /** Pushes received that were newer than what was held; equal to it; older than it. */
+  /**
+   * Received pushes that were newer than the held record (`news`), equal to it (`duplicates`) or
+   * older (`stale`).
+   */
   news: number;
   duplicates: number;
   stale: number;
@@ -27,13 +30,19 @@ export interface LeaderCounters {
 /** The other end of a link. */
 export interface LeaderPeer {
   readonly link: Link;
-  /** Whether news is pushed to it at once. Otherwise it is pushed later, and only if the peer lacks it by then. */
+  /**
+   * Whether new records are pushed to the peer at once. Otherwise they are pushed later, and only
+   * if it still lacks them.
+   */
   eager: boolean;
-  /** The last prune or graft that was sent to it, unless it has sent one itself since. */
+  /** The last prune or graft that we sent to the peer, unless it has sent one itself since. */
   told: { readonly kind: 'graft' | 'prune'; readonly atMs: number } | undefined;
-  /** The newest version of each election that it is known to hold: it sent that version, or we did. */
+  /**
+   * The newest version of each election that the peer is known to hold, because one of us sent it
+   * to the other.
+   */
   readonly known: Map<ElectionName, Version>;
-  /** Elections whose overdue renewal it asked for while we lacked it, too. */
+  /** Elections whose overdue renewal the peer requested before we had it ourselves. */
   readonly awaited: Set<ElectionName>;
 }
 
@@ -61,7 +70,7 @@ export class LeaderPlane {
     return this.records.get(election)?.trace;
   }
 
-  /** Whether a leader's renewals seem to miss this member. */
+  /** Whether a leader's renewals seem not to reach this member. */
   isOverdue(nowMs: number): boolean {
     return this.records.isOverdue((link) => this.peers.has(link), nowMs);
   }
@@ -75,7 +84,7 @@ export class LeaderPlane {
     return [...this.peers.values()].flatMap(({ eager, link }) => (eager ? link.id : []));
   }
 
-  /** A new link starts eager: at worst it brings one duplicate, and is pruned. */
+  /** A new link starts eager. At worst it delivers one duplicate and is then pruned. */
   linkUp(link: Link): void {
     this.peers.set(link.id, {
       link,
@@ -91,8 +100,9 @@ export class LeaderPlane {
   }
 
   /**
-   * Forgets these elections, because the key that signed their records is no longer trusted. What peers are known to hold
-   * of them is forgotten, too: otherwise no true record with an older version would ever be sent to them.
+   * Forgets these elections, because the key that signed their records is no longer trusted. The
+   * versions that peers are known to hold are forgotten too, or they would never be sent a genuine
+   * record with an older version.
    */
   disown(elections: readonly ElectionName[]): void {
     for (const election of elections) {
@@ -101,7 +111,9 @@ export class LeaderPlane {
     }
   }
 
-  /** Sends the record to those that lack it, as one and the same frame, so that it is encoded once. */
+  /**
+   * Sends the record to the peers that lack it. They share one frame object, so it is encoded once.
+   */
   push(peers: Iterable<LeaderPeer>, election: ElectionName, mode: PushMode, nowMs: number): void {
     const { held, trace } = this.records.require(election);
     const { hops, sealed } = held;

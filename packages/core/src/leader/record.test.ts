@@ -1,4 +1,4 @@
-/** What age, validity and expiry say of a held record. */
+/** The age, validity and expiry of a held record. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -17,18 +17,18 @@ describe('age and validity', () => {
     assert.equal(ageMs(claim, 400), 100, 'a reading from before the arrival adds nothing');
   });
 
-  it('P4: what is left of the validity is stated minus age, and never negative', () => {
+  it('P4: the remaining validity is the stated validity minus the age, and is never negative', () => {
     assert.equal(validForMs(claim, 500), 2900);
     assert.equal(validForMs(claim, 3400), 0);
     assert.equal(validForMs(claim, 90_000), 0);
   });
 
-  it('P4: is current until the very millisecond at which the lease can have ended', () => {
+  it('P4: a record is current until the millisecond at which the lease can have ended', () => {
     assert.equal(recordStatus(claim, 3399), 'current');
     assert.equal(recordStatus(claim, 3400), 'expired');
   });
 
-  it('P4: a record that comes too old is expired at once', () => {
+  it('P4: a record that is too old on arrival is expired at once', () => {
     const old = held(sealed({ version: version(1), validityMs: 3000 }), { ageAtApplyMs: 3000 });
     assert.equal(recordStatus(old, 0), 'expired');
   });

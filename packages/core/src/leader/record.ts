@@ -1,6 +1,6 @@
 /**
- * The leader record: what Herald spreads. A record is either a leader or a vacancy, at a version.
- * This file decides how old a held record is and for how long it can still be true.
+ * The leader record, which is what Herald spreads. A record has a version, and names either a
+ * leader or a vacancy. This file also computes the age and the remaining validity of a held record.
  */
 import type { Address, ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';
@@ -9,11 +9,11 @@ import type { Version } from '../version.ts';
 export interface Leader {
   readonly id: NodeId;
   /**
-   * Where the service that leads is reached. Herald's own electors publish a checked `host:port`; a
-   * candidate that is not Herald's puts there whatever it proposed.
+   * The address of the leading service. Herald's own electors publish a validated `host:port`. For
+   * a foreign candidate, this is whatever value it proposed.
    */
   readonly address: string;
-  /** Where the elector beside the leader answers `Confirm`; a foreign candidate has none. */
+  /** The address at which the leader's elector answers `Confirm`. A foreign candidate has none. */
   readonly electorAddress?: Address;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -28,7 +28,7 @@ interface RecordBase {
 export interface LeaderClaim extends RecordBase {
   readonly kind: 'leader';
   readonly leader: Leader;
-  /** How long the lease could still live at the moment of issue, in milliseconds, ≥ 0. */
+  /** The time that remained of the lease when the record was issued, in milliseconds, ≥ 0. */
   readonly validityMs: number;
 }
 
@@ -41,7 +41,9 @@ export interface Vacancy extends RecordBase {
 
 export type LeaderRecord = LeaderClaim | Vacancy;
 
-/** A record with the very bytes its issuer encoded and signed; those are what is forwarded. */
+/**
+ * A record with the exact bytes that its issuer encoded and signed. Members forward these bytes.
+ */
 export interface SealedRecord {
   readonly record: LeaderRecord;
   readonly bytes: Uint8Array;
@@ -55,13 +57,13 @@ export interface HeldRecord {
   readonly sealed: SealedRecord;
   /** When this member applied it. */
   readonly appliedAtMs: number;
-  /** How long ago it had been issued at that moment. */
+  /** The record's age when it was applied. */
   readonly ageAtApplyMs: number;
   /** Links crossed from the issuer to this member; 0 where it was published. */
   readonly hops: number;
 }
 
-/** What a held record is worth to a reader. */
+/** Whether a held record names a valid leader, an expired one, or none. */
 export type RecordStatus = 'current' | 'expired' | 'vacant';
 
 /** How long ago the record was issued, in milliseconds. */

@@ -1,4 +1,4 @@
-/** Digests, wants and pages: what a broken tree or a lost message left out comes by a round. */
+/** Digests, wants and pages: a round delivers what a broken tree or a lost message missed. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -22,7 +22,7 @@ import { limits } from '../limits.ts';
 import type { Version } from '../version.ts';
 import { PlaneBench } from '../test-support/plane-bench.ts';
 
-/** What the tree is given to deliver a renewal; as `leader-plane.ts` has it. */
+/** How long the tree has to deliver a renewal. The same value as in `tree.ts`. */
 const treeGraceMs = 250;
 
 function benchWith(state: Iterable<readonly [ElectionName, Version]>): PlaneBench {
@@ -51,7 +51,7 @@ function repair(ours: PlaneBench, theirs: PlaneBench, nowMs: number): DigestFram
 const longAfter = 10_000;
 
 describe('repair by digests', () => {
-  it('P3: makes any two members agree, by one digest from either', () => {
+  it('P3: one digest from either side makes any two members agree', () => {
     const arbitraryState = fc
       .array(fc.tuple(fc.nat({ max: 30 }), fc.nat({ max: 4 }), fc.nat({ max: 3 })))
       .map((rows) => rows.map(([n, e, r]) => [parseElectionName(`e${n}`), version(e, r)] as const));
@@ -65,7 +65,7 @@ describe('repair by digests', () => {
     );
   });
 
-  it('P3: goes in pages that leave no gap, however many elections there are', () => {
+  it('P3: splits a digest into pages without gaps, however many elections there are', () => {
     const count = 2 * limits.electionsPerFrameMax + 88;
     const names = Array.from({ length: count }, (_, n) => parseElectionName(`e${n}`));
     const ours = benchWith(names.filter((_, n) => n % 3 !== 0).map((name) => [name, version(1)]));
@@ -77,7 +77,7 @@ describe('repair by digests', () => {
     assert.equal(ours.plane.records.hash, theirs.plane.records.hash);
   });
 
-  it('gives the tree its time with a renewal, but not with a change', () => {
+  it('waits for the tree to deliver a renewal, but repairs a change at once', () => {
     const bench = benchWith([[payments, version(1, 5)]]);
     const pushesTo = (theirs: Version, nowMs: number): number => {
       bench.repair.receiveDigest(link1, digestOf({ election: payments, version: theirs }), nowMs);
@@ -121,7 +121,7 @@ describe('repair by digests', () => {
     assert.deepEqual(sent(bench.live(10_000), 'digest'), []);
   });
 
-  it('P3: sends a renewal to a lazy link that asked for it too early, once', () => {
+  it('P3: sends a renewal once to a lazy link that requested it too early', () => {
     const bench = benchWith([[payments, version(1, 5)]]);
     bench.linkUp(link2);
     bench.tree.receivePrune(link1);
@@ -137,14 +137,14 @@ describe('repair by digests', () => {
     assert.deepEqual([pushesOf(6), pushesOf(7)], [1, 0]);
   });
 
-  it('P6: answers a want that names an election many times once, and an unknown one never', () => {
+  it('P6: answers a want once per election, even if it is repeated, and ignores unknown elections', () => {
     const bench = benchWith([[payments, version(1)]]);
     const elections = [...Array.from({ length: 200 }, () => payments), parseElectionName('other')];
     bench.repair.receiveWant(link1, { kind: 'want', elections }, 0);
     assert.equal(sent(bench.take(), 'push').length, 1);
   });
 
-  it('asks in frames under the limit', () => {
+  it('splits its requests into frames below the limit', () => {
     const bench = benchWith([]);
     const entries = Array.from({ length: limits.electionsPerFrameMax + 10 }, (_, n) => ({
       election: parseElectionName(`e${n}`),
@@ -155,7 +155,7 @@ describe('repair by digests', () => {
     assert.deepEqual(wants, [limits.electionsPerFrameMax, 10]);
   });
 
-  it('is asked for while renewals are overdue, until one comes or the leader is given up', () => {
+  it('is requested while renewals are overdue, until one arrives or the leader is presumed gone', () => {
     const bench = benchWith([[payments, version(1)]]); // valid for 3000 ms
     assert.ok(!bench.plane.isOverdue(1500));
     assert.ok(bench.plane.isOverdue(1501));

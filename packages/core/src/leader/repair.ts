@@ -1,6 +1,7 @@
 /**
- * Repairs what the tree missed: two members tell each other which versions they hold, and send what the other one lacks.
- * When they do so is decided in `links/rounds.ts`, and by records that are about to expire.
+ * Repairs what the tree missed. Two members tell each other which versions they hold, and each
+ * sends what the other lacks. A repair starts with a round (`links/rounds.ts`), or when a record is
+ * about to expire.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';
@@ -23,8 +24,9 @@ export class LeaderRepair {
   }
 
   /**
-   * These records have missed a renewal: every link is asked, once. A neighbour that lacks the renewal too sends it when it
-   * has it. So it arrives in time over any path that stands, whichever links are dead without our knowing.
+   * Asks every link once for the renewals that these records have missed. A neighbour that also
+   * lacks a renewal forwards it as soon as it arrives. So the renewal arrives in time over any
+   * working path, even if some links are dead without our knowing.
    */
   askAll(missed: readonly ElectionName[]): void {
     if (missed.length === 0) return;
@@ -37,12 +39,12 @@ export class LeaderRepair {
     }
   }
 
-  /** Tells the other end all our versions. */
+  /** Sends the versions of all held records to the peer. */
   sendDigest(link: LinkId): void {
     this.#sendPages(link, this.#plane.records.elections().sort(), undefined, undefined);
   }
 
-  /** @param names All that are held after `from` and up to `end`, in order. */
+  /** @param names The held elections after `from` and up to `end`, sorted. */
   #sendPages(
     link: LinkId,
     names: ElectionName[],
@@ -62,7 +64,7 @@ export class LeaderRepair {
     } while (names.length > 0);
   }
 
-  /** Pushes what we hold newer, and requests what they hold newer. */
+  /** Pushes the records that are newer here, and requests those that are newer at the peer. */
   receiveDigest(link: LinkId, frame: DigestFrame, nowMs: number): void {
     const peer = this.#plane.peers.get(link);
     if (peer === undefined) return;
@@ -77,14 +79,14 @@ export class LeaderRepair {
         continue;
       }
       if (isNextRenewal(version, their) && ageMs(held, nowMs) < treeGraceMs) continue;
-      peer.known.delete(election); // what we sent is lost
+      peer.known.delete(election); // our earlier push was lost
       this.#plane.push([peer], election, 'repair', nowMs);
     }
     const wanted: ElectionName[] = [];
     for (const [election, version] of theirs) {
       const held = this.#plane.held(election);
       if (held === undefined) {
-        if (!this.#plane.records.isFull) wanted.push(election); // what would not be kept is not requested
+        if (!this.#plane.records.isFull) wanted.push(election); // there would be no room for it
         continue;
       }
       if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
@@ -114,7 +116,10 @@ function isInPage(election: ElectionName, { after, upTo }: DigestFrame): boolean
   return (after === undefined || election > after) && (upTo === undefined || election <= upTo);
 }
 
-/** Only the very next renewal can be on its way along the tree. A member that is further behind has lost its branch. */
+/**
+ * Whether `version` is the renewal right after `before`. Only that one can still be in transit
+ * along the tree, so a member that is further behind has lost its link to the tree.
+ */
 function isNextRenewal(version: Version, before: Version | undefined): boolean {
   return (
     before !== undefined && isSameChange(version, before) && version.renewal === before.renewal + 1

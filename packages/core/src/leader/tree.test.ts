@@ -18,12 +18,12 @@ import { PlaneBench } from '../test-support/plane-bench.ts';
 
 const { lazyDelayMs } = defaultTuning;
 
-/** As `leader-plane.ts` has them. */
+/** The same values as in `tree.ts`. */
 const treeGraceMs = 250;
 const hopsWorthAChange = 2;
 
 describe('leader plane: the tree', () => {
-  it('pushes news at once on eager links, and not back where it came from', () => {
+  it('pushes news at once on eager links, except the one that delivered it', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link3);
     bench.receive(link1, push(sealed({ version: version(1) })), 0);
@@ -70,7 +70,7 @@ describe('leader plane: the tree', () => {
     assert.equal(prunesAt(1010), 1, 'the other end is eager again');
   });
 
-  it('a duplicate from another issuer prunes nobody', () => {
+  it('a duplicate from another issuer prunes no link', () => {
     const bench = new PlaneBench();
     bench.receive(link1, push(sealed({ version: version(1), issuer: 'a' })), 0);
     bench.receive(link2, push(sealed({ version: version(1), issuer: 'b' })), 1);
@@ -78,7 +78,7 @@ describe('leader plane: the tree', () => {
     assert.ok(bench.plane.isEager(link2));
   });
 
-  it('neither a second copy from the parent nor a lazy or repairing one prunes', () => {
+  it('a second copy from the parent, a lazy push and a repair prune no link', () => {
     const bench = new PlaneBench();
     const record = sealed({ version: version(1) });
     bench.receive(link1, push(record), 0);
@@ -88,7 +88,7 @@ describe('leader plane: the tree', () => {
     assert.deepEqual(sent(bench.take(), 'prune'), []);
   });
 
-  it('pushes lazily after the delay, unless the other end has shown the change', () => {
+  it('pushes lazily after the delay, unless the peer is known to have the change', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link2);
     bench.tree.receivePrune(link3);
@@ -109,7 +109,7 @@ describe('leader plane: the tree', () => {
     assert.deepEqual(sent(bench.take(), 'push'), [], 'once');
   });
 
-  it('the end that accepted the link waits until the other one had its turn', () => {
+  it("the end that accepted the link pushes lazily only after the dialler's turn", () => {
     const bench = new PlaneBench([link1]);
     bench.linkUp(link2, 'inbound');
     bench.tree.receivePrune(link2);
@@ -121,7 +121,7 @@ describe('leader plane: the tree', () => {
     assert.equal(sent(bench.take(), 'push', link2)[0]?.mode, 'lazy');
   });
 
-  it('a digest that shows the change makes the lazy push needless too', () => {
+  it('a digest that includes the change also cancels the lazy push', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link2);
     bench.tree.publish(sealed({ version: version(1) }), 0, 0);
@@ -147,10 +147,10 @@ describe('leader plane: the tree', () => {
     assert.equal(sent(effects, 'push', link1)[0]?.mode, 'eager');
   });
 
-  it('a renewal is not pushed lazily to whom showed nothing either: that is for the rounds', () => {
+  it('a renewal is not pushed lazily even to a peer whose versions are unknown', () => {
     const bench = new PlaneBench([]);
     bench.tree.publish(sealed({ version: version(1) }), 0, 0);
-    bench.wake(2 * lazyDelayMs + 5); // the change itself had its turns
+    bench.wake(2 * lazyDelayMs + 5); // the lazy pushes of the change are over
     bench.linkUp(link1);
     bench.tree.receivePrune(link1);
     bench.tree.publish(sealed({ version: version(1, 1) }), 0, 1000);
@@ -158,7 +158,7 @@ describe('leader plane: the tree', () => {
     assert.deepEqual(sent(bench.take(), 'push'), []);
   });
 
-  it('a lazy appointment carries what is newest when it is due, however many changes came', () => {
+  it('a lazy push sends the newest record at its due time, however many changes came', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link2);
     for (let epoch = 1; epoch <= 50; epoch++) {
@@ -172,7 +172,7 @@ describe('leader plane: the tree', () => {
     );
   });
 
-  it('whoever leaves does not keep for later what a lazy link lacks', () => {
+  it('a member that leaves sends its pending lazy pushes at once', () => {
     const bench = new PlaneBench();
     for (const link of [link1, link2, link3]) bench.tree.receivePrune(link);
     const vacancy = sealed({ version: version(1), vacancy: true });
@@ -198,7 +198,7 @@ describe('leader plane: the tree', () => {
     assert.ok(bench.plane.isEager(link1));
   });
 
-  it('a repair grafts only when the tree had its time', () => {
+  it('a repair grafts its link only after the grace period of the tree', () => {
     for (const [ageMs, grafts] of [
       [treeGraceMs - 1, 0],
       [treeGraceMs, 1],
@@ -210,7 +210,7 @@ describe('leader plane: the tree', () => {
     }
   });
 
-  it('news that come eagerly over a link we just pruned graft it again', () => {
+  it('news that arrives eagerly over a link that was just pruned grafts it again', () => {
     const bench = new PlaneBench();
     const first = sealed({ version: version(1) });
     bench.receive(link1, push(first), 0);
@@ -221,7 +221,7 @@ describe('leader plane: the tree', () => {
     assert.ok(bench.plane.isEager(link2));
   });
 
-  it('a repair that overtook the tree cuts no link of it', () => {
+  it('a repair that overtook the tree prunes no link of the tree', () => {
     const bench = new PlaneBench();
     const record = sealed({ version: version(1) });
     bench.tree.receivePrune(link1);
@@ -233,7 +233,7 @@ describe('leader plane: the tree', () => {
     assert.ok(bench.plane.isEager(link2));
   });
 
-  it('a much shorter way takes the place of the parent', () => {
+  it('a much shorter path replaces the parent', () => {
     const bench = new PlaneBench();
     const record = sealed({ version: version(1) });
     bench.receive(link1, push(record, { hops: 1 + hopsWorthAChange }), 0);
@@ -246,7 +246,7 @@ describe('leader plane: the tree', () => {
     assert.equal(bench.plane.held(payments)?.hops, 2);
   });
 
-  it('a way that is only a little shorter does not', () => {
+  it('a slightly shorter path does not replace the parent', () => {
     const bench = new PlaneBench();
     const record = sealed({ version: version(1) });
     bench.receive(link1, push(record, { hops: hopsWorthAChange }), 0);
@@ -254,11 +254,11 @@ describe('leader plane: the tree', () => {
     assert.equal(sent(bench.take(), 'prune', link2).length, 1);
   });
 
-  it('copies that cross on a link do not cut it when one end takes the other as its parent', () => {
+  it('copies that cross on a link do not prune it when one end makes the other its parent', () => {
     const deep = new PlaneBench([link1, link2]);
     const high = new PlaneBench([link1, link2]);
     const record = sealed({ version: version(1) });
-    // Both hold the record by their links 1 and push it to each other over their links 2.
+    // Both received the record over link 1, and push it to each other over link 2.
     deep.receive(link1, push(record, { hops: 5 }), 0);
     high.receive(link1, push(record, { hops: 0 }), 0);
     const under = [sent(deep.take(), 'push', link2), sent(high.take(), 'push', link2)] as const;
@@ -271,7 +271,7 @@ describe('leader plane: the tree', () => {
     assert.ok(high.plane.isEager(link2), 'the short way still pushes');
   });
 
-  it('answers an older change with the newer one, and an older renewal not at all', () => {
+  it('answers an older change with the newer one, and ignores an older renewal', () => {
     const bench = new PlaneBench();
     bench.tree.publish(sealed({ version: version(5, 3) }), 0, 0);
     bench.plane.linkDown(link1);
@@ -285,7 +285,7 @@ describe('leader plane: the tree', () => {
     assert.deepEqual(sent(bench.take(), 'push'), [], 'it was sent already');
   });
 
-  it('counts the pushes of the very change in its trace', () => {
+  it('the trace counts only pushes of the change itself', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link3);
     bench.tree.publish(sealed({ version: version(1) }), 0, 0);

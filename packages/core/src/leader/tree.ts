@@ -1,12 +1,13 @@
 /**
- * Decides how news of a leader travels: which links push it at once, and which later, if need be.
+ * Decides how news of a leader travels: eager links push it at once, and lazy links push it later
+ * if the peer still lacks it.
  *
  * The eager links settle into a spanning tree as in Plumtree (Leitão, Pereira, Rodrigues, "Epidemic
- * Broadcast Trees", 2007): a duplicate makes its link lazy, a lazy push that was news makes it eager.
- * Three things differ, because a record is tiny, is published by several electors at once, and is
- * refreshed by renewals:
+ * Broadcast Trees", 2007): a duplicate makes its link lazy, a lazy push that was news makes it
+ * eager. Three things differ, because a record is tiny, is published by several electors at once,
+ * and is refreshed by renewals:
  *  - a lazy link pushes the record itself, not an announcement: one message instead of three;
- *  - two copies issued by *different* electors that meet are no sign of a cycle, so nobody is pruned;
+ *  - copies issued by *different* electors do not indicate a cycle, so no link is pruned;
  *  - renewals, which nobody waits for, go along the tree only; `repair.ts` makes up for losses.
  */
 import type { MemberContext } from '../context.ts';
@@ -19,22 +20,32 @@ import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
 /**
- * The dialler of a lazy link pushes after about one lazy delay, and the acceptor after so many, if it has not received the
- * change by then. Both add up to `lazyJitterDelays` at random, so their turns never overlap.
+ * The dialler of a lazy link pushes after one lazy delay. The acceptor pushes after this many, if
+ * it has not received the change by then. Both add up to `lazyJitterDelays` at random, which is too
+ * little for their turns to overlap.
  */
 const acceptorLazyDelays = 1.75;
 const lazyJitterDelays = 0.5;
 
-/** What the tree is given to deliver a renewal before anti-entropy repairs it: above the time of a push through all of it. */
+/**
+ * How long the tree has to deliver a renewal before anti-entropy repairs it. This is longer than a
+ * push needs to cross the whole tree.
+ */
 export const treeGraceMs = 250;
 
-/** Repairs lengthen the tree, because the first copy to arrive wins. A way that is shorter by so many hops replaces it. */
+/**
+ * Repairs make the tree deeper, because the first copy to arrive wins. A path that is this many
+ * hops shorter replaces the current one.
+ */
 const hopsWorthAChange = 2;
 
-/** A prune or a graft is repeated no sooner: the records of a thousand elections come at once, and each would cause one. */
+/**
+ * The minimum time before a prune or graft is repeated. The records of a thousand elections can
+ * arrive at once, and each would cause one.
+ */
 const repeatAfterMs = 100;
 
-/** Which end of a lazy link is the first to push. */
+/** The order in which the two ends of a lazy link push. */
 const turns = ['outbound', 'inbound'] as const;
 
 export class BroadcastTree {
@@ -67,7 +78,7 @@ export class BroadcastTree {
     const { election, version } = frame.sealed.record;
     const held = this.#plane.held(election);
     const order = held === undefined ? 1 : compareVersions(version, held.sealed.record.version);
-    // It may be too old to be taken, or there may be no room for one more election.
+    // The record is rejected if it is too old, or if there is no room for another election.
     if (order > 0 && !this.#plane.records.apply(received, peer.link)) return;
     if (isNewer(version, peer.known.get(election))) peer.known.set(election, version);
     if (held === undefined || order > 0) this.#receivedNews(peer, frame, received, nowMs);
@@ -80,12 +91,12 @@ export class BroadcastTree {
     }
   }
 
-  /** Our eager push was a duplicate there. */
+  /** Our eager push was a duplicate at the peer. */
   receivePrune(link: LinkId): void {
     this.#obey(link, false);
   }
 
-  /** Our lazy push, or repair, was news there. */
+  /** Our lazy push or repair was news to the peer. */
   receiveGraft(link: LinkId): void {
     this.#obey(link, true);
   }
@@ -96,14 +107,14 @@ export class BroadcastTree {
   }
 
   /**
-   * Sends all lazy pushes now, because this member is leaving. Perhaps all its links are lazy, since its only way into the
-   * tree has just gone. Then a resignation would be lost.
+   * Sends all lazy pushes now, because this member is leaving. If it has just lost its only link
+   * into the tree, all its links are lazy, and a resignation would otherwise be lost.
    */
   pushAllPending(nowMs: number): void {
     this.#pushLazily(Infinity, nowMs);
   }
 
-  /** The record as it is held from now on: the time that it was on its way is part of its age. */
+  /** Builds the held record from a push. The time in transit is added to its age. */
   #received({ link }: LeaderPeer, frame: PushFrame, nowMs: number): HeldRecord {
     const measuredMs = link.clock.delayMs(frame.sentAtMs, nowMs);
     const isBroken = this.#context.tuning.brokenRule === 'ignore-delay';
@@ -117,8 +128,9 @@ export class BroadcastTree {
   }
 
   /**
-   * The link that brings news belongs to the tree. But if a repair overtook the tree, that says nothing about the tree, and
-   * neither do its copies: it is passed on as a repair.
+   * A link that delivers news joins the tree. The exception is a repair that overtook the tree,
+   * which reveals nothing about the tree. It is forwarded as a repair, so that its copies graft no
+   * links either.
    */
   #receivedNews(peer: LeaderPeer, { mode }: PushFrame, held: HeldRecord, nowMs: number): void {
     this.#plane.counters.news++;
@@ -128,7 +140,10 @@ export class BroadcastTree {
     this.#spread(election, peer.link.id, hasOvertaken ? 'repair' : 'eager', nowMs);
   }
 
-  /** Of the two links that brought a record one is superfluous: the second, unless its way is much shorter. */
+  /**
+   * If two links deliver the same record, one is redundant. The second is pruned, unless its path
+   * is much shorter.
+   */
   #receivedDuplicate(
     peer: LeaderPeer,
     { hops, mode, sealed }: PushFrame,
@@ -147,10 +162,10 @@ export class BroadcastTree {
       this.#graft(peer, mode, nowMs);
       return;
     }
-    // If ours is the much shorter way for them, they will choose it.
+    // If our path is much shorter for the peer, the peer will choose it.
     if (mode === 'lazy' || held.hops + 1 + hopsWorthAChange <= hops) return;
     if (issuer !== held.sealed.record.issuer) return;
-    // The link that brought the first copy has gone, or is lazy: this one takes its place.
+    // The link that delivered the first copy is gone or lazy, so this one replaces it.
     if (peer.eager && slot.parent !== undefined && parent?.eager !== true) {
       slot.parent = peer.link.id;
       return;
@@ -159,8 +174,8 @@ export class BroadcastTree {
   }
 
   /**
-   * P14.3: the next renewal has overtaken this copy, so its link is superfluous too. In an overloaded fleet most copies are
-   * that late, and all links would stay eager.
+   * P14.3: the next renewal has overtaken this copy, so its link is redundant and is pruned. In an
+   * overloaded fleet most copies are that late, and all links would otherwise stay eager.
    */
   #receivedOvertaken(peer: LeaderPeer, { mode, sealed }: PushFrame, nowMs: number): void {
     const { held, parent } = this.#plane.records.require(sealed.record.election);
@@ -170,7 +185,7 @@ export class BroadcastTree {
   }
 
   #graft(peer: LeaderPeer, mode: PushMode, nowMs: number): void {
-    if (mode === 'eager' && peer.eager) return; // otherwise a prune of ours is still under way
+    if (mode === 'eager' && peer.eager) return; // otherwise our prune is still in transit
     this.#tell(peer, 'graft', nowMs);
   }
 
@@ -206,7 +221,7 @@ export class BroadcastTree {
     }
   }
 
-  /** Changes that are due by `dueMs` go to all lazy links whose other end lacks them. */
+  /** Pushes the changes that are due by `dueMs` to all lazy peers that lack them. */
   #pushLazily(dueMs: number, nowMs: number): void {
     for (const turn of turns) {
       for (const election of this.#lazy[turn].takeDue(dueMs)) {

@@ -1,6 +1,6 @@
 /**
- * Addresses to dial beside those of known members: seeds, and members that others named when they had no room for a link.
- * Also keeps the back-off of every address that failed. The number of both is bounded.
+ * The addresses to dial in addition to those of known members: seeds, and members that a full peer
+ * suggested. Also keeps the back-off of every address that failed. Both lists are bounded.
  */
 import { Backoff } from '../backoff.ts';
 import type { Contact, Role } from '../contact.ts';
@@ -15,29 +15,41 @@ import type { EngineTuning } from '../tuning.ts';
 /** The first back-off of an address that failed. */
 const redialMs = 200;
 
-/** A member that has no room for a link is left alone for about this long; one that will never have it, longer. */
+/**
+ * The back-off after a member refused a link because it is full. A member that will never accept us
+ * gets a longer one.
+ */
 const fullMs = 5000;
 const unwelcomeBackoffs = 6;
 
-/** A balancer may lead a member to itself, and to another one next time. So that pause begins with this, and doubles. */
+/**
+ * The first back-off after a member reached itself. It starts short and doubles, because a balancer
+ * may pick another member next time.
+ */
 const selfMs = 1000;
 
-/** A member that another one named is tried for this long. If it exists, it is known as a member by then. */
+/** How long a suggested member is tried. If it exists, it is in the member table by then. */
 const namedForMs = 600_000;
 
 export interface AddressEntry {
   readonly address: Address;
-  /** A seed was given by an operator, or found in etcd, or both. It stays until each has withdrawn it. */
+  /**
+   * A seed comes from the configuration, from etcd, or from both. It stays until each source has
+   * withdrawn it.
+   */
   isConfigured: boolean;
   isInEtcd: boolean;
   namedAtMs: number;
-  /** The member there, once it greeted or others named it: a seed may be another name of a member's address. */
+  /**
+   * The member at this address, once it has greeted or was suggested. A seed may be an alias of
+   * that member's address.
+   */
   contact: Contact | undefined;
   role: Role | undefined;
 }
 
 interface Pause {
-  /** Not to be dialled before this. */
+  /** The address is not dialled before this time. */
   untilMs: number;
   selfDials: number;
   readonly backoff: Backoff;
@@ -60,7 +72,7 @@ export class Addresses {
     this.#random = random;
   }
 
-  /** Seeds, and those that others named. */
+  /** The seeds and the suggested members. */
   known(): IterableIterator<AddressEntry> {
     return this.#entries.values();
   }
@@ -95,7 +107,7 @@ export class Addresses {
     if (!isSeed(entry)) this.#entries.delete(address);
   }
 
-  /** Another member says that this one is at its address. */
+  /** Remembers a member that another member suggested. */
   learn(contact: Contact, nowMs: number): void {
     if (contact.address === this.#own.contact.address) return;
     const entry = this.#entryOf(contact.address);
@@ -112,7 +124,7 @@ export class Addresses {
     pause.untilMs = nowMs + redialMs / 2 + pause.backoff.nextMs();
   }
 
-  /** The member there refused a link, and is left alone for a while. */
+  /** Backs off from an address whose member refused a link. */
   refused(address: Address, reason: RefuseReason, nowMs: number): void {
     const pause = this.#pauseOf(address, nowMs);
     let forMs = unwelcomeBackoffs * this.#tuning.redialMsMax;
@@ -124,7 +136,7 @@ export class Addresses {
     pause.untilMs = nowMs + jittered(forMs, 0.5, this.#random);
   }
 
-  /** This member welcomed us there. */
+  /** Records that `contact` welcomed us at this address. */
   welcomed(address: Address, contact: Contact): void {
     this.#pauses.delete(address);
     const entry = this.#entries.get(address);
@@ -134,12 +146,18 @@ export class Addresses {
     } else this.#entries.delete(address);
   }
 
-  /** A member has started there: failures before that do not count, and from now on it is dialled as a member. */
+  /**
+   * A member has started at this address. Earlier failures no longer count, and it is dialled as a
+   * member from now on.
+   */
   restarted(member: Contact): void {
     this.welcomed(member.address, member);
   }
 
-  /** The entry of this address; a new one takes the place of the oldest that is no seed. */
+  /**
+   * Finds or creates the entry of an address. If the list is full, the oldest entry that is not a
+   * seed is evicted.
+   */
   #entryOf(address: Address): AddressEntry {
     const known = this.#entries.get(address);
     if (known !== undefined) return known;
@@ -159,7 +177,10 @@ export class Addresses {
     return added;
   }
 
-  /** A dial there gave no link. A new pause takes the place of the one that was used longest ago. */
+  /**
+   * Finds or creates the back-off of an address after a failed dial. If the list is full, the least
+   * recently used one is evicted.
+   */
   #pauseOf(address: Address, nowMs: number): Pause {
     const entry = this.#entries.get(address);
     if (entry !== undefined && !isSeed(entry) && nowMs - entry.namedAtMs > namedForMs) {

@@ -1,6 +1,6 @@
 /**
- * Decides whom to welcome: whether a hello is answered by a link, and which of two links to the same
- * member stays. Both ends of two links that cross must choose the same one.
+ * Decides whether to accept a hello, and which of two links to the same member stays. If two
+ * members dial each other at the same time, both must keep the same link.
  */
 import type { Contact } from '../contact.ts';
 import type { HelloFrame, ProtocolRange, RefuseReason } from '../frames.ts';
@@ -21,7 +21,7 @@ export interface Identity {
   readonly own: { readonly contact: Contact };
 }
 
-/** Why this hello is not welcome, whatever links there are; undefined when it may be. */
+/** The reason to refuse this hello regardless of the existing links; undefined if there is none. */
 export function objectionTo(hello: HelloFrame, identity: Identity): Refusal | undefined {
   const { cluster, own, protocol } = identity;
   if (hello.cluster !== cluster) {
@@ -39,12 +39,15 @@ export function objectionTo(hello: HelloFrame, identity: Identity): Refusal | un
     : { reason: 'invalid', detail: `node id "${nodeId}" is taken by ${self.address}` };
 }
 
-/** Whether the link that stands leads to a later life of this member. */
+/** Whether the existing link leads to a later generation of this member. */
 export function isSuperseded(member: Contact, existing: Link | undefined): boolean {
   return existing?.peer !== undefined && existing.peer.generation > member.generation;
 }
 
-/** Whether there is a place for one more inbound link; that of a link which the newcomer replaces is free for it. */
+/**
+ * Whether there is room for one more inbound link. A link that the new one would replace does not
+ * count.
+ */
 export function hasRoomFor(
   member: Contact,
   self: Contact,
@@ -59,8 +62,9 @@ export function hasRoomFor(
 }
 
 /**
- * Two links to one member: the newer stays, unless both ends dialled at the same time; then the
- * one dialled by the smaller node id stays, so that both ends choose the same.
+ * Chooses between two links to one member. The newer link stays, unless both ends dialled at the
+ * same time. In that case the link dialled by the smaller node id stays, so that both ends make the
+ * same choice.
  */
 export function newcomerStays(
   newcomer: Link,

@@ -1,4 +1,4 @@
-/** Whom a member dials and when: the fan-out, back-off, electors, rotation, who was lost. */
+/** Which members are dialled and when: fan-out, back-off, electors, rotation and lost members. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -21,7 +21,7 @@ import { defaultTuning } from '../tuning.ts';
 const { fanout, probeTimeoutMs, redialMsMax, rotationMs } = defaultTuning;
 const calm = { rotationMs: 0 };
 
-/** A member that knows these others, and is linked to as many as it wants. */
+/** Builds a member that knows `count` others and has reached its fan-out. */
 function settled(count: number, options: BenchOptions = {}): Bench {
   const others = contacts(count);
   const bench = new Bench({ members: others.map((of) => member(of)), ...options });
@@ -29,7 +29,7 @@ function settled(count: number, options: BenchOptions = {}): Bench {
   return bench;
 }
 
-/** When this address was dialled, while all dials end so. */
+/** The times at which this address is dialled, if every dial ends with `cause`. */
 function dialledAtMs(bench: Bench, ms: number, cause: 'refused' | 'lost'): number[] {
   const atMs: number[] = [];
   for (const untilMs = bench.nowMs + ms; bench.nowMs < untilMs;) {
@@ -39,7 +39,7 @@ function dialledAtMs(bench: Bench, ms: number, cause: 'refused' | 'lost'): numbe
 }
 
 describe('dialling', () => {
-  it('P6: reaches the fan-out from one seed and the members that it tells of, and no further', () => {
+  it('P6: dials one seed and the members learnt from it until it has reached the fan-out', () => {
     const others = contacts(20);
     const [seed] = others;
     assert.ok(seed !== undefined);
@@ -53,14 +53,17 @@ describe('dialling', () => {
     assert.equal(new Set(peers).size, fanout);
   });
 
-  it('dials but two at a time while nobody has answered', () => {
+  it('dials only two members at a time until one has answered', () => {
     const bench = new Bench({ seeds: contacts(10), tuning: calm });
     assert.equal(ofKind(bench.advance(0), 'dial').length, 2);
     assert.equal(ofKind(bench.advance(probeTimeoutMs - 1), 'dial').length, 0);
     assert.equal(ofKind(bench.advance(2), 'dial').length, 2, 'dials that hang are not waited for');
   });
 
-  /** The seed refuses; returns whom else it dials at once, and when it tries the seed again. */
+  /**
+   * Lets the seed refuse. Returns the addresses that are dialled instead, and when the seed is
+   * tried again.
+   */
   function refusedBy(reason: RefuseReason): { others: string[]; againMs: number } {
     const seed = contact('seed');
     const bench = new Bench({ seeds: [seed], tuning: calm });
@@ -74,20 +77,20 @@ describe('dialling', () => {
     return { others, againMs: bench.nowMs };
   }
 
-  it('follows a redirect of a full member, and leaves that one alone for some seconds', () => {
+  it('follows the redirect of a full member, and backs off from it for some seconds', () => {
     const { others, againMs } = refusedBy('full');
     assert.ok(others.length >= 2 && others.every((address) => address.startsWith('peer-')));
     assert.ok(againMs > 2000 && againMs < 20_000, `${againMs} ms`);
   });
 
-  it('tries one that will not have us again much later', () => {
+  it('waits much longer before it redials a member that will never accept it', () => {
     for (const reason of ['cluster-mismatch', 'protocol-mismatch', 'invalid'] as const) {
       const { againMs } = refusedBy(reason);
       assert.ok(againMs > 3 * redialMsMax && againMs < 10 * redialMsMax, `${againMs} ms`);
     }
   });
 
-  it('P6: tries a seed that is gone for ever, with growing, jittered delays up to the maximum', () => {
+  it('P6: keeps retrying a dead seed, with jittered delays that grow up to the maximum', () => {
     const bench = new Bench({ seeds: [contact('seed')], tuning: calm });
     const atMs = dialledAtMs(bench, 600_000, 'refused');
     const gaps = atMs.slice(1).map((ms, index) => ms - (atMs[index] ?? 0));
@@ -101,7 +104,7 @@ describe('dialling', () => {
     assert.ok(new Set(gaps.map((gap) => Math.round(gap / 100))).size > 5, 'jitter');
   });
 
-  it('P14.2: replaces a lost link only when it is no longer late, if enough others stand', () => {
+  it('P14.2: a busy member with enough links replaces a lost one only after it has caught up', () => {
     const others = contacts(20);
     const bench = settled(20, { tuning: calm });
     const dials = (): number =>
@@ -129,8 +132,8 @@ describe('dialling', () => {
   });
 });
 
-describe('dialling: who was lost', () => {
-  it('a partition that heals after minutes is found healed within seconds', () => {
+describe('dialling: lost members', () => {
+  it('a partition that heals after minutes is noticed within seconds', () => {
     const [one, other] = [contacts(5, 'a'), contacts(5, 'b')];
     const benches = [...one, ...other].map(
       (self, seed) => new Bench({ self, seeds: one.slice(0, 1), seed, tuning: calm }),
@@ -146,7 +149,7 @@ describe('dialling: who was lost', () => {
     assert.ok(benches.every(({ engine }) => engine.memberCounts.live === 10));
   });
 
-  it('electors that left are found again at the same address, though they do not know who stayed', () => {
+  it('electors that left are found again at the same address, even if they know no other member', () => {
     const [a, b] = [contact('a', { role: 'elector' }), contact('b', { role: 'elector' })];
     for (let seed = 1; seed <= 10; seed++) {
       const node = new Bench({ seeds: [a], seed });
@@ -191,7 +194,7 @@ describe('dialling: seeds', () => {
     assert.equal(dialsAfterMeeting(contact('other', { role: 'elector' })), 0);
   });
 
-  it('P3: a stranger behind a balancer is dialled at once', () => {
+  it('P3: an unknown member behind a balancer is dialled at once', () => {
     const bench = new Bench({ seeds: [balancer], tuning: calm });
     const { link } = bench.nextDial(100);
     bench.welcomedBy(link, contact('node'));
@@ -213,7 +216,7 @@ describe('dialling: seeds', () => {
     assert.ok((atMs[1] ?? 0) < 4000 && (atMs[9] ?? 0) > 120_000, atMs.join(' '));
   });
 
-  it('P6: the address of an elector that left is not dialled again, unless an operator gave it', () => {
+  it('P6: the address of an elector that left is not dialled again, unless it is a configured seed', () => {
     const other = contact('other', { role: 'elector' });
     const [role, addresses] = [other.role, [other.address]];
     for (const seeds of [[], [other]]) {
@@ -228,7 +231,7 @@ describe('dialling: seeds', () => {
     }
   });
 
-  it('P6: a member that another one named is given up', () => {
+  it('P6: a suggested member that never answers is eventually dropped', () => {
     const bench = new Bench({ seeds: [balancer], tuning: calm });
     const { link } = bench.nextDial(100);
     bench.input({ kind: 'link-dialed', link });
@@ -242,7 +245,7 @@ describe('dialling: seeds', () => {
 });
 
 describe('dialling: electors', () => {
-  it('link to each other on top of the fan-out, under a bound of their own', () => {
+  it('electors link to each other in addition to the fan-out, up to a separate limit', () => {
     const self = contact('self', { role: 'elector' });
     const electors = contacts(limits.electorLinksMax + 10, 'elector', 'elector');
     const nodes = contacts(20);
@@ -260,7 +263,7 @@ describe('dialling: electors', () => {
 });
 
 describe('dialling: rotation', () => {
-  /** The dial by which a link is to be replaced, and who is there. */
+  /** Returns the next rotation dial and the member that it targets. */
   function replacement(bench: Bench): { link: LinkId; other: Contact } {
     while (bench.nowMs < 10 * rotationMs) {
       for (const { address, how, link } of ofKind(bench.live(10, 'pending'), 'dial')) {
@@ -273,7 +276,7 @@ describe('dialling: rotation', () => {
     assert.fail('nothing is replaced');
   }
 
-  it('replaces the oldest lazy outbound link once the new one stands', () => {
+  it('replaces the oldest lazy outbound link once the new one is up', () => {
     const bench = settled(30);
     const [first, second, third] = bench.engine.links();
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
@@ -287,7 +290,7 @@ describe('dialling: rotation', () => {
     assert.equal(bench.engine.links().length, fanout);
   });
 
-  it('never goes below the fan-out, when the new one fails or another is lost meanwhile', () => {
+  it('never drops below the fan-out, even if the new link fails or another is lost meanwhile', () => {
     const bench = settled(30);
     bench.closed(replacement(bench).link, 'ended');
     assert.equal(bench.engine.links().length, fanout);

@@ -1,7 +1,11 @@
 /**
- * Decides whom to dial and when: as many random live members as the fan-out wants, all other electors on top of that, now
- * and then a replacement so that the graph stays random, and one of the lost every few seconds so that partitions heal. A
- * member without a link tries every address that it knows. No choice looks at all absent members.
+ * Decides which members to dial and when. A member dials:
+ * - random live members, until it has reached the fan-out;
+ * - all other electors in addition, if it is an elector;
+ * - an occasional replacement, so that the graph stays random;
+ * - a lost member every few seconds, so that partitions heal.
+ *
+ * A member without a link tries every address that it knows. No choice scans all absent members.
  */
 import type { Contact, Role } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -14,32 +18,40 @@ import { isSeed } from './addresses.ts';
 import type { AddressEntry, Addresses } from './addresses.ts';
 import type { Dialled, Link } from './links.ts';
 
-/** While no link is up, so many dials are under way: the first welcome names better ones than seeds. */
+/**
+ * Concurrent dials while no link is up. Few are needed, because the first welcome leads to better
+ * targets than the seeds.
+ */
 const firstDials = 2;
 
 /**
- * A lost link is replaced within this, at random, where so many are left. After a mass failure everybody is short of
- * links, and a handshake costs both ends as much as dozens of frames.
+ * If `enoughLinks` remain, a lost link is replaced at a random time within this period. After a
+ * mass failure every member is short of links, and a handshake costs both ends as much as dozens of
+ * frames.
  */
 const replaceWithinMs = 8000;
 const enoughLinks = 3;
 
-/** After a dial that failed another member is tried: soon at first, and less and less so. */
+/** The delay before another member is tried after a failed dial. It doubles with each failure. */
 const retryOtherMs = 50;
 const retryOtherMsMax = 1000;
 
-/** If links are missing and nobody can be dialled now, an address may come out of back-off by then. */
+/**
+ * When to look again if links are missing but no address can be dialled, because a back-off may
+ * have ended by then.
+ */
 const reconsiderMs = 1000;
 
 /**
- * Lost members, and seeds behind which nobody live is known, are dialled for ever: each of them so many times per second
- * in the whole fleet, by no member more often than every `lostEveryMs`. So one dead machine is not dialled by
- * thousands, and of a fleet cut in half somebody notices the healing at once.
+ * Lost members, and seeds without a known live member, are dialled indefinitely. The whole fleet
+ * dials each of them `lostPerSecond` times per second, and a single member tries at most every
+ * `lostEveryMs`. So thousands of members do not dial one dead machine, yet a fleet that was cut in
+ * half notices at once when the partition heals.
  */
 const lostPerSecond = 0.5;
 const lostEveryMs = 4000;
 
-/** A member without a link chooses among so many absent members of each kind. */
+/** A member without a link chooses among this many absent members of each kind. */
 const absentDrawn = 16;
 
 interface DialTarget {
@@ -57,7 +69,7 @@ export class Dialling {
   #replaceAtMs = 0;
   #nextRotationMs: number;
   #nextLostMs: number;
-  /** Dials in a row that failed, whoever they were for. */
+  /** Consecutive failed dials, to any address. */
   #failures = 0;
 
   constructor(context: MemberContext, addresses: Addresses, nowMs: number) {
@@ -71,7 +83,7 @@ export class Dialling {
     return Math.min(this.#nextDialMs, this.#nextRotationMs, this.#nextLostMs);
   }
 
-  /** Something has changed: the next wake looks for missing links. */
+  /** Makes the next wake look for missing links. */
   reconsider(): void {
     this.#nextDialMs = 0;
   }
@@ -80,7 +92,7 @@ export class Dialling {
     if (this.#context.tuning.rotationMs > 0) this.#nextRotationMs = 0;
   }
 
-  /** A link that stood is gone. */
+  /** An established link is gone. */
   lost(nowMs: number): void {
     this.#postpone(nowMs);
     this.#nextDialMs = 0;
@@ -96,7 +108,10 @@ export class Dialling {
     this.#nextDialMs = Math.min(this.#nextDialMs, nowMs + delayMs);
   }
 
-  /** Whom to dial now. Each is dialled before the next one is chosen, since the choice depends on the links so far. */
+  /**
+   * Yields the targets to dial now. The caller must dial each before it takes the next, because
+   * each choice depends on the links so far.
+   */
   *wake(nowMs: number): IterableIterator<Dialled> {
     if (nowMs >= this.#nextDialMs) yield* this.#dialMissing(nowMs);
     if (nowMs >= this.#nextRotationMs) {
@@ -110,8 +125,8 @@ export class Dialling {
   }
 
   /**
-   * A replacement came up: which outbound link goes for it, if any. The oldest, and one that
-   * carries no branch of the tree if there is one.
+   * Chooses the outbound link to close after a replacement came up, if any: the oldest, preferably
+   * among those that are not in the tree.
    */
   retiredFor(replacement: Link, isEager: (link: Link) => boolean): Link | undefined {
     if (this.#isElectorPair(replacement)) return undefined;
@@ -129,7 +144,7 @@ export class Dialling {
     this.#replaceAtMs = nowMs + replaceWithinMs * this.#context.random();
   }
 
-  /** Also sets when to look again. */
+  /** Dials the missing links, and schedules the next check. */
   *#dialMissing(nowMs: number): IterableIterator<Dialled> {
     const up = this.#context.links.up().length;
     // P14.2: further links can wait until this member has time for them.
@@ -160,8 +175,8 @@ export class Dialling {
   }
 
   /**
-   * Tries one of the addresses behind which nobody live is known, a balancer, and one of the absent members. Each has its
-   * own turn, so that thousands of dead members do not keep a seed waiting.
+   * Tries one address without a known live member, one balancer and one absent member. They are
+   * chosen separately, so that thousands of dead members do not delay a seed.
    */
   *#dialLost(nowMs: number): IterableIterator<Dialled> {
     const { members, random } = this.#context;
@@ -187,8 +202,9 @@ export class Dialling {
   }
 
   /**
-   * A seed that is not the address of the member that answered there may be a balancer, with others behind it. Electors
-   * meet in etcd, so only members that know no live elector can be an island. It is probed, which replaces no link.
+   * If a seed differs from the address of the member that answered there, it may be a balancer with
+   * more members behind it. It is probed, which replaces no link. Only members that know no live
+   * elector need this, because electors find each other through etcd.
    */
   #chooseBalancer(nowMs: number): DialTarget | undefined {
     const { members, random } = this.#context;
@@ -200,7 +216,7 @@ export class Dialling {
     return pickOne(balancers, random);
   }
 
-  /** Every elector links to every other one that it knows, under a bound. */
+  /** Every elector links to every other elector that it knows, up to a limit. */
   #chooseElectors(taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { links, own } = this.#context;
     if (own.contact.role !== 'elector') return [];
@@ -208,13 +224,19 @@ export class Dialling {
     return this.#chooseLive(room, taken, nowMs, 'elector');
   }
 
-  /** Dials that hang are not waited for by a member without a link; longer where it is late itself. */
+  /**
+   * How long a member without a link waits for a hanging dial before it starts another. It waits
+   * longer if it is late itself.
+   */
   #dialTimeoutMs(nowMs: number): number {
     const { lateness, tuning } = this.#context;
     return tuning.probeTimeoutMs + 4 * lateness.ms(nowMs);
   }
 
-  /** One at a time while this member is busy: a dial costs both ends work, and comes to nothing if nobody has time for it. */
+  /**
+   * How many dials to start now. A busy member dials one at a time, because a dial costs both ends
+   * work and fails if they have no time for it.
+   */
   #missingCount(nowMs: number): number {
     const { lateness, links, tuning } = this.#context;
     const outbound = links.outbound();
@@ -229,9 +251,12 @@ export class Dialling {
     return Math.max(0, Math.min(firstDials, tuning.fanout, width) - fresh);
   }
 
-  /** Up to `count` live members by chance, of this role if one is given; and others, where there are too few. */
+  /**
+   * Up to `count` random live members, with this role if one is given. Other known addresses fill
+   * up the rest.
+   */
   #chooseLive(count: number, taken: ReadonlySet<string>, nowMs: number, role?: Role): DialTarget[] {
-    if (count === 0) return []; // at most wakes: all members are looked through below
+    if (count === 0) return []; // true at most wakes, and saves the scan below
     const { members, random } = this.#context;
     const fits = ({ state: { contact, status } }: MemberRecord): boolean =>
       status === 'up' &&
@@ -247,7 +272,10 @@ export class Dialling {
     return [...live, ...pickSome(others, count - live.length, random)];
   }
 
-  /** Without a link every known member may be gone: a seed comes first, then members that may have come back. */
+  /**
+   * Chooses targets for a member without a link. All known members may be gone, so a seed comes
+   * first, then members that may have come back.
+   */
   #chooseAnybody(count: number, taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { random } = this.#context;
     const isReady = ({ address }: DialTarget): boolean =>
@@ -262,7 +290,7 @@ export class Dialling {
     return [seed, ...others.filter(({ address }) => address !== seed.address)].slice(0, count);
   }
 
-  /** Seeds, and members that others named, behind which no live member is known. */
+  /** Seeds and suggested addresses at which no live member is known. */
   #otherAddresses(taken: ReadonlySet<string>, nowMs: number): AddressEntry[] {
     const { members } = this.#context;
     return [...this.#addresses.known()].filter(({ address, contact }) => {
@@ -274,8 +302,9 @@ export class Dialling {
   }
 
   /**
-   * The lists of absent members that are worth a dial. The address of one that left may belong to a stranger by now, so it
-   * is tried only while no elector is known to be there, and nobody can lead.
+   * The lists of absent members that are worth dialling. The address of a member that left may
+   * belong to an unrelated process by now, so it is tried only while no live elector is known and
+   * no leader can be elected.
    */
   #absentToDial(...left: readonly AbsenceKind[]): (readonly Absentee[])[] {
     const { members } = this.#context;
@@ -284,8 +313,9 @@ export class Dialling {
   }
 
   /**
-   * Up to `count` of these at random. The latest are the most likely to be back, so half of the draws are among them. One
-   * that left may be back under another name: nobody is expected there.
+   * Draws up to `count` members at random. The most recently absent are the most likely to be back,
+   * so half of the draws are among them. A member that left may be back under another name, so no
+   * particular member is expected at its address.
    */
   #drawAbsent(list: readonly Absentee[], count: number): DialTarget[] {
     const { members, random } = this.#context;
@@ -303,7 +333,7 @@ export class Dialling {
     });
   }
 
-  /** Node ids and addresses that there is a link or a dial to. */
+  /** The node ids and addresses to which this member has a link or a dial. */
   #taken(): Set<string> {
     const { links, own } = this.#context;
     const taken = new Set<string>([own.contact.nodeId, own.contact.address]);
@@ -316,7 +346,7 @@ export class Dialling {
     return taken;
   }
 
-  /** Dialled links between electors, as far as they come on top of the fan-out. */
+  /** How many outbound links between electors do not count towards the fan-out. */
   #electorPairs(outbound: readonly Link[]): number {
     const pairs = outbound.filter((link) => this.#isElectorPair(link)).length;
     return Math.min(pairs, limits.electorLinksMax);
@@ -339,7 +369,10 @@ function asCandidate({ state }: MemberRecord): DialTarget {
   return { address: contact.address, contact, role: contact.role };
 }
 
-/** A member is expected only at its own address: what happens at a balancer is no evidence about it. */
+/**
+ * A member is expected only at its own address, because a dial to a balancer reveals nothing about
+ * it.
+ */
 function dialTo({ address, contact }: DialTarget, purpose: Dialled['purpose']): Dialled {
   return { address, target: contact?.address === address ? contact : undefined, purpose };
 }

@@ -1,6 +1,6 @@
 /**
- * How two members greet each other: the dialler says hello, and the acceptor welcomes or refuses it. Who is refused is
- * decided in `admission.ts`.
+ * The greeting between two members: the dialler sends a hello, and the acceptor welcomes or refuses
+ * it. `admission.ts` decides which hellos are refused.
  */
 import { impostureOf } from '../contact.ts';
 import type { Contact, CertifiedIdentity } from '../contact.ts';
@@ -36,7 +36,7 @@ export class Handshake {
     this.#leaders = leaders;
   }
 
-  /** The stream that we dialled is open: we greet first. */
+  /** Sends the hello once the stream that we dialled is open. */
   begin(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): void {
     const link = this.#overlay.opened(id, vouched, nowMs);
     if (link === undefined) return;
@@ -95,7 +95,7 @@ export class Handshake {
     }
     link.clock.measured(nowMs - link.sinceMs, welcome.sentAtMs, nowMs);
     this.#overlay.welcomed(link, member, nowMs);
-    // Another member is there now.
+    // A different member has this address now.
     if (link.target?.nodeId !== member.nodeId) this.#dialEnded(link.target, 'refused');
     this.#dialEnded(member, 'answered');
     if (link.purpose === 'probe') this.#overlay.close(link, 'probed', nowMs);
@@ -115,7 +115,9 @@ export class Handshake {
     this.#overlay.close(link, `refused: ${reason}`, nowMs);
   }
 
-  /** Why this hello is not welcome. An older link that loses against the new one is closed. */
+  /**
+   * The reason to refuse this hello, if any. Also closes an older link that the new one replaces.
+   */
   #refusalOf(link: Link, hello: HelloFrame, nowMs: number): Refusal | undefined {
     const { member, probe } = hello;
     const imposture = impostureOf(link.vouched, member);
@@ -137,7 +139,7 @@ export class Handshake {
       : { reason: 'duplicate', detail: 'already linked' };
   }
 
-  /** Whether a new link to this member may stay; an older one that loses against it is closed. */
+  /** Whether a new link to this member may stay. If so, the older link is closed. */
   #replaces(link: Link, existing: Link | undefined, member: Contact, nowMs: number): boolean {
     if (existing === undefined) return true;
     const { own, tuning } = this.#context;
@@ -147,7 +149,10 @@ export class Handshake {
     return true;
   }
 
-  /** Our link was welcomed. It stays, unless there is one to a later life of that member, or one that crossed it. */
+  /**
+   * Keeps a link that was welcomed, unless there is a link to a later generation of that member, or
+   * a simultaneous dial from that member wins.
+   */
   #keep(link: Link, member: Contact, nowMs: number): void {
     const existing = this.#context.links.upTo(member.nodeId);
     if (isSuperseded(member, existing)) this.#overlay.close(link, 'superseded', nowMs);
@@ -160,7 +165,7 @@ export class Handshake {
     }
   }
 
-  /** Names other members that the dialler may try. */
+  /** Sends a refusal, with other members that the dialler may try. */
   #refuse(link: Link, { reason, detail }: Refusal, dialler: Contact, nowMs: number): void {
     const isOfCluster = reason !== 'cluster-mismatch' && reason !== 'protocol-mismatch';
     const { links, members, outbox, own, random } = this.#context;
@@ -176,7 +181,7 @@ export class Handshake {
     this.#overlay.close(link, `refused: ${reason}`, nowMs);
   }
 
-  /** Another process that has our node id is contradicted. */
+  /** Reclaims our node id if another process uses it. */
   #checkNodeId(contact: Contact, how: 'greeted' | 'heard', nowMs: number): void {
     const { own } = this.#context;
     const { nodeId, address } = own.contact;

@@ -1,4 +1,4 @@
-/** P4: how long a frame was on its way, told without a common clock. */
+/** P4: a frame's time in transit is estimated without a common clock. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -12,13 +12,16 @@ const roundingMs = 2;
 
 interface Step {
   readonly gapMs: number;
-  /** How long the frame is on its way at least: networks, queues, pauses. */
+  /** The frame's minimum time in transit, caused by the network, queues and pauses. */
   readonly delayMs: number;
-  /** It answers a question that took so long to the other end; undefined where it answers none. */
+  /** The transit time of the request that this frame answers; undefined if it is not a reply. */
   readonly askedMs: number | undefined;
 }
 
-/** Frames of one stream in order, the first of which answers a question; each with what the clock says of it. */
+/**
+ * Passes the frames of one stream to a clock in order, and returns its estimate for each. The first
+ * frame is a reply.
+ */
 function onTheWay(
   clock: LinkClock,
   offsetMs: number,
@@ -42,7 +45,10 @@ const arbitraryAsked = fc.oneof(
   { weight: 1, arbitrary: arbitraryMs },
 );
 
-/** For some time the way is the same, and every frame may be later still: a path that changed, or a busy member. */
+/**
+ * A period with a constant base delay, to which each frame may add more. It models a changed route
+ * or a busy member.
+ */
 const arbitraryPhase = fc
   .tuple(
     arbitraryMs,
@@ -55,7 +61,7 @@ const arbitrarySteps = fc.array(arbitraryPhase, { maxLength: 4 }).map((phases) =
 const arbitraryOffset = fc.integer({ min: -(2 ** 33), max: 2 ** 33 }).map((n) => n / 7);
 
 describe('the clock of a link', () => {
-  it('P4: never says less than a frame took, whatever the clocks, the delays and the pauses', () => {
+  it('P4: never underestimates the delay of a frame, whatever the clocks, delays and pauses', () => {
     fc.assert(
       fc.property(arbitraryOffset, arbitrarySteps, (offsetMs, steps) => {
         for (const [tookMs, saidMs] of onTheWay(new LinkClock(), offsetMs, steps)) {
@@ -66,7 +72,7 @@ describe('the clock of a link', () => {
     );
   });
 
-  it('P4: says at most a round trip more, once one of the latest questions met no delay', () => {
+  it('P4: overestimates by at most a round trip, if a recent measurement was not delayed', () => {
     const ways = fc.tuple(fc.nat({ max: 300 }), fc.nat({ max: 300 }));
     fc.assert(
       fc.property(
@@ -89,10 +95,10 @@ describe('the clock of a link', () => {
     );
   });
 
-  it('P4: compares with the quickest frame of the last minute where nothing was asked', () => {
+  it('P4: compares with the quickest frame of the last minute if no round trip was measured', () => {
     const clock = new LinkClock();
     for (let atMs = 0; atMs < 3_600_000; atMs += 1000) {
-      const driftMs = atMs / 10_000; // their clock is slow by a tenth of a second in a quarter of an hour
+      const driftMs = atMs / 10_000; // the peer's clock loses 0.1 s in a quarter of an hour
       const saidMs = clock.delayMs(timestamp(atMs - driftMs), atMs);
       assert.ok(saidMs >= 0 && saidMs <= 10, `${saidMs} ms`);
     }

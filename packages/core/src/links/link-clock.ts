@@ -1,30 +1,39 @@
 /**
- * Decides how long a frame was on its way at most. Two clocks differ by some offset that nobody knows. But the answer to a
- * question took no longer than both together, and what a later frame has above that answer, by the difference between
- * arrival and sending, it spent waiting: in queues, in a network that was cut, or in a socket while this member was paused.
- * So no delay makes a record look younger than it is, nor does a way that became slower.
+ * Computes an upper bound on a frame's time in transit. The two clocks differ by an unknown offset,
+ * but a reply cannot have taken longer than its whole round trip. For each frame we take the
+ * difference between arrival time and sending time. If that is larger than for the reply, the frame
+ * spent the excess waiting: in queues, in a partitioned network, or in a socket while this member
+ * was paused. So neither a delay nor a slower route makes a record look younger than it is.
  */
 
-/** Clocks run apart by some milliseconds a minute: so only the latest round trips count. */
+/** Only the latest round trips count, because clocks drift apart by some milliseconds a minute. */
 const roundTripsMax = 4;
 
-/** Where none is measured, frames are compared with the quickest of the last one or two of these. */
+/**
+ * If no round trip was measured, a frame is compared with the quickest one of the last one or two
+ * windows.
+ */
 const windowMs = 30_000;
 
 interface RoundTrip {
   readonly ms: number;
-  /** Between arrival and sending, by the two clocks: of the answer, or of a later frame that was quicker. */
+  /**
+   * Arrival time minus sending time, across the two clocks, of the reply or of a later frame that
+   * was quicker.
+   */
   quickestMs: number;
 }
 
-/** A clock's reading as frames carry it. */
+/** Converts a clock reading to the form that frames carry. */
 export function timestamp(nowMs: number): number {
   return Math.floor(nowMs) | 0;
 }
 
 export class LinkClock {
   readonly #roundTrips: RoundTrip[] = [];
-  /** Differences are taken to the first one, since both clocks are known modulo 2^32 ms only. */
+  /**
+   * Differences are relative to the first one, because both clocks are only known modulo 2^32 ms.
+   */
   #firstMs: number | undefined;
   #leastMs = Infinity;
   #leastBeforeMs = Infinity;
@@ -40,14 +49,14 @@ export class LinkClock {
     return this.#roundTrips.length;
   }
 
-  /** An answer arrives, so long after the question was sent. */
+  /** Records a reply that arrived `roundTripMs` after its request was sent. */
   measured(roundTripMs: number, sentAtMs: number, nowMs: number): void {
     if (this.#roundTrips.length >= roundTripsMax) this.#roundTrips.shift();
     const quickestMs = this.#differenceMs(sentAtMs, nowMs);
     this.#roundTrips.push({ ms: Math.max(0, roundTripMs), quickestMs });
   }
 
-  /** For how many milliseconds at most a frame that arrives now was on its way. */
+  /** An upper bound on the transit time of a frame that arrives now, in milliseconds. */
   delayMs(sentAtMs: number, nowMs: number): number {
     const differenceMs = this.#differenceMs(sentAtMs, nowMs);
     if (this.#roundTrips.length === 0) return differenceMs - this.#quickestMs(differenceMs, nowMs);

@@ -1,4 +1,7 @@
-/** In a fleet at rest links stand: whoever is linked is not dialled again, and links end for rotation alone. */
+/**
+ * In an idle fleet, links stay up. A linked member is not dialled again, and only rotation closes
+ * links.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -7,19 +10,19 @@ import { fc } from '@herald/testbed/properties';
 import { Bench, Wire, contacts, ofKind } from '../test-support/fixtures.ts';
 import { defaultTuning } from '../tuning.ts';
 
-/** For the last of them to be found, and for dials that crossed to be sorted out. */
+/** Long enough for all members to be found, and for simultaneous dials to be resolved. */
 const settledMs = 30_000;
 const restMs = 120_000;
 
 interface Tier {
   readonly electors: number;
   readonly nodes: number;
-  /** When each elector has read from etcd who the others are. */
+  /** When each elector learns the others' addresses from etcd. */
   readonly introducedMs: number;
   readonly seed: number;
 }
 
-/** Links that ended in a fleet at rest, by reason, as each end has it. */
+/** The reasons for which links closed in an idle fleet, as reported by each end. */
 function endingsAtRest(tier: Tier, rotationMs: number): string[] {
   const nodes = contacts(tier.nodes, 'node');
   const electors = contacts(tier.electors, 'elector', 'elector');
@@ -48,14 +51,17 @@ const arbitraryTier: fc.Arbitrary<Tier> = fc.record({
   seed: fc.nat({ max: 1_000_000 }),
 });
 
-/** Electors whose addresses were told before, and after, they were known as members. */
+/**
+ * Fleets whose electors learn each other's addresses before, and after, they know each other as
+ * members.
+ */
 const introduced: [Tier][] = [
   [{ electors: 3, nodes: 6, introducedMs: 0, seed: 0 }],
   [{ electors: 2, nodes: 6, introducedMs: 5000, seed: 3 }],
 ];
 
 describe('links at rest', () => {
-  it('stand, however large the fleet, and whenever electors were introduced to each other', () => {
+  it('stay up, whatever the size of the fleet and whenever the electors were introduced', () => {
     fc.assert(
       fc.property(arbitraryTier, (tier) => {
         assert.deepEqual(endingsAtRest(tier, 0), []);
@@ -64,14 +70,15 @@ describe('links at rest', () => {
     );
   });
 
-  it('P6: end no more often than rotation says', () => {
+  it('P6: close no more often than rotation requires', () => {
     fc.assert(
       fc.property(arbitraryTier, (tier) => {
         const { rotationMs } = defaultTuning;
         const endings = endingsAtRest(tier, rotationMs);
         const members = tier.electors + tier.nodes;
         const rotationsMax = members * Math.ceil((2 * restMs) / rotationMs);
-        // Each link ends at two members. Dials of two rotations may cross, which ends one more; they seldom do.
+        // Both ends report each closed link. Two rotation dials occasionally cross, which closes
+        // one more.
         assert.ok(endings.length <= 2 * rotationsMax, endings.join(', '));
       }),
       { numRuns: 10 },

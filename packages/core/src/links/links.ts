@@ -1,11 +1,14 @@
-/** The links of one member: who is at the other end, and how far the greeting went. */
+/** The links of one member, each with its peer and the phase of its greeting. */
 import type { Contact, CertifiedIdentity } from '../contact.ts';
 import type { Address, LinkId, NodeId } from '../ids.ts';
 import { LinkClock } from './link-clock.ts';
 
 /**
- * What a dial is for. link: to stay. replacement: to stay, and an older link goes. probe: whether that member answers; it
- * ends with the greeting. look: whether anybody accepts a connection there.
+ * The purpose of a dial.
+ * - `link`: a permanent link.
+ * - `replacement`: a permanent link that replaces an older one.
+ * - `probe`: checks whether the member answers, and closes after the greeting.
+ * - `look`: checks whether the port accepts a connection.
  */
 export type DialPurpose = 'link' | 'replacement' | 'probe' | 'look';
 
@@ -28,28 +31,33 @@ export interface Link {
   sinceMs: number;
   readonly purpose: DialPurpose;
   readonly timeoutMs: number | undefined;
-  /** Whom we expect there; undefined for inbound links, and where an address is all we know. */
+  /**
+   * The member that we expect to answer; undefined for inbound links, and if we know only an
+   * address.
+   */
   readonly target: Contact | undefined;
   readonly clock: LinkClock;
-  /** The round that asked for a reply last. */
+  /** The latest round that requested a reply. */
   asked: { readonly nonce: number; readonly atMs: number; isAnswered: boolean } | undefined;
   /** When its round trip is to be measured again. */
   measureAtMs: number;
-  /** When this end sent something last, and when it sent a round last. */
+  /**
+   * When this end last sent any frame (`sentAtMs`), and when it last sent a round (`roundAtMs`).
+   */
   sentAtMs: number;
   roundAtMs: number;
 }
 
-/** Whom a dial is for. */
+/** The target and purpose of a dial. */
 export interface Dialled {
   readonly address: Address;
   readonly target: Contact | undefined;
   readonly purpose: DialPurpose;
-  /** Of a patient probe, which waits longer than others. */
+  /** Set for a patient probe, which waits longer than other dials. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** Whether the dial is only to find something out, and never becomes a link. */
+/** Whether the dial is only a check, and never becomes a link. */
 export function isTemporary({ purpose }: Pick<Link, 'purpose'>): boolean {
   return purpose === 'probe' || purpose === 'look';
 }
@@ -101,13 +109,13 @@ export class LinkTable {
     return this.#upByPeer.get(nodeId);
   }
 
-  /** The greeting succeeded: this is the link to that member now. */
+  /** Registers this as the link to `peer`, after a successful greeting. */
   comeUp(link: Link, peer: Contact): void {
     link.peer = peer;
     this.#upByPeer.set(peer.nodeId, link);
   }
 
-  /** It carries nothing any more. */
+  /** Unregisters a link that no longer carries frames. */
   goDown(link: Link): void {
     const nodeId = link.peer?.nodeId;
     if (nodeId !== undefined && this.#upByPeer.get(nodeId) === link) this.#upByPeer.delete(nodeId);
@@ -122,7 +130,7 @@ export class LinkTable {
     return count;
   }
 
-  /** Links that we opened, that are to stay, and that are not on their way out. */
+  /** The permanent links that we dialled, except those that are closing. */
   outbound(): Link[] {
     return [...this.#links.values()].filter(
       (link) => link.direction === 'outbound' && link.phase !== 'closing' && !isTemporary(link),

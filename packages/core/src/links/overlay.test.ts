@@ -26,7 +26,7 @@ import { defaultTuning } from '../tuning.ts';
 const { inboundLinks, handshakeMs, isolationMs } = defaultTuning;
 const calm = { rotationMs: 0 };
 
-/** The refusal with which a greeting is answered; then the stream is ended, too. */
+/** Sends a greeting and returns the refusal, which must also end the stream. */
 function refusalOf(bench: Bench, greeting: Frame): RefuseFrame | undefined {
   const link = bench.engine.newLinkId();
   bench.input({ kind: 'link-accepted', link });
@@ -37,7 +37,7 @@ function refusalOf(bench: Bench, greeting: Frame): RefuseFrame | undefined {
 }
 
 describe('overlay: greeting', () => {
-  it('refuses another cluster, and tells it nothing of this one', () => {
+  it('refuses a member of another cluster, and reveals no members to it', () => {
     const bench = new Bench();
     bench.neighbour(contact('peer'));
     const other = { ...hello(contact('x')), cluster: parseClusterName('other') };
@@ -47,7 +47,7 @@ describe('overlay: greeting', () => {
     assert.deepEqual(refusal.contacts, []);
   });
 
-  it('takes a member that speaks a common protocol, and no other', () => {
+  it('accepts a member only if they have a protocol version in common', () => {
     const reasonFor = (protocolMin: number, protocolMax: number): string | undefined =>
       refusalOf(new Bench(), { ...hello(contact('peer')), protocolMin, protocolMax })?.reason;
     const { max, min } = protocolVersions;
@@ -66,7 +66,7 @@ describe('overlay: greeting', () => {
     assert.match(taken.detail, /self:7400/);
   });
 
-  it('refuses an earlier life of a member that is linked; a later one takes its place', () => {
+  it('refuses an earlier generation of a linked member, and lets a later one replace the link', () => {
     const bench = new Bench();
     const first = bench.inbound(contact('peer', { generation: 5 }));
     const earlier = refusalOf(bench, hello(contact('peer', { generation: 4 })));
@@ -75,7 +75,7 @@ describe('overlay: greeting', () => {
     assert.deepEqual([bench.isUp(first), bench.isUp(later)], [false, true]);
   });
 
-  it('leaves an earlier life that welcomes us while a later one is linked', () => {
+  it('closes a link that an earlier generation welcomes while a later one is linked', () => {
     const peer = contact('peer', { generation: 5 });
     const bench = new Bench({ seeds: [peer], tuning: calm });
     const { link } = bench.nextDial(100);
@@ -84,7 +84,7 @@ describe('overlay: greeting', () => {
     assert.deepEqual([bench.isUp(link), bench.isUp(later)], [false, true]);
   });
 
-  it('P6: refuses when full, with others to ask, and has room again when one leaves', () => {
+  it('P6: refuses with suggestions when it is full, and has room again when a peer leaves', () => {
     const bench = new Bench({ tuning: calm });
     const [first] = contacts(inboundLinks).map((peer) => bench.neighbour(peer));
     const refusal = refusalOf(bench, hello(contact('late')));
@@ -96,7 +96,7 @@ describe('overlay: greeting', () => {
     bench.inbound(contact('late'));
   });
 
-  it('is not full because of streams that never greet, nor gives up its own link for a refused one', () => {
+  it('does not count streams that never greet, and does not give up its own link for a refused one', () => {
     const linked = contact('linked');
     const bench = new Bench({ seeds: [linked], tuning: calm });
     bench.live(100, [linked]);
@@ -109,14 +109,14 @@ describe('overlay: greeting', () => {
     assert.equal(bench.engine.links().length, inboundLinks + 1);
   });
 
-  it('has room for electors of its own kind beyond that', () => {
+  it('a full elector still accepts other electors', () => {
     const bench = new Bench({ self: contact('self', { role: 'elector' }), tuning: calm });
     for (const peer of contacts(inboundLinks)) bench.inbound(peer);
     assert.equal(refusalOf(bench, hello(contact('late')))?.reason, 'full');
     bench.inbound(contact('other', { role: 'elector' }));
   });
 
-  it('P6: ends streams beyond the bound that did not greet yet', () => {
+  it('P6: closes streams that have not greeted yet if there are too many', () => {
     const bench = new Bench();
     const accept = (): number =>
       ofKind(bench.input({ kind: 'link-accepted', link: bench.engine.newLinkId() }), 'close')
@@ -136,7 +136,7 @@ describe('overlay: greeting', () => {
     assert.deepEqual(new Set(closed(200)), new Set([inbound, link]));
   });
 
-  it('takes no record before the greeting, and nothing at all after it closed the link', () => {
+  it('accepts no record before the greeting, and no frame after it has closed the link', () => {
     const bench = new Bench();
     const link = bench.engine.newLinkId();
     bench.input({ kind: 'link-accepted', link });
@@ -149,7 +149,7 @@ describe('overlay: greeting', () => {
     assert.deepEqual([bench.engine.elections(), bench.engine.links()], [[], []]);
   });
 
-  it('backs off from whom broke the protocol', () => {
+  it('backs off from a peer that violated the protocol', () => {
     const peer = contact('peer');
     const bench = new Bench({ seeds: [peer], tuning: calm });
     for (let attempts = 0; attempts < 5; attempts++) {
@@ -167,7 +167,7 @@ describe('overlay: two members that dial each other', () => {
     const bench = new Bench({ self: contact('a'), seeds: [other], tuning: calm });
     const dial = bench.nextDial(100);
     const theirs = bench.neighbour(other);
-    // The welcome answers this request as well, at the moment at which the link that it came by is closed.
+    // The welcome also answers this request, just as the link that carried the request is closed.
     const { idHash } = member(other).state;
     bench.frame(theirs, { kind: 'probe-request', idHash });
     const effects = bench.welcomedBy(dial.link, other);
@@ -182,7 +182,7 @@ describe('overlay: two members that dial each other', () => {
     ['a', 'b'],
     ['b', 'a'],
   ]) {
-    it(`at once keep exactly one link, and the same (${names[0]} first)`, () => {
+    it(`keep exactly one link, the same at both ends, if they dial at once (${names[0]} first)`, () => {
       const [one, other] = names.map((name) => contact(name));
       assert.ok(one !== undefined && other !== undefined);
       const benches = [
@@ -206,13 +206,13 @@ describe('overlay: two members that dial each other', () => {
     });
   }
 
-  it('by another name than the one they advertise do not replace their link for ever', () => {
+  it('do not keep replacing their link if they dial an alias of the advertised address', () => {
     const alias = { ...contact('b'), address: parseAddress('alias-b:1') };
     const bench = new Bench({ self: contact('a'), seeds: [alias], tuning: calm });
     const { link } = bench.nextDial(100);
     bench.welcomedBy(link, contact('b'));
     bench.live(handshakeMs + 1);
-    const inbound = bench.neighbour(contact('b')); // their dial, later than ours: it replaces it
+    const inbound = bench.neighbour(contact('b')); // the peer's later dial replaces ours
     bench.welcomedBy(bench.nextDial(10_000).link, contact('b')); // it may be a balancer
     bench.live(60_000);
     assert.ok(bench.isUp(inbound));
@@ -221,7 +221,7 @@ describe('overlay: two members that dial each other', () => {
 });
 
 describe('overlay: isolation', () => {
-  it('is told after the delay, once, and withdrawn with the next link', () => {
+  it('is reported once after the delay, and cleared by the next link', () => {
     const bench = new Bench({ seeds: [contact('seed')], tuning: calm });
     const told = (ms: number): boolean[] =>
       ofKind(bench.live(ms, 'lost'), 'isolation').map(({ isolated }) => isolated);
@@ -235,7 +235,7 @@ describe('overlay: isolation', () => {
     assert.ok(bench.engine.isolated);
   });
 
-  it('is not said of a member that knows of nobody, nor while a link is replaced', () => {
+  it('is not reported by a member that knows no others, nor while a link is replaced', () => {
     const bench = new Bench({ tuning: calm });
     bench.live(60_000);
     bench.inbound(contact('peer'));

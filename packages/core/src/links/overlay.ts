@@ -1,10 +1,10 @@
 /**
- * Decides which links exist, and what follows when one comes up, goes down, or never stands. Whom to dial is decided in
- * `dialling.ts`, and how two members greet each other in `handshake.ts`.
+ * Decides which links exist, and what happens when one comes up, goes down or fails to open.
+ * `dialling.ts` chooses the members to dial, and `handshake.ts` handles the greeting.
  *
  * The overlay is a random graph: each member dials `fanout` random members and accepts a bounded
- * number. Links carry both ways. Electors are linked to each other on top of that, so that one
- * broadcast tree is good for whichever of them publishes.
+ * number. Links carry frames in both directions. Electors are also linked to each other, so that
+ * one broadcast tree works for any of them that publishes.
  */
 import type { Contact, Role, CertifiedIdentity } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -18,10 +18,15 @@ import { Dialling } from './dialling.ts';
 import { isTemporary } from './links.ts';
 import type { Dialled, Link } from './links.ts';
 
-/** For this long after a link or a dial was lost, others may be lost too: dials find out cheaply first. */
+/**
+ * For this long after a link or dial was lost, other members may be gone too, so dials check the
+ * port cheaply first.
+ */
 const troubleMs = 10_000;
 
-/** Temporary dials under way: what others ask for must not keep a member busy. */
+/**
+ * The limit on concurrent probes and looks, so that requests from others cannot keep a member busy.
+ */
 const temporaryDialsMax = 16;
 
 export class Overlay {
@@ -29,7 +34,7 @@ export class Overlay {
   readonly #addresses: Addresses;
   readonly #dialling: Dialling;
   #lastLinkId = 0;
-  /** When the next link may have failed to greet in time. */
+  /** The earliest time at which a greeting can time out. */
   #nextGreetingMs = Infinity;
   #troubledUntilMs = -Infinity;
   /** Since when there has been no link; undefined while there is one. */
@@ -44,7 +49,7 @@ export class Overlay {
     this.#dialling = new Dialling(context, this.#addresses, nowMs);
   }
 
-  /** Whether it knows of others and has had no link for a while. */
+  /** Whether this member knows of others but has had no link for a while. */
   get isolated(): boolean {
     return this.#isIsolated;
   }
@@ -70,12 +75,12 @@ export class Overlay {
     for (const address of addresses) this.#addresses.removeSeed(address, role);
   }
 
-  /** A member became known, moved, or began a new life. */
+  /** A member became known, moved or restarted. */
   memberKnown(contact: Contact): void {
     this.#addresses.restarted(contact);
     const link = this.#context.links.upTo(contact.nodeId);
     if (link?.peer?.address === contact.address && link.peer.generation < contact.generation) {
-      link.peer = contact; // it took its node id back
+      link.peer = contact; // it reclaimed its node id
     }
     this.#dialling.reconsider();
   }
@@ -85,7 +90,10 @@ export class Overlay {
     this.#dialling.rotate();
   }
 
-  /** Finds out whether a member answers, or whether anybody is there. Returns false if there are too many such dials. */
+  /**
+   * Checks whether a member answers (`probe`) or its port accepts connections (`look`). Returns
+   * false if too many checks are running.
+   */
   probe(target: Contact, purpose: 'probe' | 'look', nowMs: number, timeoutMs?: number): boolean {
     let underWay = 0;
     for (const link of this.#context.links.all()) {
@@ -130,7 +138,10 @@ export class Overlay {
     outbox.raise({ kind: 'link-up', link });
   }
 
-  /** We were welcomed there. A stranger that answers the probe of a balancer is dialled at its own address. */
+  /**
+   * Handles a welcome. If an unknown member answers the probe of a balancer, it is dialled at its
+   * own address.
+   */
   welcomed({ address, purpose, target }: Link, member: Contact, nowMs: number): void {
     if (address !== undefined) this.#addresses.welcomed(address, member);
     if (purpose !== 'probe' || target !== undefined) return;
@@ -139,7 +150,7 @@ export class Overlay {
     this.#dial({ address: member.address, target: member, purpose: 'replacement' }, nowMs);
   }
 
-  /** The member there does not want a link. It may have named others. */
+  /** Handles a refusal, which may suggest other members. */
   refused(address: Address, { contacts, reason }: RefuseFrame, nowMs: number): void {
     for (const contact of contacts) {
       const isKnown = this.#context.members.get(contact.nodeId) !== undefined;
@@ -172,7 +183,7 @@ export class Overlay {
     } else this.#failed(link, cause, nowMs);
   }
 
-  /** Ends a link: the shell writes what was sent, then closes the stream. */
+  /** Closes a link. The shell flushes the frames that were sent, then closes the stream. */
   close(link: Link, reason: string, nowMs: number): void {
     if (link.phase === 'closing') return;
     const wasUp = link.phase === 'up';
@@ -181,13 +192,15 @@ export class Overlay {
     this.#context.outbox.emit({ kind: 'close', link: link.id, reason });
   }
 
-  /** The other end broke the protocol: the link ends, and its address is not dialled again at once. */
+  /** Closes a link whose peer violated the protocol, and backs off from its address. */
   violated(link: Link, reason: string, nowMs: number): void {
     if (link.address !== undefined) this.#addresses.failed(link.address, nowMs);
     this.close(link, reason, nowMs);
   }
 
-  /** A replacement has come up: an older link goes for it, and one that is no branch of the tree if there is one. */
+  /**
+   * Closes an older link after its replacement has come up, preferably one that is not in the tree.
+   */
   retireFor(replacement: Link, isEager: (link: LinkId) => boolean, nowMs: number): void {
     const retired = this.#dialling.retiredFor(replacement, ({ id }) => isEager(id));
     if (retired !== undefined) this.close(retired, 'rotated', nowMs);
@@ -199,7 +212,7 @@ export class Overlay {
     if (nowMs >= this.#isolatedAtMs) this.#setIsolated(true);
   }
 
-  /** A dial came to nothing. */
+  /** Handles a failed dial. */
   #failed(link: Link, cause: CloseCause, nowMs: number): void {
     const { address, target } = link;
     if (address !== undefined) this.#addresses.failed(address, nowMs);
@@ -211,7 +224,7 @@ export class Overlay {
     if (!isTemporary(link)) this.#dialling.failed(nowMs);
   }
 
-  /** A link that stood is gone. */
+  /** Handles the loss of an established link. */
   #lost(link: Link, reason: string, cause: CloseCause | undefined, nowMs: number): void {
     if (link.peer === undefined) return;
     const { links, outbox } = this.#context;
@@ -246,7 +259,7 @@ export class Overlay {
     this.#nextGreetingMs = Math.min(this.#nextGreetingMs, soonestMs);
   }
 
-  /** Closes links that did not greet in time. A member that is late itself waits longer for others. */
+  /** Closes links that did not greet in time. An overloaded member waits longer. */
   #closeSilent(nowMs: number): void {
     const { lateness, links, outbox, tuning } = this.#context;
     this.#nextGreetingMs = Infinity;

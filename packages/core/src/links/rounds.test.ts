@@ -19,7 +19,7 @@ import { defaultTuning } from '../tuning.ts';
 
 const { beatMs, roundMs } = defaultTuning;
 
-/** A member with settled links to so many others. */
+/** Builds a member with settled links to `count` others. */
 function linked(count: number): { bench: Bench; link: LinkId; links: LinkId[] } {
   const bench = new Bench({ tuning: { rotationMs: 0, fanout: 0 } });
   const links = contacts(count).map((peer) => bench.neighbour(peer));
@@ -30,7 +30,7 @@ function linked(count: number): { bench: Bench; link: LinkId; links: LinkId[] } 
 }
 
 describe('rounds', () => {
-  it('P6: go to one link in each period, and on each link something is said at every beat', () => {
+  it('P6: go to one link per period, and every link carries a frame at every beat', () => {
     const { bench, links } = linked(5);
     const saidAtMs = new Map(links.map((link) => [link, bench.nowMs]));
     let rounds = 0;
@@ -46,7 +46,7 @@ describe('rounds', () => {
     assert.ok(rounds >= seconds / 1.2 && rounds <= 2 * seconds, `${rounds} rounds`);
   });
 
-  it('P3: are answered by a digest where the changes differ, and by nothing where they do not', () => {
+  it('P3: are answered with a digest only if the changes differ', () => {
     const { bench, link } = linked(2);
     const members = sent(bench.live(2 * roundMs), 'round')[0]?.members ?? 0;
     assert.deepEqual(bench.frame(link, round({ members })), []);
@@ -61,7 +61,7 @@ describe('rounds', () => {
     assert.deepEqual(differing[0]?.entries, [{ election: payments, version: version(1) }]);
   });
 
-  it('leave renewals out of what they compare: two members seldom hold the same one', () => {
+  it('do not compare renewals, because two members seldom hold the same one', () => {
     const { bench } = linked(1);
     const hashAfter = (renewal: number): number | undefined => {
       bench.input({ kind: 'publish', sealed: sealed({ version: version(1, renewal) }), ageMs: 0 });
@@ -70,7 +70,7 @@ describe('rounds', () => {
     assert.equal(hashAfter(1), hashAfter(2));
   });
 
-  it('P3: go to more links, with what is held, while renewals are overdue or their link is gone', () => {
+  it('P3: go to more links and include a digest while renewals are overdue or their link is gone', () => {
     const { bench, link } = linked(5);
     const digests = (ms: number): number => sent(bench.live(ms), 'digest').length;
     bench.frame(link, push(sealed({ version: version(1), validityMs: 3000 })));
@@ -84,7 +84,7 @@ describe('rounds', () => {
     assert.ok(digests(2 * roundMs) > 0);
   });
 
-  it('P4.1: repeat the first question of a link if records arrive without its reply', () => {
+  it('P4.1: repeat the first round-trip request of a link if records arrive before its reply', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     bench.nowMs += 500;
@@ -114,7 +114,7 @@ describe('rounds', () => {
     assert.equal(asking().length, 2);
   });
 
-  it('do not find a leader overdue whose renewals come late, but come', () => {
+  it('do not treat renewals as overdue if they arrive late but regularly', () => {
     const { bench, link } = linked(5);
     for (let renewal = 0; renewal < 10; renewal++) {
       const record = sealed({ version: version(1, renewal), validityMs: 3000 });
@@ -123,7 +123,7 @@ describe('rounds', () => {
     }
   });
 
-  it('measure the round trip now and then, by the reply that is awaited alone', () => {
+  it('measure the round trip periodically, and count only the expected reply', () => {
     const { bench, link } = linked(1);
     bench.live(60 * roundMs);
     const rounds = sent(bench.log, 'round');
@@ -147,7 +147,7 @@ describe('rounds', () => {
     assert.equal(Math.round(ageAtApplyMs), 140, 'P4: it counts into the age');
   });
 
-  it('P6: a pull compares with three links at once, and many pulls are one', () => {
+  it('P6: a pull compares with three links at once, and rapid pulls are merged', () => {
     const { bench } = linked(5);
     const rounds = (): number => sent(bench.input({ kind: 'pull' }), 'round').length;
     assert.equal(rounds(), 3);

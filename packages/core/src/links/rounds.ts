@@ -1,8 +1,10 @@
 /**
- * Decides when two members compare what they hold. Every round a member sends the hashes of all that it holds over one
- * link. If the other end holds something else, versions follow. So what a broken tree or a lost message left out is
- * repaired within about one round. A round is also the heartbeat of a link: each link carries a frame every `beatMs`, and
- * any other frame counts, too.
+ * Decides when two members compare what they hold. In every round, a member sends the hashes of its
+ * data over one link. If the peer's hashes differ, the two exchange versions. So anything that a
+ * broken tree or a lost message missed is repaired within about one round.
+ *
+ * A round is also the heartbeat of a link. It is sent if the link has carried no other frame for
+ * `beatMs`.
  */
 import type { MemberContext } from '../context.ts';
 import type { RoundFrame, RoundReplyFrame } from '../frames.ts';
@@ -14,10 +16,13 @@ import { jittered } from '../random.ts';
 import { timestamp } from './link-clock.ts';
 import type { Link } from './links.ts';
 
-/** A round comes this much earlier or later than its period, so that members do not act in step. */
+/** Each period varies randomly by this share, so that members do not act in step. */
 const roundJitter = 0.2;
 
-/** A link's round trip is measured this often, since paths change; more often at first, when many start together. */
+/**
+ * How often a link's round trip is measured, because routes change. A new link is measured more
+ * often, because many members may be starting together.
+ */
 const measureEveryMs = 60_000;
 const measureAgainMs = 20_000;
 const firstSamples = 2;
@@ -29,19 +34,22 @@ const firstSamples = 2;
 const slowRoundTripMs = 400;
 const measureSlowAgainMs = 900;
 
-/** A link's first question is repeated after this, if records arrive and the reply has not. */
+/**
+ * A link's first round-trip request is repeated after this time, if records arrive but the reply
+ * does not.
+ */
 const askAgainMs = 300;
 
-/** Beats that are due within this go along with what is due now. */
+/** Beats that are due within this time are sent together with those that are due now. */
 const beatTogetherMs = 150;
 
 /** Links that are asked at once when a leader's renewals are overdue, or when a client knows a newer version. */
 const linksWhenOverdue = 3;
 
-/** Clients' questions cause no more than one comparison in this time. */
+/** Requests from clients cause at most one comparison in this time. */
 const pullEveryMs = 100;
 
-/** What is compared. */
+/** The parts whose data a round compares. */
 export interface Compared {
   readonly leaders: LeaderPlane;
   readonly repair: LeaderRepair;
@@ -53,7 +61,7 @@ export class Rounds {
   readonly #compared: Compared;
   #nonce = 0;
   #nextRoundMs: number;
-  /** No link needs a beat before that. */
+  /** The earliest time at which a link may need a heartbeat. */
   #nextBeatMs = Infinity;
   #nextPullMs = 0;
 
@@ -83,20 +91,20 @@ export class Rounds {
     if (nowMs >= this.#nextBeatMs) this.#beat(nowMs);
   }
 
-  /** A client knows a newer version: compare at once, unless we just did. */
+  /** Compares at once because a client knows a newer version, unless a comparison has just run. */
   pull(nowMs: number): void {
     if (nowMs < this.#nextPullMs) return;
     this.#nextPullMs = nowMs + pullEveryMs;
     this.#compare(linksWhenOverdue, true, nowMs);
   }
 
-  /** The last comparison on this link left something out. */
+  /** Continues a comparison on this link that did not fit into one page. */
   continueWith(id: LinkId, nowMs: number): void {
     const link = this.#context.links.get(id);
     if (link !== undefined) this.begin(link, nowMs);
   }
 
-  /** Asks the other end whether it is there: it answers at once. */
+  /** Sends a round that the peer must answer at once. */
   ping(link: Link, nowMs: number): void {
     link.measureAtMs = 0;
     this.begin(link, nowMs);
@@ -105,12 +113,14 @@ export class Rounds {
   /** The link has brought a record. */
   pushArrived(link: Link, nowMs: number): void {
     if (link.clock.samples === 0 && link.asked !== undefined) {
-      // P4.1: without a round trip its records look too young. The same nonce lets a late reply count.
+      // P4.1: without a round trip, the link's records look too young. The nonce is reused, so that
+      // a late reply still counts.
       if (nowMs >= link.roundAtMs + askAgainMs) this.begin(link, nowMs, link.asked.nonce);
       return;
     }
     if (link.clock.roundTripMs <= slowRoundTripMs) return;
-    // A question that is still open keeps its turn, because only the reply to the last one counts.
+    // An unanswered request gets a round trip's time, because only the reply to the latest request
+    // counts.
     const { asked, clock } = link;
     const pauseMs = asked?.isAnswered === false ? clock.roundTripMs : measureSlowAgainMs;
     if (nowMs >= (asked?.atMs ?? -Infinity) + pauseMs) this.ping(link, nowMs);
@@ -148,7 +158,10 @@ export class Rounds {
     clock.measured(nowMs - asked.atMs, sentAtMs, nowMs);
   }
 
-  /** A reply is asked for now and then only: equal hashes need no answer, and answers cost. */
+  /**
+   * A reply is requested only occasionally, because equal hashes need no answer and each frame has
+   * a cost.
+   */
   #nonceFor(link: Link, nowMs: number): number {
     if (nowMs < link.measureAtMs) return 0;
     const isNew = link.clock.samples < firstSamples;
@@ -158,7 +171,10 @@ export class Rounds {
     return this.#nonce;
   }
 
-  /** With those links that were asked longest ago. Renewals are in no hash: who misses them tells what it has. */
+  /**
+   * Compares with the links whose last round is oldest. Renewals are not in the hash, so a member
+   * that misses them also sends a digest.
+   */
   #compare(count: number, withDigest: boolean, nowMs: number): void {
     const links = this.#context.links.up().sort((a, b) => a.roundAtMs - b.roundAtMs);
     for (const link of links.slice(0, count)) {

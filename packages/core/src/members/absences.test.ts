@@ -1,4 +1,4 @@
-/** Members that are gone cost next to nothing, however many they are. */
+/** Absent members cost almost nothing, however many there are. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -19,7 +19,7 @@ const dead = (count: number, unreachableForMs = 60_000): CarriedMember[] =>
 
 describe('absent members', () => {
   for (const role of ['elector', 'node'] as const) {
-    it(`P6: are not looked through by any step of a member (${role}), with links or without`, () => {
+    it(`P6: are never scanned by a member (${role}), with or without links`, () => {
       const bench = new Bench({ self: contact('self', { role }) });
       for (const of of contacts(1000, 'left', 'elector')) {
         const link = bench.inbound(of);
@@ -45,7 +45,7 @@ describe('absent members', () => {
     });
   }
 
-  it('P6: are learnt by a newcomer once, and then no states travel', () => {
+  it('P6: are sent to a newcomer once, after which no more states are sent', () => {
     const [teller, newcomer] = [contact('teller'), contact('newcomer')];
     const benches = [new Bench({ self: teller }), new Bench({ self: newcomer, seeds: [teller] })];
     const [first, second] = benches as [Bench, Bench];
@@ -60,7 +60,7 @@ describe('absent members', () => {
     assert.deepEqual(sent([...first.log, ...second.log], 'member-hashes'), []);
   });
 
-  it('P6: are no way around the bound on members that a neighbour invents', () => {
+  it('P6: do not let a neighbour bypass the limit on invented members', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('liar'));
     const invented = dead(1000);
@@ -70,7 +70,7 @@ describe('absent members', () => {
     assert.ok(bench.engine.memberCounts.live < 300);
   });
 
-  it('P6: leave the hashes at the moment when their day is over, so all members agree about it', () => {
+  it('P6: are removed from the hashes exactly when their day is over, so that all members agree', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     const hashAfter = (ms: number): number | undefined =>

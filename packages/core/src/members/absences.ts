@@ -1,6 +1,7 @@
 /**
- * The members that are unreachable or left. A fleet may remember a hundred of them for each live member, so they are kept
- * in lists by kind and in the order of time: finding the oldest, or one at random, costs the same however many there are.
+ * The members that are unreachable or have left. A fleet may remember a hundred of them for each
+ * live member, so they are kept in one list per kind, sorted by time. Finding the oldest or a
+ * random one then takes constant time.
  */
 import type { Contact } from '../contact.ts';
 import type { NodeId } from '../ids.ts';
@@ -59,7 +60,7 @@ export class Absences {
   }
 }
 
-/** The first place whose member became absent later than this. */
+/** The index of the first member that became absent after `sinceMs`. */
 function placeAfter(list: readonly Absentee[], sinceMs: number): number {
   let [low, high] = [0, list.length];
   while (low < high) {

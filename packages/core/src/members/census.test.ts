@@ -1,4 +1,4 @@
-/** Who has applied a change, counted along a tree. */
+/** Counting the members that have applied a change, along a tree. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -15,13 +15,13 @@ import { CensusTaker } from './census.ts';
 import type { Census } from './view.ts';
 
 interface Fleet {
-  /** Of each member but the first, the one before it that it is linked to: a tree. */
+  /** The tree: for each member but the first, the earlier member that it is linked to. */
   readonly parents: readonly number[];
   /** Links that make cycles. */
   readonly extra: readonly (readonly [number, number])[];
   /** Whether a member has the change. */
   readonly hasIt: (n: number) => boolean;
-  /** Links of which nothing arrives, by the member at their lower end. */
+  /** A member whose link to its parent drops all frames. */
   readonly cut?: number;
 }
 
@@ -41,14 +41,14 @@ class TestedTaker {
   }
 }
 
-/** The first member asks all; returns its answer and when it came. */
+/** Runs a census from the first member. Returns the result and when it arrived. */
 function count(
   { parents, extra, hasIt, cut }: Fleet,
   details: boolean,
 ): { census: Census; atMs: number } {
   const size = parents.length + 1;
   const edges = [...parents.map((parent, n) => [parent, n + 1] as const), ...extra];
-  /** A link has the number of the member at its other end. */
+  /** The id of a link is the number of the member at its other end. */
   const links = Array.from({ length: size }, () => new Set<number>());
   for (const [a, b] of edges) {
     links[a]?.add(b);
@@ -73,7 +73,7 @@ function count(
   members[0]?.taker.begin(payments, details, 0);
   for (let nowMs = 0; nowMs < 10_000; nowMs += 10) {
     for (const { taker } of members) taker.wake(nowMs);
-    // Answers to what arrives now are taken with the same step, as long as there are any.
+    // Replies to these frames are delivered in the same step, until none are left.
     for (let isBusy = true; isBusy;) {
       isBusy = false;
       for (const [from, { outbox }] of members.entries()) {
@@ -112,7 +112,7 @@ const arbitraryFleet = fc
   });
 
 describe('a census', () => {
-  it('counts every member once, whatever the tree, and though it has cycles for a moment', () => {
+  it('counts every member once in any tree, even one with temporary cycles', () => {
     fc.assert(
       fc.property(arbitraryFleet, fc.boolean(), (fleet, details) => {
         const { census } = count(fleet, details);
@@ -129,7 +129,7 @@ describe('a census', () => {
     );
   });
 
-  it('brings an entry of each of 1,000 members in pages under the limit', () => {
+  it('returns an entry for each of 1,000 members, in pages below the limit', () => {
     const parents = Array.from({ length: 999 }, (_, n) => Math.floor(n / 3));
     const { census } = count({ parents, extra: [], hasIt: () => true }, true);
     const names = new Set(census.entries.map(({ nodeId }) => nodeId));
@@ -139,15 +139,15 @@ describe('a census', () => {
     assert.deepEqual(rest, { nodeId: 'm0', hops: 1, ageMs: 7, parent: undefined });
   });
 
-  it('is answered in time, by those that can be heard, where a branch is lost', () => {
+  it('finishes in time with the reachable members if a branch is lost', () => {
     const parents = Array.from({ length: 39 }, (_, n) => Math.floor(n / 3));
     const { census, atMs } = count({ parents, extra: [], hasIt: () => true, cut: 1 }, false);
-    // The second member is cut off, with its 3 children, their 9, and the children of the first of these.
+    // The second member is cut off, together with its 3 children and their 9.
     assert.equal(census.counted, 40 - 1 - 3 - 9);
     assert.ok(atMs <= 5000, `${atMs} ms`);
   });
 
-  it('is not passed on to whom is gone', () => {
+  it('is not forwarded to a member that is gone', () => {
     const { outbox, taker } = new TestedTaker('m', 3, seededRandom(1), {
       treeLinks: () => [linkId(1), linkId(2)],
       trace: () => undefined,

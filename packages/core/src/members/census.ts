@@ -1,6 +1,7 @@
 /**
- * Counts the members that have applied a change, on request. The request goes along the broadcast tree, and each member adds
- * itself to the answers from beyond it. So no member has to report what it holds, and an answer is as old as the way back.
+ * Counts the members that have applied a change, on request. The request travels along the
+ * broadcast tree, and each member adds itself to the answers of its subtree. So members need not
+ * report what they hold continuously, and a result is only as old as its trip back.
  */
 import type { MemberContext } from '../context.ts';
 import type { CensusReplyFrame, CensusRequestFrame } from '../frames.ts';
@@ -12,20 +13,28 @@ import { changeOf, isNewer } from '../version.ts';
 import type { Version } from '../version.ts';
 import type { Census, CensusEntry } from './view.ts';
 
-/** How long the first member waits, and how much less each next one does: so answers come back before their askers leave. */
+/**
+ * How long the first member waits. Each further hop waits `lessPerHopMs` less, so that its answer
+ * arrives before its parent times out.
+ */
 const withinMs = 5000;
 const lessPerHopMs = 250;
 
-/** Requests that a member passes on: nobody can keep the whole fleet busy by counting. */
+/**
+ * The rate at which a member forwards requests, so that no caller can keep the whole fleet busy
+ * with censuses.
+ */
 const requestRate = { perSecond: 10, burst: 10 };
 
-/** A request is remembered for this long, so that it is counted once where the tree has a cycle. */
+/**
+ * A request is remembered for this long, so that it is counted once even if the tree has a cycle.
+ */
 const rememberedMs = 10_000;
 
 /** A census that this member takes part in. */
 interface OpenCensus {
   readonly request: CensusRequestFrame;
-  /** The link that the request came by; undefined if this member began. */
+  /** The link that delivered the request; undefined if this member started the census. */
   readonly from: LinkId | undefined;
   readonly pending: Set<LinkId>;
   readonly dueMs: number;
@@ -155,7 +164,8 @@ export class CensusTaker {
       this.#reply(from, { id, counted, applied, behind, entries });
       return;
     }
-    // All answered, and some member was not asked: the tree was changing. It will have settled by now.
+    // All branches answered but a member is missing, so the tree was changing. It has probably
+    // settled by now.
     if (counted < this.#parts.members.live && nowMs < count.dueMs && !count.isRetry) {
       this.begin(election, details, nowMs, true);
       return;

@@ -1,6 +1,7 @@
 /**
- * Decides how two tables that differ become equal: hashes by bucket, then what is in the buckets that differ, some 256
- * members at a time, so that leader records never wait behind a flood. The member that finds a difference asks.
+ * Reconciles two member tables that differ. The member that notices the difference sends a hash per
+ * bucket, and then the two exchange the buckets that differ. They exchange about 256 members at a
+ * time, so that leader records never wait behind a flood.
  */
 import type { Liveness, MembersFrame } from '../frames.ts';
 import type { LinkId } from '../ids.ts';
@@ -9,23 +10,29 @@ import type { MemberRecord } from './state.ts';
 import type { MemberTable } from './table.ts';
 import { livenessOf } from './update-queue.ts';
 
-/** Tables are not compared while news came within this time, since that would race them; but this often. */
+/**
+ * Tables are not compared within `settleMs` of an update, because the comparison would race with
+ * further updates. They are still compared every `compareEveryMs`.
+ */
 const settleMs = 400;
 const compareEveryMs = 10_000;
 
-/** If a comparison brought nothing new, because one of the two rejects what the other one holds, the next can wait. */
+/**
+ * The delay after a comparison that changed nothing, because one member rejects what the other
+ * holds.
+ */
 const fruitlessMs = 1000;
 
-/** A comparison that got no answer for this long is given up, and another link may serve. */
+/** A comparison that gets no answer for this long is abandoned, and another link may be used. */
 const timeoutMs = 2000;
 
 const membersAtOnce = 256;
 
-/** What the other end of a link seems to lack, or to hold otherwise. */
+/** The records that the peer seems to lack, or to hold in another version. */
 export interface Differences {
-  /** Of buckets that are empty over there. */
+  /** The records of the buckets that are empty at the peer. */
   readonly missing: readonly MemberRecord[];
-  /** All that is in these other buckets. */
+  /** The other buckets that differ. `liveness` lists all their members. */
   readonly buckets: readonly number[];
   readonly liveness: readonly Liveness[];
   /** Further buckets differ. */
@@ -35,7 +42,10 @@ export interface Differences {
 export class TableComparison {
   readonly #table: MemberTable;
   readonly #outbox: Outbox;
-  /** Links by which we compare at once: their other ends were unknown or considered dead, and may come from a partition. */
+  /**
+   * Links that are compared at once, because their peers were unknown or considered dead and may
+   * come from a partition.
+   */
   readonly #urgent = new Set<LinkId>();
   #underWay: { readonly link: LinkId; readonly atMs: number } | undefined;
   #comparedAtMs = -Infinity;
@@ -59,7 +69,10 @@ export class TableComparison {
     this.#changedAtMs = nowMs;
   }
 
-  /** The hash of the other end's table arrived: sends the hashes of the buckets if they differ and it is time to compare. */
+  /**
+   * Handles the hash of the peer's table. Sends our bucket hashes if the tables differ and it is
+   * time to compare.
+   */
   receiveHash(link: LinkId, hash: number, nowMs: number): void {
     if (hash === this.#table.hash) {
       this.linkDown(link);
@@ -78,7 +91,7 @@ export class TableComparison {
     this.#outbox.send(link, { kind: 'member-hashes', hashes: this.#table.bucketHashes() });
   }
 
-  /** What differs from these hashes of another table's buckets. */
+  /** Finds the differences from another table, given its bucket hashes. */
   differences(hashes: readonly number[]): Differences {
     const differing = this.#table
       .bucketHashes()
@@ -98,7 +111,10 @@ export class TableComparison {
     return { missing, buckets, liveness, more: false };
   }
 
-  /** The answer to our hashes. Returns the members that we hold in its buckets and that it does not list. */
+  /**
+   * Handles the answer to our bucket hashes. Returns the members that we hold in its buckets but
+   * that it does not list.
+   */
   receiveDigest({ buckets, liveness, more }: MembersFrame): MemberRecord[] {
     if (!more) this.#underWay = undefined;
     const listed = new Set(liveness.map(({ idHash }) => idHash));

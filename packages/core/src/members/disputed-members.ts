@@ -1,24 +1,25 @@
 /**
- * Members whose records others may be making up. A member seldom has a reason to announce anything, unless it is suspected.
- * If claims in its name come again and again, it may be dead, and another member answers for it. Then it is disputed, and each
- * member finds out for itself.
+ * Tracks members whose records may be forged. A member seldom announces anything unless it is
+ * suspected. If claims in its name keep arriving, it may be dead while another member answers for
+ * it. It is then disputed, and each member checks it directly.
  */
 import type { NodeId } from '../ids.ts';
 
-/** A member is disputed after so many claims, each within `gapMs` of the one before. */
+/** A member is disputed after this many claims, each within `gapMs` of the previous one. */
 const claimsMin = 3;
 const gapMs = 10_000;
 
 /**
- * A port that refuses is proof of death. No answer is proof only after so many attempts in a row, each of which at least one
- * neighbour took part in: two zones may be cut off from each other, and half of the neighbours with us.
+ * A refused connection proves that a member is dead. Silence proves it only after this many
+ * consecutive attempts, each with the help of at least one neighbour, because two zones may be cut
+ * off from each other with half of the neighbours on our side.
  */
 const attemptsMin = 10;
 
 interface Claims {
   lastMs: number;
   count: number;
-  /** Indirect probes in a row that reached nobody, while the member was disputed. */
+  /** Consecutive indirect probes that failed while the member was disputed. */
   attempts: number;
 }
 

@@ -1,4 +1,4 @@
-/** Whom a member suspects, and whom it does not. */
+/** Which members are suspected, and which are not. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -43,7 +43,7 @@ function deathsToldBy({ log }: Bench): string[] {
 }
 
 describe('a process that died', () => {
-  it('is suspected at once, since its port refuses, and dead for all when it had time to refute', () => {
+  it('is suspected at once because its port refuses, and is dead for all after the time to refute', () => {
     const { wire, one } = fleet();
     wire.crash(one);
     const afterMs = foundDeadAfterMs(wire, one, 10_000);
@@ -52,7 +52,7 @@ describe('a process that died', () => {
       assert.ok(deathsToldBy(bench).every((id) => id === one.self.nodeId));
   });
 
-  it('is found by looking, together with all its neighbours', () => {
+  it('is found by random checks if all its neighbours died with it', () => {
     const { wire, one } = fleet(24);
     const dead = one.engine.links().map(({ peer }) => peer.nodeId);
     const group = wire.benches.filter(({ self }) => dead.includes(self.nodeId));
@@ -61,7 +61,7 @@ describe('a process that died', () => {
     assert.ok(afterMs < 10_000, `${afterMs} ms`);
   });
 
-  it('is dead, though somebody keeps answering for it', () => {
+  it('is found dead even if another member keeps answering for it', () => {
     const { wire, one } = fleet();
     wire.crash(one);
     const liar = wire.benches.at(-1);
@@ -79,8 +79,8 @@ describe('a process that died', () => {
   });
 });
 
-describe('a member that falls silent', () => {
-  it('is not suspected by whom it does not reach, as long as others reach it', () => {
+describe('a member that goes silent', () => {
+  it('is not suspected by a member that cannot reach it, as long as others reach it', () => {
     const { wire, one, neighbour } = fleet();
     const ends = [one, neighbour];
     wire.isCut = (from, to) => ends.includes(from) && ends.includes(to);
@@ -89,7 +89,7 @@ describe('a member that falls silent', () => {
     for (const bench of wire.benches) assert.deepEqual(deathsToldBy(bench), []);
   });
 
-  it('is not dead for whom does not reach it, because somebody keeps suspecting it and it refutes', () => {
+  it('is not found dead by a member that cannot reach it just because it keeps refuting suspicions', () => {
     const { wire, one, neighbour } = fleet();
     const ends = [one, neighbour];
     wire.isCut = (from, to) => ends.includes(from) && ends.includes(to);
@@ -103,7 +103,7 @@ describe('a member that falls silent', () => {
     for (const bench of wire.benches) assert.deepEqual(deathsToldBy(bench), []);
   });
 
-  it('is suspected when nobody reaches it, and lives again when somebody does', () => {
+  it('is suspected when no member reaches it, and is live again when one does', () => {
     const { wire, one } = fleet();
     wire.isCut = (from, to) => from === one || to === one;
     const afterMs = foundDeadAfterMs(wire, one, 20_000);
@@ -114,7 +114,7 @@ describe('a member that falls silent', () => {
     for (const { engine } of wire.benches) assert.equal(engine.memberCounts.live, 12);
   });
 
-  it('does not take its own pause for the silence of others', () => {
+  it('does not mistake its own pause for the silence of others', () => {
     const { wire, one } = fleet();
     wire.pause(one);
     wire.advance(20_000);
@@ -134,7 +134,7 @@ describe('a member that falls silent', () => {
 });
 
 describe('a member that is slow', () => {
-  /** Dials of all members to this one from now on, by how they are made. */
+  /** Records the kind of each dial to this member from now on. */
   function dialsTo(wire: Wire, { self }: Bench): () => string[] {
     const all = (): string[][] =>
       wire.benches.map(({ log }) =>
@@ -144,7 +144,7 @@ describe('a member that is slow', () => {
     return () => all().flatMap((dials, index) => dials.slice(before[index]?.length));
   }
 
-  it('P14.1: keeps its links through a stall of 9 s, and costs one look of each neighbour', () => {
+  it('P14.1: keeps its links through a stall of 9 s, and each neighbour checks its port once', () => {
     const { wire, one } = fleet();
     const links = one.engine.links().map(({ id }) => id);
     const dials = dialsTo(wire, one);
@@ -163,7 +163,7 @@ describe('a member that is slow', () => {
     for (const bench of wire.benches) assert.deepEqual(deathsToldBy(bench), []);
   });
 
-  it('P14.1: is dead for all within 15 s if it stays frozen, and nobody asks for help', () => {
+  it('P14.1: is dead for all within 15 s if it stays frozen, without any indirect probe', () => {
     const { wire, one } = fleet();
     wire.pause(one);
     assert.ok(foundDeadAfterMs(wire, one, 15_000) >= 10_000);
@@ -186,7 +186,7 @@ describe('a member that is slow', () => {
     assert.deepEqual(sent(bench.log, 'probe-request'), []);
   });
 
-  it('P14.2: is asked over the link that stands when a neighbour needs help', () => {
+  it('P14.2: is pinged over the existing link when a neighbour requests a probe', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const [asker, standing] = ['asker', 'slow'].map((name) => bench.neighbour(contact(name)));
     bench.frame(asker!, membersFrame(member(contact('slow'))));
@@ -208,8 +208,8 @@ describe('a member that is slow', () => {
   });
 });
 
-describe('a member that is asked whether it reaches another one', () => {
-  /** What it answers when its probe comes to nothing, while its own timers are late by this. */
+describe('a member that is asked to probe another one', () => {
+  /** Returns the member's answer after its probe fails, while its own timers are `lateMs` late. */
   function answerTo(about: string, lateMs: number): ProbeOutcome | undefined {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('asker'));
@@ -228,17 +228,17 @@ describe('a member that is asked whether it reaches another one', () => {
     return sent(bench.log, 'probe-reply', link)[0]?.outcome;
   }
 
-  it('says no after a time-out, and that it cannot tell where it is busy itself', () => {
+  it('answers "unreached" after a time-out, or "unsure" if it is busy itself', () => {
     assert.equal(answerTo('silent', 0), 'unreached');
     assert.equal(answerTo('silent', 100), 'unsure');
   });
 
-  it('cannot tell of one that it does not know, and reaches itself', () => {
+  it('answers "unsure" about an unknown member, and "reached" about itself', () => {
     assert.equal(answerTo('stranger', 0), 'unsure');
     assert.equal(answerTo('self', 0), 'reached');
   });
 
-  it('never looks at itself', () => {
+  it('never checks its own port', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     bench.neighbour(contact('peer'));
     bench.live(600_000);

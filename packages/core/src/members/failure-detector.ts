@@ -1,15 +1,17 @@
 /**
- * Decides whom this member suspects, as SWIM does (Das, Gupta, Motivala, 2002), over links that stand. What follows from a
- * suspicion is decided in `membership.ts`.
+ * Decides which members to suspect, as SWIM does (Das, Gupta, Motivala, 2002), but over permanent
+ * links. `membership.ts` decides what follows from a suspicion.
  *
- * P14: whatever raises a doubt, the first step is a look at the member's port, which costs no handshake.
+ * P14: every check starts with a look at the member's port, which costs no handshake.
+ * - If the port refuses, the process is gone, and is suspected at once.
+ * - If the port accepts, the process is slow. Its link stays, and it is suspected only after a long
+ *   silence.
+ * - If nothing answers, the machine or the route to it is gone. The member is suspected unless a
+ *   neighbour reaches it.
  *
- *   it refuses        the process is gone: suspected at once
- *   it accepts        the process is slow: its link stays, and it is suspected only after a long silence
- *   nothing answers   the machine is gone, or the way to it: suspected unless a neighbour reaches it
- *
- * Each member is watched by its neighbours, some eight of them. A member that dies together with all its neighbours is
- * found by others: each checks a random member now and then, and some do whenever anybody is suspected.
+ * Each member is watched by its neighbours, about eight of them. If it dies together with all its
+ * neighbours, others find out: each member checks a random member periodically, and some do so
+ * whenever any member is suspected.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -25,36 +27,49 @@ import { DisputedMembers } from './disputed-members.ts';
 import type { Membership } from './membership.ts';
 import type { MemberRecord } from './state.ts';
 
-/** A link is silent if its beat is this late: more than a busy machine and a network add now and then. */
+/**
+ * A link counts as silent if its beat is this late, which is more than a busy machine or network
+ * usually adds.
+ */
 const beatLateMs = 1000;
 
-/** A slow member can fall silent before each step of a greeting: TLS, HTTP/2 and the welcome. */
+/**
+ * A slow member can stall before each of the three steps of a greeting: TLS, HTTP/2 and the
+ * welcome.
+ */
 const greetingSteps = 3;
 
-/** Neighbours that take part in an indirect probe: of those that are not silent themselves. */
+/** The most neighbours that take part in an indirect probe. Silent neighbours are not asked. */
 const helpersMax = 8;
 
-/** Their answers come this much later than their probes may take. */
+/** How long to wait for their answers, in addition to the probe timeout. */
 const answerMs = 300;
 
 /**
- * A member that others reach, though we do not, is not probed again within this. After a claim in its name it is left alone
- * for a moment only, since anybody can make one.
+ * If others reach a member that we cannot, it is not probed again for this long. A claim in its
+ * name postpones the probe only by `claimedMs`, because any member can forge one.
  */
 const reachedByOthersMs = 60_000;
 const claimedMs = 5000;
 
-/** Every member checks a disputed one (`disputed-members.ts`) within this, and after that ignores claims for so long. */
+/**
+ * Every member checks a disputed member (`disputed-members.ts`) within this time. If it is alive,
+ * claims are ignored for `settledMs`.
+ */
 const disputedCheckMs = 5000;
 const settledMs = 20_000;
 
 /**
- * A member whose link ended is checked within this span, unless there is another link. If the link broke, it may have been
- * a leader's: the news of its successor comes first, because a suspicion goes to all links of the fleet.
+ * When to check a member whose link ended, unless there is another link to it. The check waits
+ * after a broken link, because the peer may have been a leader: news of its successor should go
+ * first, and a suspicion is sent over all links of the fleet.
  */
 const checkAfterMs = { lost: [500, 600], ended: [0, 5000] } as const;
 
-/** Each member checks a random one about this often, and after each suspicion so many of the fleet do it within a second. */
+/**
+ * Each member checks a random member about this often. After each suspicion, about
+ * `checksPerSuspicion` members of the fleet do so within a second.
+ */
 const checkEveryMs = 60_000;
 const checksPerSuspicion = 12;
 
@@ -69,13 +84,15 @@ export class FailureDetector {
   readonly #context: MemberContext;
   readonly #watched: Watched;
   readonly #links = new Map<LinkId, { heardAtMs: number; isSilent: boolean }>();
-  /** Members that neighbours are trying to reach, until when, and which of these have not answered. */
+  /**
+   * Indirect probes in progress, each with its deadline and the neighbours that have not answered.
+   */
   readonly #probes = new Map<NodeId, { readonly dueMs: number; readonly pending: Set<LinkId> }>();
   /** Members that did not answer a dial, and when they are dialled once more. */
   readonly #redials = new Map<NodeId, number>();
   /** Neighbours that asked us to probe a member. */
   readonly #askers = new Map<NodeId, Set<LinkId>>();
-  /** Members that are taken to be alive, though we do not reach them, and until when. */
+  /** Members that are assumed to be alive although we cannot reach them, and until when. */
   readonly #assumedAlive = new Map<NodeId, number>();
   /** Members that this one suspected first, until that is refuted or they are reached. */
   readonly #suspectedByUs = new Set<NodeId>();
@@ -95,7 +112,10 @@ export class FailureDetector {
     return Math.min(this.#nextMs, this.#randomCheckAtMs);
   }
 
-  /** An input came this late. If that is long, frames of others wait as well, and their silence does not count. */
+  /**
+   * Records how late an input was. After a long delay, frames from peers are probably queued too,
+   * so their silence does not count.
+   */
   recordLateness(lateMs: number, nowMs: number): void {
     if (lateMs < beatLateMs) return;
     const sinceMs = nowMs - this.#context.tuning.beatMs;
@@ -149,7 +169,10 @@ export class FailureDetector {
     else this.#suspect(record, false, nowMs);
   }
 
-  /** A neighbour does not reach that member, and asks whether we do. A link that stands is asked instead of a new one. */
+  /**
+   * A neighbour cannot reach a member, and asks us to try. If we have a link to that member, we
+   * ping it instead of dialling.
+   */
   receiveRequest(link: LinkId, { idHash }: ProbeRequestFrame, nowMs: number): void {
     const { lateness, links, members, own } = this.#context;
     const { overlay, rounds } = this.#watched;
@@ -177,7 +200,10 @@ export class FailureDetector {
     }
   }
 
-  /** A newer record came in this member's name. If this member suspected it, it checks again. */
+  /**
+   * Handles a newer record in a member's name. If we were the ones who suspected that member, we
+   * check it again.
+   */
   memberClaimed(nodeId: NodeId, nowMs: number): void {
     const { links, random } = this.#context;
     if (links.upTo(nodeId) !== undefined) return;
@@ -194,7 +220,10 @@ export class FailureDetector {
     this.#checkAt(nodeId, nowMs + claimedMs + 1000 * random());
   }
 
-  /** A member may have died, and others with it, together with all their neighbours. */
+  /**
+   * Perhaps checks a random member, because others may have died along with the suspect and have no
+   * neighbours left to notice.
+   */
   memberSuspected(nowMs: number): void {
     const { members, random } = this.#context;
     if (random() * members.live < checksPerSuspicion) {
@@ -202,7 +231,7 @@ export class FailureDetector {
     }
   }
 
-  /** Looks at the member's port, unless it is known whether anybody is there. */
+  /** Looks at the member's port, unless its link is active or it is already suspected or gone. */
   check(nodeId: NodeId, nowMs: number): void {
     const { links, members } = this.#context;
     this.#checks.delete(nodeId);
@@ -239,7 +268,10 @@ export class FailureDetector {
     this.#disputed.expire(nowMs);
   }
 
-  /** The silence is limited even if the port accepts, because a frozen process does that for ever, as do some balancers. */
+  /**
+   * Closes a link that stays silent, even if the port accepts connections, because a frozen process
+   * and some balancers accept them indefinitely.
+   */
   #watch(link: Link, isDue: (atMs: number) => boolean, nowMs: number): void {
     const { members, tuning } = this.#context;
     const { overlay } = this.#watched;
@@ -249,7 +281,7 @@ export class FailureDetector {
       if (!isDue(watched.heardAtMs + tuning.beatMs + beatLateMs)) return;
       watched.isSilent = true;
       this.check(link.peer.nodeId, nowMs);
-      // The leader's news needs one link that speaks.
+      // News of a leader needs at least one link that is not silent.
       if (this.#heardLinks().length === 0) overlay.rotate();
     }
     if (!isDue(watched.heardAtMs + tuning.silenceMs)) return;
@@ -273,7 +305,10 @@ export class FailureDetector {
     return isAbsent && !this.#isDisputed(record.state.contact.nodeId);
   }
 
-  /** Neighbours judge a member that does not greet, but it may have none. So it gets one more dial, a patient one. */
+  /**
+   * Plans one more dial, with a long timeout, to a member that did not greet. Its neighbours would
+   * normally notice a failure, but it may have none.
+   */
   #planRedial(nodeId: NodeId, nowMs: number): void {
     const atMs = this.#redials.get(nodeId) ?? nowMs + this.#context.tuning.handshakeMs;
     this.#redials.set(nodeId, atMs);
@@ -291,7 +326,10 @@ export class FailureDetector {
     this.#watched.overlay.probe(record.state.contact, 'probe', nowMs, timeoutMs);
   }
 
-  /** Its port is out of our reach, so a link to it is of no use. Asks some neighbours to reach it. */
+  /**
+   * Asks some neighbours to reach a member whose port we cannot reach. Our own link to it is
+   * useless, and is closed.
+   */
   #probeIndirectly(record: MemberRecord, nowMs: number): void {
     const { links, members, outbox, random, tuning } = this.#context;
     const { contact, idHash } = record.state;
@@ -314,7 +352,7 @@ export class FailureDetector {
     if (pending?.delete(helper) === true && pending.size === 0) this.#conclude(nodeId, nowMs);
   }
 
-  /** No neighbour has reached that member. */
+  /** Ends an indirect probe in which no neighbour reached the member. */
   #conclude(nodeId: NodeId, nowMs: number): void {
     const record = this.#context.members.get(nodeId);
     this.#probes.delete(nodeId);
@@ -335,12 +373,15 @@ export class FailureDetector {
     membership.suspect(nodeId, nowMs);
   }
 
-  /** Whether claims in its name do not count, because another member may be making them. */
+  /** Whether claims in a member's name are ignored, because another member may be forging them. */
   #isDisputed(nodeId: NodeId): boolean {
     return this.#disputed.has(nodeId) || this.#watched.membership.isFoundDead(nodeId);
   }
 
-  /** This member reached that one itself. If it was disputed, claims are ignored for a while. */
+  /**
+   * Records that we reached the member directly. If it was disputed, claims are ignored for a
+   * while.
+   */
   #reached(nodeId: NodeId, nowMs: number): void {
     this.#endInquiry(nodeId);
     this.#suspectedByUs.delete(nodeId);
@@ -355,7 +396,7 @@ export class FailureDetector {
     this.#redials.delete(nodeId);
   }
 
-  /** Returns whether anybody had asked. */
+  /** Answers the neighbours that asked us to probe this member. Returns whether there were any. */
   #answerAskers(nodeId: NodeId, outcome: ProbeOutcome): boolean {
     const askers = this.#askers.get(nodeId);
     const idHash = askers && this.#context.members.get(nodeId)?.state.idHash;

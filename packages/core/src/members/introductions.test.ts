@@ -1,10 +1,13 @@
-/** How many members that it never heard of a newcomer takes from one neighbour. */
+/** How many unknown members a newcomer accepts from one neighbour. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { Bench, Wire, contacts, member } from '../test-support/fixtures.ts';
 
-/** A newcomer whose one neighbour tells of so many others; how many it knows after each second. */
+/**
+ * Lets a newcomer's only neighbour introduce `count` members. Returns how many the newcomer knows
+ * after each second.
+ */
 function joined(count: number, seconds: number, areThere: boolean): number[] {
   const [teller, newcomer] = contacts(2);
   assert.ok(teller !== undefined && newcomer !== undefined);
@@ -28,7 +31,7 @@ describe('a newcomer', () => {
     assert.equal(known.at(-1), 5002, known.join(' '));
   });
 
-  it('P6: takes some hundred of 20,000 members that a neighbour invented', () => {
+  it('P6: accepts only a few hundred of 20,000 members that a neighbour invented', () => {
     const known = joined(20_000, 60, false);
     assert.ok((known.at(-1) ?? Infinity) < 400, known.join(' '));
   });

@@ -1,8 +1,9 @@
 /**
- * Decides how many unknown members a neighbour may introduce. A member that joins a fleet hears of all of it from one
- * neighbour, but a neighbour may also invent members by the thousand. So each has an allowance. When that is nearly used
- * up, one of the introduced members is checked, and if somebody is there, the allowance is doubled. Members that are
- * introduced as dead cannot be checked, so they count only when they come back.
+ * Limits how many unknown members a neighbour may introduce. A new member learns the whole fleet
+ * from one neighbour, but a neighbour could also invent thousands of members. So each neighbour has
+ * an allowance. When that is nearly used up, one of the introduced members is checked, and if it
+ * exists, the allowance is doubled. Members that are introduced as dead cannot be checked, so they
+ * count only when they come back.
  */
 import type { LinkId, NodeId } from '../ids.ts';
 import { pickOne } from '../random.ts';
@@ -11,10 +12,16 @@ import type { Random } from '../random.ts';
 /** Members that a new neighbour may introduce before one of them is reached. */
 const firstAllowance = 256;
 
-/** Of the latest introduced members, so many may be checked. If all are dead, the neighbour may introduce as many more. */
+/**
+ * How many of the latest introduced members may be checked. If all are dead, the neighbour may
+ * introduce that many more.
+ */
 const checkedMax = 16;
 
-/** This member checks another one no more often, however many are introduced: nobody directs our dials. */
+/**
+ * The minimum time between checks, however many members are introduced, so that a neighbour cannot
+ * control our dials.
+ */
 const checkEveryMs = 250;
 
 interface Neighbour {
@@ -60,7 +67,9 @@ export class Introductions {
     return true;
   }
 
-  /** The member to check: one that a neighbour introduced whose allowance is nearly used up. */
+  /**
+   * The next member to check. It was introduced by a neighbour whose allowance is nearly used up.
+   */
   next(nowMs: number): NodeId | undefined {
     this.#dueMs = Infinity;
     this.#checkedAtMs = nowMs;
@@ -70,7 +79,7 @@ export class Introductions {
     return pickOne(pickOne(unproven, this.#random)?.latest ?? [], this.#random);
   }
 
-  /** The member is there: neighbours that introduced it may introduce more. */
+  /** The member exists, so the neighbours that introduced it may introduce more. */
   reached(nodeId: NodeId): void {
     for (const neighbour of this.#neighbours.values()) {
       if (!neighbour.latest.includes(nodeId)) continue;
@@ -80,7 +89,7 @@ export class Introductions {
     }
   }
 
-  /** Nobody is there. */
+  /** The member was found dead. */
   died(nodeId: NodeId): void {
     for (const neighbour of this.#neighbours.values()) {
       if (!neighbour.latest.includes(nodeId)) continue;

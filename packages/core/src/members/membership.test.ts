@@ -1,4 +1,4 @@
-/** What becomes of suspicions, departures and the dead; and how two tables become one. */
+/** Suspicions, departures and deaths, and how two tables converge. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -36,7 +36,7 @@ describe('a suspicion', () => {
     );
   });
 
-  it('that is not refuted is a death after the time that the suspect has', () => {
+  it('that is not refuted in time marks the suspect as dead', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const [link] = contacts(3).map((peer) => bench.neighbour(peer));
     assert.ok(link !== undefined);
@@ -56,7 +56,7 @@ describe('a suspicion', () => {
 });
 
 describe('a member that left', () => {
-  it('P2: is not brought back by a table from before, and comes back as a later life', () => {
+  it('P2: is not brought back by an older table, but can return with a later generation', () => {
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     const gone = contact('gone');
@@ -70,7 +70,7 @@ describe('a member that left', () => {
   });
 });
 
-describe('a member that is dead for long', () => {
+describe('a member that has been dead for a long time', () => {
   it('P6: is forgotten by all, though they found it dead at different times', () => {
     const forgetMs = 60_000;
     const wire = Wire.fleet(6, { tuning: { forgetMs } });
@@ -85,7 +85,7 @@ describe('a member that is dead for long', () => {
     assert.ok(wire.viewsOf(dead.self).every((view) => view === undefined));
   });
 
-  it('P6: is not taken from whom has not forgotten it yet', () => {
+  it('P6: is not accepted again from a member that has not forgotten it yet', () => {
     const { forgetMs } = defaultTuning;
     const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
@@ -98,7 +98,7 @@ describe('a member that is dead for long', () => {
   });
 });
 
-/** What a table may hold of twenty members; one version says one thing. */
+/** An arbitrary table of twenty members, in which each version has only one content. */
 const arbitraryTable = fc
   .uniqueArray(
     fc.record({

@@ -1,10 +1,10 @@
 /**
- * Decides what this member makes of the records of others, and what it passes on. Nothing is sent unless something has
- * changed: an idle fleet compares hashes and is silent otherwise, whatever its size.
+ * Decides which member records to accept and which to forward. Nothing is sent unless something has
+ * changed, so an idle fleet of any size only compares hashes.
  *
- * A new state goes along the broadcast tree, a member's own to all its links. A suspicion, or its refutation, takes 12 bytes
- * and goes to all links. Death is never sent: each member that holds a suspicion concludes it, if no refutation comes in
- * time.
+ * A new state travels along the broadcast tree, but a member sends its own state to all its links.
+ * A suspicion or refutation takes 12 bytes and goes to all links. A death is never sent. Each
+ * member that holds a suspicion concludes it by itself if no refutation arrives in time.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -21,16 +21,24 @@ import { UpdateQueue, livenessOf, sendMembers } from './update-queue.ts';
 import type { MemberView } from './view.ts';
 
 export interface MembershipCounters {
-  /** Records received that were newer than what was held, and others. */
+  /**
+   * Received records that were newer than the held one (`news`), and those that were not
+   * (`duplicates`).
+   */
   readonly news: number;
   readonly duplicates: number;
-  /** States sent as news, those in answer to a comparison not counted. */
+  /** States sent as updates, excluding answers to a comparison. */
   readonly pushed: number;
-  /** Records not taken: of members that left or were forgotten, or above a bound. */
+  /**
+   * Records that were rejected, because the member left or was forgotten, or a limit was reached.
+   */
   readonly refused: number;
 }
 
-/** Each kind of absence ends after so many times `forgetMs`. If the table is full, they make room in this order. */
+/**
+ * Each kind of absence ends after this multiple of `forgetMs`. If the table is full, members are
+ * evicted in this order.
+ */
 const lifetimes: readonly (readonly [AbsenceKind, number])[] = [
   ['long-dead', 2],
   ['left-node', 1],
@@ -38,10 +46,13 @@ const lifetimes: readonly (readonly [AbsenceKind, number])[] = [
   ['dead', 1],
 ];
 
-/** Members that are forgotten in one step: those that went in one moment are due in one moment. */
+/**
+ * The most members to forget in one step, because members that failed together are also due
+ * together.
+ */
 const forgottenAtOnce = 256;
 
-/** A member that is late receives refutations late, and waits this much longer for them at the most. */
+/** A busy member receives refutations late, so it waits longer for them, by at most this much. */
 const lateMsMax = 5000;
 
 export class Membership {
@@ -54,7 +65,10 @@ export class Membership {
   /** Members that are suspected, and when they are considered dead. */
   readonly #deadlines = new Map<NodeId, number>();
   #nextDeadlineMs = Infinity;
-  /** Members that this one found dead itself at that address: claims in their name do not count. */
+  /**
+   * Members that this member found dead itself, with their address. Claims in their name are
+   * ignored.
+   */
   readonly #foundDead = new Map<NodeId, Address>();
   #tidyAtMs = Infinity;
   /** Members that were introduced as dead, and have not been live since. */
@@ -70,7 +84,7 @@ export class Membership {
     members.set(own.record);
   }
 
-  /** Of all that is held; equal hashes need no comparison. */
+  /** The hash of the member table. Tables with equal hashes need no comparison. */
   get hash(): number {
     return this.#context.members.hash;
   }
@@ -104,7 +118,10 @@ export class Membership {
     };
   }
 
-  /** Each end of a new link sends its own state at once, and a suspicion that the other end has to refute. */
+  /**
+   * Each end of a new link sends its own state at once. If it suspects the peer, it sends that too,
+   * so that the peer can refute it.
+   */
   linkUp(link: LinkId, peer: Contact, nowMs: number): void {
     const { members, own } = this.#context;
     this.#updates.linkUp(link);
@@ -121,14 +138,19 @@ export class Membership {
     this.#comparison.linkDown(link);
   }
 
-  /** This member did not reach that one. If it is alive, it refutes the suspicion. */
+  /**
+   * Suspects a member that could not be reached. If that member is alive, it refutes the suspicion.
+   */
   suspect(nodeId: NodeId, nowMs: number): void {
     const known = this.#context.members.get(nodeId);
     if (known === undefined || known.suspected || known.state.status === 'left') return;
     this.#apply({ ...known, suspected: true, unreachableForMs: 0 }, known, undefined, nowMs);
   }
 
-  /** Whatever is claimed in its name, this member is dead. That is sent to no other: each finds out for itself. */
+  /**
+   * Marks a member as dead, whatever is claimed in its name. This is not sent to others, because
+   * each member checks for itself.
+   */
   foundDead({ state }: MemberRecord, nowMs: number): void {
     const { nodeId, address } = state.contact;
     if (this.#foundDead.get(nodeId) === address) return;
@@ -149,7 +171,7 @@ export class Membership {
     this.#setAbsent(record, undefined);
   }
 
-  /** Sends to all links at once that this member left, and all other updates that wait. */
+  /** Sends this member's departure and all pending updates to all links at once. */
   leave(nowMs: number): void {
     this.#context.own.leave();
     this.#announce(nowMs);
@@ -161,7 +183,7 @@ export class Membership {
     this.#comparison.receiveHash(link, hash, nowMs);
   }
 
-  /** The hashes of their buckets: answers with what differs. */
+  /** Answers the peer's bucket hashes with the differences. */
   receiveHashes(link: LinkId, { hashes }: MemberHashesFrame, nowMs: number): void {
     const { missing, liveness, buckets, more } = this.#comparison.differences(hashes);
     const isDigest = buckets.length > 0;
@@ -169,7 +191,10 @@ export class Membership {
     if (more && !isDigest) this.#context.outbox.raise({ kind: 'more-differs', link });
   }
 
-  /** Merges their records into the table, and answers with those that are newer here and with what they request. */
+  /**
+   * Merges the peer's records into the table. Answers with the records that are newer here, and
+   * those that the peer requests.
+   */
   receive(link: LinkId, frame: MembersFrame, nowMs: number): void {
     const { members, outbox } = this.#context;
     const states = new Set<MemberRecord>();
@@ -213,7 +238,7 @@ export class Membership {
     if (nowMs >= this.#tidyAtMs) this.#tidy(nowMs);
   }
 
-  /** Takes a record if it is newer. Returns what is held instead if that is newer than the one offered. */
+  /** Stores a record if it is newer. If the held record is newer, returns that one. */
   #merge(offered: CarriedMember, link: LinkId, nowMs: number): MemberRecord | undefined {
     const { members, own, tuning } = this.#context;
     const { nodeId } = offered.state.contact;
@@ -241,8 +266,9 @@ export class Membership {
   }
 
   /**
-   * A member that is forgotten everywhere is not taken back. The dead are part of the hashes, so a newcomer takes all that
-   * it has room for: otherwise it would compare tables for ever. Absent members make room for others.
+   * Whether to accept a record. A member that all others have forgotten is not accepted again. Dead
+   * members are part of the hashes, so a newcomer accepts all that it has room for, or it would
+   * compare tables for ever. If the table is full, absent members are evicted.
    */
   #admits(
     offered: CarriedMember,
@@ -270,7 +296,7 @@ export class Membership {
     return gone !== undefined;
   }
 
-  /** Holds this record of a member from now on, reports what that changes, and passes it on. */
+  /** Stores a member's record, reports the change and forwards it. */
   #apply(
     { state, incarnation, suspected, unreachableForMs }: CarriedMember,
     known: MemberRecord | undefined,
@@ -293,7 +319,7 @@ export class Membership {
       const previous = known && this.view(known, before);
       outbox.emit({ kind: 'member-changed', view: this.view(record), previous });
     }
-    // Its death is no news: the others know of it, or find out by comparing.
+    // A dead member is not forwarded, because the others know of it or find out by comparing.
     if (known === undefined && members.presenceOf(record) === 'unreachable') return;
     if (isLive && (isNewLife || known.state.contact.address !== address)) {
       outbox.raise({ kind: 'member-known', contact: state.contact });
@@ -353,7 +379,7 @@ export class Membership {
     this.#context.outbox.emit({ kind: 'member-changed', view: this.view(record), previous });
   }
 
-  /** Sends what has changed of this member to all links. */
+  /** Sends this member's own updated record to all links. */
   #announce(nowMs: number): void {
     const { members, own } = this.#context;
     const { nodeId } = own.contact;
@@ -392,7 +418,10 @@ export class Membership {
     return { state, incarnation, suspected, unreachableForMs: Math.min(forMs, limits.ageMsMax) };
   }
 
-  /** To the millisecond, because hashes differ from the first member that stops comparing a dead one to the last. */
+  /**
+   * Schedules the next clean-up to the millisecond, because hashes differ until every member has
+   * stopped comparing a dead one.
+   */
   #planTidy(): void {
     const { members, tuning } = this.#context;
     let atMs = Infinity;
@@ -403,7 +432,10 @@ export class Membership {
     this.#tidyAtMs = atMs;
   }
 
-  /** The long dead are no longer compared with other tables, and are forgotten when that is so everywhere. */
+  /**
+   * Removes long-dead members from comparisons, and forgets them once every other member has done
+   * the same.
+   */
   #tidy(nowMs: number): void {
     const { members, tuning } = this.#context;
     for (const [kind, times] of lifetimes) {

@@ -1,4 +1,4 @@
-/** Only the member itself says what is true of it: whatever else is said is contradicted. */
+/** Only a member itself writes its state, and it contradicts every false claim. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -13,7 +13,7 @@ import type { CarriedMember } from './state.ts';
 
 const self = contact('self', { generation: 3 });
 
-/** What others may say of a member that lives, truths and echoes included. */
+/** Arbitrary claims about a live member, including true ones and echoes. */
 const arbitraryClaim = fc
   .record({
     generation: fc.constantFrom(2, 3, 3, 3, 4, 2 ** 50),
@@ -31,7 +31,9 @@ const arbitraryClaims = fc.array(fc.tuple(arbitraryClaim, fc.constantFrom(0, 1, 
 
 type Claims = readonly (readonly [CarriedMember, number])[];
 
-/** The member hears these claims, each so many times 10 ms after the one before. */
+/**
+ * Delivers these claims to a member. Each has its delay after the previous one, in units of 10 ms.
+ */
 function contradict(claims: Claims, brokenRule?: BrokenRule): void {
   const bench = new Bench({ self, tuning: { fanout: 0, brokenRule } });
   const link = bench.neighbour(contact('peer'));
@@ -70,8 +72,8 @@ function contradict(claims: Claims, brokenRule?: BrokenRule): void {
   });
 }
 
-describe('what is said of a member that lives', () => {
-  it('P6: is contradicted by it within a second, and at most four times a second', () => {
+describe('a false claim about a live member', () => {
+  it('P6: is contradicted within a second, and at most four times a second', () => {
     fc.assert(
       fc.property(arbitraryClaims, (claims) => {
         contradict(claims);
@@ -80,14 +82,14 @@ describe('what is said of a member that lives', () => {
     );
   });
 
-  it('stands if the member breaks the rule: the check notices it', () => {
+  it('fails the check if the member does not contradict it', () => {
     const claims = [[member(self, { suspected: true }), 0]] as const;
     assert.throws(() => {
       contradict(claims, 'never-refute');
     });
   });
 
-  it('is no conflict if it is about former lives, as after the clock was set back', () => {
+  it('is not a conflict if it is about a former generation, as after the clock was set back', () => {
     const bench = new Bench({ self, tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     for (const generation of [5000, 9000]) {
@@ -99,7 +101,7 @@ describe('what is said of a member that lives', () => {
     assert.deepEqual(ofKind(bench.log, 'identity-conflict'), []);
   });
 
-  it('is told as a conflict where another process uses its node id, every ten seconds at most', () => {
+  it('is reported as a conflict at most every ten seconds if another process uses the node id', () => {
     const bench = new Bench({ self, tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     const theirs = { ...self, address: parseAddress('elsewhere:1') };

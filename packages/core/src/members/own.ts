@@ -1,7 +1,7 @@
 /**
- * What this member announces of itself. It is the only writer of its state, so it contradicts false claims in its name: a
- * suspicion by a higher incarnation, a state that it never wrote by a higher version, and its departure or a later life by
- * a higher generation.
+ * The state that this member announces. It is the only writer of its state, so it contradicts false
+ * claims in its name. It answers a suspicion with a higher incarnation, a state that it never wrote
+ * with a higher version, and a false departure or a later life with a higher generation.
  */
 import type { Contact } from '../contact.ts';
 import type { Address } from '../ids.ts';
@@ -11,10 +11,12 @@ import type { EngineTuning } from '../tuning.ts';
 import { checkLabels, compareRecords, memberState } from './state.ts';
 import type { MemberLabels, MemberRecord, MemberStatus } from './state.ts';
 
-/** Between two announcements, however many false claims come: a liar must not keep the whole fleet busy. */
+/**
+ * The minimum time between announcements, so that false claims cannot keep the whole fleet busy.
+ */
 const announceEveryMs = 250;
 
-/** That another process uses our node id is reported this often. */
+/** A conflict over our node id is reported at most this often. */
 const conflictEveryMs = 10_000;
 
 export class OwnMember {
@@ -26,13 +28,13 @@ export class OwnMember {
   #record: MemberRecord;
   #dueMs = Infinity;
   #announcedAtMs = -Infinity;
-  /** What is announced next is above these. */
+  /** The next announcement has a higher version or incarnation than these. */
   #version = 1;
   #incarnation = 0;
   #hasNewState = false;
   #conflictReportedAtMs = -Infinity;
 
-  /** @throws InvalidValueError when the facts break a bound. */
+  /** @throws InvalidValueError if the labels in `facts` exceed a limit. */
   constructor(
     contact: Contact,
     facts: Partial<MemberLabels>,
@@ -55,7 +57,7 @@ export class OwnMember {
     return this.#status;
   }
 
-  /** As it was announced last. */
+  /** The record that was announced last. */
   get record(): MemberRecord {
     return this.#record;
   }
@@ -65,7 +67,7 @@ export class OwnMember {
     return this.#dueMs;
   }
 
-  /** The next announcement is the last one of this life. */
+  /** Marks this member as having left, which its next and last announcement reports. */
   leave(): void {
     this.#status = 'left';
     this.#hasNewState = true;
@@ -86,11 +88,14 @@ export class OwnMember {
     return this.#record;
   }
 
-  /** Another member sends a record of this one: an echo, or a claim that has to be contradicted. */
+  /**
+   * Handles a record about this member from another one. It is either an echo, or a false claim
+   * that must be contradicted.
+   */
   receiveClaim(theirs: MemberRecord, nowMs: number): void {
     const { contact, version, status, hash } = theirs.state;
     if (compareRecords(theirs, this.#record) <= 0) return;
-    // A later life has begun already, and is announced soon.
+    // This member has already started a later generation, and announces it soon.
     if (contact.generation < this.#contact.generation) return;
     if (this.#tuning.brokenRule === 'never-refute') return;
     const isLaterLife = contact.generation > this.#contact.generation;
@@ -108,7 +113,10 @@ export class OwnMember {
     }
   }
 
-  /** This member has another address. That is a later life, before which links to the old address give way. */
+  /**
+   * Changes this member's address. That starts a new generation, whose links replace those to the
+   * old address.
+   */
   move(address: Address, nowMs: number): void {
     if (address === this.#contact.address) return;
     this.#contact = { ...this.#contact, address };
@@ -116,9 +124,10 @@ export class OwnMember {
   }
 
   /**
-   * Another process uses our node id, or has used it. If its generation is as high as ours or higher, we begin a later one.
-   * Generations come from the clock, so a former life has a higher one after the clock was set back. A process is known to
-   * run only if it has greeted us, or has outbid this very life.
+   * Another process uses our node id, or has used it. If its generation is at least ours, we start
+   * a later one. Generations come from the clock, so a former run has a higher one if the clock was
+   * set back. A conflict is therefore reported only if the other process has greeted us, or has
+   * just outbid our current generation.
    */
   nodeIdTaken(theirs: Contact, how: 'greeted' | 'heard', nowMs: number): void {
     const isRunning = how === 'greeted' || theirs.generation === this.#contact.generation + 1;

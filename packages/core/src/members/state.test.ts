@@ -1,4 +1,4 @@
-/** What members say of themselves: which record is newer, and what is too much. */
+/** Member states: which record is newer, and which labels exceed the limits. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -9,7 +9,7 @@ import { contact, member } from '../test-support/fixtures.ts';
 import { limits } from '../limits.ts';
 import { checkLabels, compareRecords, memberState, stateBytesMax } from './state.ts';
 
-/** Whatever may be said of one member, by itself or in its name: one version may say two things. */
+/** An arbitrary record of one member, genuine or forged, so one version may have two contents. */
 const arbitraryRecord = fc
   .record({
     generation: fc.nat({ max: 2 }),
@@ -21,8 +21,8 @@ const arbitraryRecord = fc
   })
   .map(({ generation, ...parts }) => member(contact('m', { generation }), parts));
 
-describe('what is said of a member', () => {
-  it('P2: is in a total order, so that whoever takes the newer one ends with the same', () => {
+describe('the record of a member', () => {
+  it('P2: is totally ordered, so all members that keep the newer one end with the same record', () => {
     fc.assert(
       fc.property(arbitraryRecord, arbitraryRecord, arbitraryRecord, (a, b, c) => {
         assert.equal(Math.sign(compareRecords(a, b)) + Math.sign(compareRecords(b, a)), 0);
@@ -49,7 +49,7 @@ describe('what is said of a member', () => {
   });
 });
 
-describe('facts of a member', () => {
+describe('the labels of a member', () => {
   const facts = { zone: 'eu-1', build: '1.2.3', metadata: { rack: 'r7' } };
   const many = Array.from({ length: limits.metadataEntriesMax + 1 }, (_, n) => [`k${n}`, 'v']);
   const refused: [string, object, string][] = [
@@ -66,7 +66,7 @@ describe('facts of a member', () => {
     ],
   ];
   for (const [what, change, field] of refused) {
-    it(`${what}: refused`, () => {
+    it(`are rejected: ${what}`, () => {
       assert.throws(
         () => {
           checkLabels({ ...facts, ...change });
@@ -76,7 +76,7 @@ describe('facts of a member', () => {
     });
   }
 
-  it('the largest that is allowed: accepted', () => {
+  it('are accepted at the largest allowed size', () => {
     checkLabels({
       zone: 'é'.repeat(limits.nameBytesMax / 2),
       build: 'b'.repeat(limits.nameBytesMax),

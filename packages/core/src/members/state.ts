@@ -1,21 +1,22 @@
 /**
- * The state of a member, and what stands beside it in a record. Only the member itself writes its state, and a newer one
- * replaces an older one as a whole. Beside it stand the incarnation, which the member raises to refute a suspicion, and
- * whether it is suspected. Of two records the later by (generation, version, incarnation, suspected) wins.
+ * The state and the record of a member. Only the member itself writes its state, and a newer state
+ * replaces an older one as a whole. A record adds two fields to the state: whether the member is
+ * suspected, and the incarnation, which the member raises to refute a suspicion. Records are
+ * ordered by (generation, version, incarnation, suspected), and the later one wins.
  */
 import type { Contact } from '../contact.ts';
 import { InvalidValueError } from '../errors.ts';
 import { hashOf } from '../hash.ts';
 import { limits } from '../limits.ts';
 
-/** left: gone on purpose; only a later generation comes back. */
+/** `left` means that the member shut down gracefully. Only a later generation can come back. */
 export type MemberStatus = 'up' | 'left';
 
-/** What its owner says of a member; free text, told to everybody. */
+/** Free-text labels that the operator gives a member. All other members receive them. */
 export interface MemberLabels {
-  /** Failure domain, e.g. `eu-1a`; empty when not said. */
+  /** Failure domain, e.g. `eu-1a`; empty if not set. */
   readonly zone: string;
-  /** Build of the software, e.g. `1.4.2`; empty when not said. */
+  /** Build of the software, e.g. `1.4.2`; empty if not set. */
   readonly build: string;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -23,11 +24,14 @@ export interface MemberLabels {
 /** Made by `memberState`; never changed. */
 export interface MemberState {
   readonly contact: Contact;
-  /** Counts the states of this life of the member, from 1. */
+  /** Counts the states of this generation of the member, from 1. */
   readonly version: number;
   readonly status: MemberStatus;
   readonly facts: MemberLabels;
-  /** Of the node id, and of the whole state: by these a member is meant in 12 bytes. */
+  /**
+   * The hashes of the node id and of the whole state (`hash`). They identify a member in a 12-byte
+   * liveness entry.
+   */
   readonly idHash: number;
   readonly hash: number;
 }
@@ -42,7 +46,10 @@ export interface MemberRecord {
 
 /** A record on its way to another member. */
 export interface CarriedMember extends MemberRecord {
-  /** For how long the sender has found it unreachable, 0 when it does not: so all forget the dead together. */
+  /**
+   * How long the sender has considered the member unreachable, or 0. This lets all members forget a
+   * dead one at the same time.
+   */
   readonly unreachableForMs: number;
 }
 
@@ -57,9 +64,9 @@ export function memberState(parts: Omit<MemberState, 'idHash' | 'hash'>): Member
 }
 
 /**
- * The order of states of one member: a later life wins; of one life, that it ended; then the later version. If another
- * member forges a state, one version may have two contents. Then the hash decides, so that all choose the same until the
- * member itself announces a newer one.
+ * Orders two states of one member. The later generation wins, then a departure, then the later
+ * version. If a state is forged, one version may have two contents. The hash then decides, so that
+ * all members choose the same state until the member itself announces a newer one.
  */
 export function compareStates(a: MemberState, b: MemberState): number {
   return (
@@ -84,7 +91,10 @@ const bytesPerUnit = 3;
 const fixedBytes = 80;
 const entryBytes = 6;
 
-/** What a state takes on the wire at most, to fill pages without encoding; 100 to 150 bytes as a rule. */
+/**
+ * An upper bound on the encoded size of a state, used to fill pages without encoding. It is usually
+ * 100 to 150 bytes.
+ */
 export function stateBytesMax({ contact, facts }: MemberState): number {
   let bytes = fixedBytes + contact.nodeId.length + contact.address.length;
   bytes += bytesPerUnit * (facts.zone.length + facts.build.length);
@@ -94,11 +104,16 @@ export function stateBytesMax({ contact, facts }: MemberState): number {
   return bytes;
 }
 
-/** What UTF-8 cannot carry, and for single lines what a terminal or a log would stumble over. */
+/**
+ * Characters that UTF-8 cannot encode. `notPrintable` adds those that would break a line in a
+ * terminal or a log.
+ */
 const notText = /[\uFFFD\p{Cs}]/u;
 const notPrintable = /[\uFFFD\p{Cs}\p{Cc}\p{Zl}\p{Zp}]/u;
 
-/** @throws InvalidValueError when the facts break a bound: no other member would take them. */
+/**
+ * @throws InvalidValueError if the labels exceed a limit, because other members would reject them.
+ */
 export function checkLabels({ zone, build, metadata }: MemberLabels): void {
   checkText('zone', zone, limits.nameBytesMax, notPrintable);
   checkText('build', build, limits.nameBytesMax, notPrintable);

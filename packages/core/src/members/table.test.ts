@@ -1,4 +1,4 @@
-/** How records are kept: hashes that follow every change, ids whose hashes collide, choice. */
+/** The member table: incremental hashes, ids whose hashes collide, and random sampling. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -67,7 +67,7 @@ describe('member table', () => {
     );
   });
 
-  it('P3: has the hashes and counts of one made anew, whatever was changed, collisions included', () => {
+  it('P3: has the same hashes and counts as a rebuilt table after any changes, even with collisions', () => {
     assert.equal(hashOf(twin), hashOf(otherTwin));
     fc.assert(
       fc.property(arbitrarySteps, (steps) => {
@@ -97,7 +97,7 @@ describe('member table', () => {
     );
   });
 
-  it('chooses uniformly among the live that fit', () => {
+  it('samples uniformly among the live members that match', () => {
     const table = new MemberTable();
     for (const of of contacts(21)) table.set(member(of));
     const lost = member(contact('peer-3'));

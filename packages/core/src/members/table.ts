@@ -1,7 +1,8 @@
 /**
- * All members that this one knows. A hash of everything and one for each bucket are kept up as records change, so that
- * nothing that happens all the time costs more in a larger fleet. Records are shared, never copied. Live members are kept
- * apart from absent ones, so that only a list of all members costs more after many have gone.
+ * The table of all known members. The overall hash and the hash of each bucket are updated
+ * incrementally, so that no frequent operation costs more in a larger fleet. Records are shared,
+ * never copied. Live and absent members are stored separately, so that only listing all members
+ * costs more after many have gone.
  */
 import { hashOf } from '../hash.ts';
 import type { Address, NodeId } from '../ids.ts';
@@ -14,13 +15,13 @@ import type { MemberRecord } from './state.ts';
 export type Presence = 'live' | 'unreachable' | 'left';
 
 export class MemberTable {
-  /** Records that were looked at so far: the measure of work for tests, which cannot rely on time. */
+  /** How many records were visited so far. Tests use it to measure work without a clock. */
   visits = 0;
   readonly #live = new RecordsByHash();
   readonly #absent = new RecordsByHash();
   readonly #absences = new Absences();
   readonly #absentByAddress = new Groups<Address>();
-  /** The dead that are still compared. */
+  /** The dead members that are still part of the hashes, by bucket. */
   readonly #deadByBucket = new Groups<number>();
   readonly #buckets = new Int32Array(limits.memberBuckets);
   #size = 0;
@@ -28,7 +29,7 @@ export class MemberTable {
   #hash = 0;
   #revision = 0;
 
-  /** Of all members but those that left and the long dead. */
+  /** The hash of all members, except those that left and the long dead. */
   get hash(): number {
     return this.#hash;
   }
@@ -65,13 +66,13 @@ export class MemberTable {
     return this.#live.get(nodeId, idHash) ?? this.#absent.get(nodeId, idHash);
   }
 
-  /** Those whose node ids have this hash: one as a rule. */
+  /** The members whose node id has this hash. There is usually one. */
   byIdHash(idHash: number): readonly MemberRecord[] {
     const [live, absent] = [this.#live.withHash(idHash), this.#absent.withHash(idHash)];
     return absent.length === 0 ? live : [...live, ...absent];
   }
 
-  /** All members. Nothing that happens regularly should need them. */
+  /** Lists all members. This scans the whole table, so no frequent operation should call it. */
   records(): MemberRecord[] {
     this.visits += this.#absences.size;
     return [...this.liveRecords(), ...this.#absent.all()];
@@ -86,7 +87,7 @@ export class MemberTable {
     return this.#recordsOf(this.#absentByAddress.get(address));
   }
 
-  /** What the hashes of these buckets are of, one bucket after the other. */
+  /** Yields each of these buckets with the records that its hash covers. */
   *compared(buckets: readonly number[]): IterableIterator<[number, MemberRecord[]]> {
     const live = new Map(buckets.map((bucket): [number, MemberRecord[]] => [bucket, []]));
     for (const record of this.liveRecords()) live.get(bucketOf(record.state.idHash))?.push(record);
@@ -144,7 +145,7 @@ export class MemberTable {
     this.#revision++;
   }
 
-  /** Up to `count` different live members that fit, each as likely as any other. Looks at all live members. */
+  /** A uniform sample of up to `count` live members that pass `fits`. It scans all live members. */
   sample(count: number, fits: (record: MemberRecord) => boolean, random: Random): MemberRecord[] {
     const sample: MemberRecord[] = [];
     let seen = 0;
@@ -186,7 +187,7 @@ export class MemberTable {
     this.#deadByBucket.delete(bucketOf(idHash), contact.nodeId);
   }
 
-  /** Adds to the hashes what was absent, or removes what was there. */
+  /** Adds a record to the hashes, or removes it. With XOR, both are the same operation. */
   #toggle(record: MemberRecord): void {
     const { state, incarnation, suspected } = record;
     const hash = hashOf('', state.idHash, state.hash, 2 * incarnation + Number(suspected));
@@ -196,7 +197,10 @@ export class MemberTable {
   }
 }
 
-/** Records by the hash of their node id. Two ids in four thousand million have the same: then they share an entry. */
+/**
+ * Records by the hash of their node id. Two ids collide with a probability of one in four billion,
+ * and then share an entry.
+ */
 class RecordsByHash {
   readonly #entries = new Map<number, MemberRecord | readonly MemberRecord[]>();
 
@@ -236,7 +240,7 @@ class RecordsByHash {
   }
 }
 
-/** Node ids by something that they have in common. */
+/** Node ids, grouped by a key. */
 class Groups<Key> {
   readonly #groups = new Map<Key, Set<NodeId>>();
 

@@ -1,6 +1,7 @@
 /**
- * Spreads updates about members. What waits for a link goes in one frame, so that a burst becomes a few frames, and what
- * its other end turns out to hold is taken off. The queue holds names: what is sent is the newest record by then.
+ * Queues updates about members for each link. A link's updates share a frame, so that a burst
+ * becomes a few frames. An update is dropped if the peer turns out to have it. The queue holds node
+ * ids, so each member's newest record is sent.
  */
 import type { MemberContext } from '../context.ts';
 import type { Liveness, MembersFrame } from '../frames.ts';
@@ -11,8 +12,9 @@ import { stateBytesMax } from './state.ts';
 import type { CarriedMember, MemberRecord } from './state.ts';
 
 /**
- * Updates wait for others to travel with: the first one for up to `firstMs`, later ones until `gapMs` after the last frame.
- * A member that is late sends larger batches, since others are likely to be as busy. Refutations do not wait for as long.
+ * Updates are batched. The first waits for up to `firstMs`, and later ones until `gapMs` after the
+ * last frame. A busy member sends larger batches, because others are probably just as busy.
+ * Refutations wait only `urgentGapMs`.
  */
 const firstMs = 20;
 const gapMs = 250;
@@ -23,7 +25,7 @@ export class UpdateQueue {
   /** States sent so far. */
   statesSent = 0;
   readonly #context: Pick<MemberContext, 'lateness' | 'outbox' | 'random'>;
-  /** By link: the members to tell of, and whether the other end needs the state as well. */
+  /** For each link, the members to send, and whether the peer also needs the full state. */
   readonly #waiting = new Map<LinkId, Map<NodeId, boolean>>();
   #dueMs = Infinity;
   #sentAtMs = -Infinity;
@@ -60,7 +62,7 @@ export class UpdateQueue {
     this.#dueMs = Math.min(this.#dueMs, Math.max(nowMs + firstMs * share, soonestMs));
   }
 
-  /** The other end of this link holds what was about to be sent. */
+  /** Drops a queued update, because the peer already has it. */
   remove(link: LinkId, nodeId: NodeId): void {
     this.#waiting.get(link)?.delete(nodeId);
   }
@@ -87,7 +89,7 @@ export class UpdateQueue {
   }
 }
 
-/** Sends states in as many frames as they take, and the rest with the last of them. */
+/** Sends states in as many frames as needed. `rest` goes into the last frame. */
 export function sendMembers(
   outbox: Outbox,
   link: LinkId,

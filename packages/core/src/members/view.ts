@@ -15,19 +15,22 @@ export interface MemberView extends MemberRecord {
   readonly self: boolean;
 }
 
-/** How many members there are of each kind; this member is one of the live. */
+/** The number of members of each kind. This member counts as live. */
 export interface MemberCounts {
   readonly live: number;
   readonly unreachable: number;
   readonly left: number;
 }
 
-/** How one member holds the change that was asked for. */
+/** One member's answer to a census. */
 export interface CensusEntry {
   readonly nodeId: NodeId;
   /** The newest change that it holds; undefined when it knows nothing of the election. */
   readonly version: Version | undefined;
-  /** Links that the change crossed to it, how old it was on arrival, and who brought it; a publisher has no parent. */
+  /**
+   * The links that the change crossed to reach this member. `ageMs` is its age on arrival, and
+   * `parent` is the member that sent it, unless it was published here.
+   */
   readonly hops: number;
   readonly ageMs: number;
   readonly parent: NodeId | undefined;
@@ -36,12 +39,15 @@ export interface CensusEntry {
 /** How many members have applied a change, counted along the tree. */
 export interface Census {
   readonly election: ElectionName;
-  /** The change that was asked for: the newest that the asking member held; undefined when it held none. */
+  /**
+   * The change that was counted, which is the newest that the asking member held; undefined if it
+   * held none.
+   */
   readonly version: Version | undefined;
-  /** Members that answered, and those of them that hold the change or a newer one. */
+  /** Members that answered. `applied` counts those of them that hold the change or a newer one. */
   readonly counted: number;
   readonly applied: number;
-  /** Those that do not, at most `limits.censusBehindMax`. */
+  /** Members that lack the change, at most `limits.censusBehindMax`. */
   readonly behind: readonly CensusEntry[];
   /** All that answered, when details were asked for; otherwise empty. */
   readonly entries: readonly CensusEntry[];

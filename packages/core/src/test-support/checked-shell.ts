@@ -1,4 +1,4 @@
-/** Arbitrary inputs for an engine, and a shell that checks after each of them all that must hold. */
+/** Arbitrary inputs for an engine, and a shell that checks all invariants after each input. */
 import assert from 'node:assert/strict';
 
 import { fc } from '@herald/testbed/properties';
@@ -161,7 +161,7 @@ const aFrame = fc.oneof(
   },
 );
 
-/** What may happen to a member. A link is picked by its turn among those there ever were. */
+/** One step of a run. A link is chosen by its index among all links that ever existed. */
 type Step =
   | { readonly kind: 'input'; readonly input: Input }
   | { readonly kind: 'greeted'; readonly by: Contact }
@@ -220,7 +220,7 @@ interface ShellOptions extends Omit<Run, 'steps' | 'tuning'> {
   readonly tuning: Partial<EngineTuning>;
 }
 
-/** A shell that checks all that must hold after every input. */
+/** A shell that checks all invariants after every input. */
 export class CheckedShell {
   readonly engine: Engine;
   readonly #role: Role;
@@ -232,7 +232,7 @@ export class CheckedShell {
   readonly #records = new Map<NodeId, MemberRecord>();
   readonly #announced = new Set<NodeId>([contact('self').nodeId]);
   nowMs = 0;
-  /** Streams that the engine dialled and that nobody answered yet. */
+  /** Streams that the engine dialled and that have not been answered yet. */
   dials: LinkId[] = [];
 
   constructor({ role, seeds, tuning, seed }: ShellOptions) {
@@ -261,7 +261,7 @@ export class CheckedShell {
     else this.nowMs += step.ms;
   }
 
-  /** Wakes the engine whenever it asks for it. Returns how often that was. */
+  /** Lets `ms` pass, and wakes the engine whenever it asks. Returns the number of wakes. */
   run(ms: number, between: () => void = () => undefined): number {
     const untilMs = this.nowMs + ms;
     for (let wakes = 0; ; wakes++) {
@@ -335,7 +335,11 @@ export class CheckedShell {
         this.#newest.delete(effect.election);
         return;
       case 'isolation':
-        assert.notEqual(effect.isolated, this.#isolated, 'isolation is told when it changes');
+        assert.notEqual(
+          effect.isolated,
+          this.#isolated,
+          'isolation is reported only when it changes',
+        );
         this.#isolated = effect.isolated;
         return;
       case 'member-changed':
@@ -357,7 +361,10 @@ export class CheckedShell {
     }
   }
 
-  /** A change is one, and what is told of a member is what was told before, changed. */
+  /**
+   * A `member-changed` effect must report a real change, and has a `previous` view exactly if the
+   * member was reported before.
+   */
   #checkChange({ view, previous }: EffectOf<'member-changed'>): void {
     const nodeId = (view ?? previous)?.state.contact.nodeId;
     assert.ok(nodeId !== undefined);
@@ -371,10 +378,13 @@ export class CheckedShell {
       view.reachability !== previous.reachability ||
       view.state.status !== previous.state.status ||
       view.state.contact.generation !== previous.state.contact.generation;
-    assert.ok(changed, 'what is told has changed');
+    assert.ok(changed, 'a reported member has changed');
   }
 
-  /** Every record held only goes forward; so who left stays away for the rest of that life. */
+  /**
+   * A held record is never replaced by an older one, so a member that left stays absent for that
+   * generation.
+   */
   #checkMembers(): void {
     const members = this.engine.members();
     const { live, unreachable, left } = this.engine.memberCounts;

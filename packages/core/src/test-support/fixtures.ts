@@ -1,4 +1,7 @@
-/** What the tests of the core share: records and contacts, one engine on a bench, several on a wire. */
+/**
+ * Fixtures for the core's tests: records, contacts, a `Bench` for one engine and a `Wire` for
+ * several.
+ */
 import assert from 'node:assert/strict';
 
 import { fc } from '@herald/testbed/properties';
@@ -67,7 +70,7 @@ export interface MemberOverrides extends Partial<Omit<CarriedMember, 'state'>> {
   readonly zone?: string;
 }
 
-/** What a member says of itself, and what is said of it. */
+/** Builds a member record as it is sent. */
 export function member(of: Contact, parts: MemberOverrides = {}): CarriedMember {
   const { version: at = 1, status = 'up', zone = '', ...rest } = parts;
   const facts = { zone, build: '', metadata: {} };
@@ -145,7 +148,7 @@ export class Bench {
     this.engine = new Engine({ cluster, self, seeds: addresses, random, nowMs: 0, ...options });
   }
 
-  /** Feeds one input; a close that it brings is carried out. */
+  /** Feeds one input, and carries out any `close` effects. */
   input(input: Input): readonly Effect[] {
     const effects = [...this.engine.handle(input, this.nowMs)];
     this.log.push(...effects);
@@ -155,14 +158,14 @@ export class Bench {
     return effects;
   }
 
-  /** A frame arrives that was sent this very moment. */
+  /** Delivers a frame with no delay. */
   frame(link: LinkId, frame: Frame): readonly Effect[] {
     const isTimed = 'sentAtMs' in frame;
     const stamped = isTimed ? { ...frame, sentAtMs: timestamp(this.nowMs) } : frame;
     return this.input({ kind: 'frame', link, frame: stamped });
   }
 
-  /** Lets time pass, waking whenever the engine asks for it. Returns what that brought. */
+  /** Lets time pass, and wakes the engine whenever it asks. Returns the effects. */
   advance(ms: number): Effect[] {
     const untilMs = this.nowMs + ms;
     const effects: Effect[] = [];
@@ -178,8 +181,8 @@ export class Bench {
   }
 
   /**
-   * Lets time pass while links beat, and all that is dialled ends in the same way, stays pending, or is one of these
-   * members, which welcome us.
+   * Lets time pass while all links receive beats. `dialled` decides each dial: it ends with that
+   * cause, stays pending, or is welcomed by one of the given members.
    */
   live(ms: number, dialled: CloseCause | 'pending' | readonly Contact[] = 'ended'): Effect[] {
     const effects: Effect[] = [];
@@ -207,21 +210,21 @@ export class Bench {
       : this.welcomedBy(dial.link, other);
   }
 
-  /** Somebody opens a stream and greets. */
+  /** Lets `from` open a stream and send a hello. */
   greetedBy(from: Contact): { link: LinkId; effects: readonly Effect[] } {
     const link = this.engine.newLinkId();
     this.input({ kind: 'link-accepted', link });
     return { link, effects: this.frame(link, hello(from)) };
   }
 
-  /** A link that somebody opened to us, and that stands. */
+  /** Establishes an inbound link from `from`. */
   inbound(from: Contact): LinkId {
     const { link, effects } = this.greetedBy(from);
     assert.equal(sent(effects, 'welcome').length, 1, 'the hello is welcome');
     return link;
   }
 
-  /** The same, and it has said who it is. */
+  /** Like `inbound`, and the peer also sends its own state. */
   neighbour(from: Contact): LinkId {
     const link = this.inbound(from);
     this.frame(link, membersFrame(member(from)));
@@ -233,7 +236,7 @@ export class Bench {
     return ofKind(this.log, 'dial').flatMap((dial) => (dial.address === address ? dial.link : []));
   }
 
-  /** Lets time pass until somebody is dialled. */
+  /** Lets time pass until the next dial. */
   nextDial(withinMs: number): EffectOf<'dial'> {
     const untilMs = this.nowMs + withinMs;
     while (this.nowMs < untilMs) {
@@ -249,7 +252,7 @@ export class Bench {
     return this.frame(link, welcome(from));
   }
 
-  /** The stream ends, as the other side or the network has it. */
+  /** Ends the stream, as the peer or the network would. */
   closed(link: LinkId, cause: CloseCause = 'lost', reason: string = cause): readonly Effect[] {
     return this.input({ kind: 'link-closed', link, reason, cause });
   }
@@ -263,20 +266,20 @@ export class Bench {
   }
 }
 
-/** What a frame takes on its way. */
+/** The transit time of a frame. */
 const hopMs = 0.1;
 
 /** Several engines on a wire: frames of a stream stay in order. */
 export class Wire {
   readonly benches: readonly Bench[];
-  /** Whether all that goes from one to the other is lost without a word. */
+  /** Whether all traffic from one member to the other is silently dropped. */
   isCut: (from: Bench, to: Bench) => boolean = () => false;
-  /** Where else somebody accepts connections, and says nothing. */
+  /** Other addresses that accept connections but never answer. */
   others: ReadonlySet<Address> = new Set();
   readonly #ends = new Map<Bench, Map<LinkId, { bench: Bench; link: LinkId }>>();
   readonly #pending: (() => void)[] = [];
   readonly #dead = new Set<Bench>();
-  /** What waits for members that are paused. */
+  /** The queued inputs of paused members. */
   readonly #paused = new Map<Bench, Input[]>();
 
   constructor(benches: readonly Bench[]) {
@@ -284,7 +287,7 @@ export class Wire {
     for (const bench of benches) this.#ends.set(bench, new Map());
   }
 
-  /** A fleet of which each member knows all others, and has the links that it wants. */
+  /** A fleet in which every member knows all others and has reached its fan-out. */
   static fleet(size: number, options: BenchOptions = {}): Wire {
     const selves = contacts(size);
     const members = selves.map((self) => member(self));
@@ -296,7 +299,7 @@ export class Wire {
     return wire;
   }
 
-  /** Feeds one input and carries out what follows from it, up to frames that are under way. */
+  /** Feeds one input and carries out its effects. Frames that it sends are queued for delivery. */
   input(bench: Bench, input: Input): void {
     if (this.#dead.has(bench)) return;
     const waiting = this.#paused.get(bench);
@@ -304,7 +307,9 @@ export class Wire {
     else waiting.push(input);
   }
 
-  /** Lets time pass for all, in steps; what is said in one is heard in the next. */
+  /**
+   * Lets time pass for all members, in steps. A frame that is sent in one step arrives in the next.
+   */
   advance(ms: number, stepMs = 10): void {
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
       const leftMs = this.#deliver(stepMs);
@@ -325,32 +330,34 @@ export class Wire {
     }
   }
 
-  /** A process stops, as by SIGSTOP: its streams stand, and what arrives waits. */
+  /** Pauses a process like SIGSTOP. Its streams stay open, and its inputs are queued. */
   pause(bench: Bench): void {
     this.#paused.set(bench, []);
   }
 
-  /** It goes on, and finds what has arrived. */
+  /** Resumes a paused process, and delivers its queued inputs. */
   resume(bench: Bench): void {
     const waiting = this.#paused.get(bench) ?? [];
     this.#paused.delete(bench);
     for (const input of waiting) this.input(bench, input);
   }
 
-  /** This member is told something by one of its neighbours. */
+  /** Delivers a frame to this member from one of its neighbours. */
   tell(bench: Bench, frame: Frame): void {
     const [link] = bench.engine.links();
     assert.ok(link !== undefined, 'it has a neighbour');
     this.input(bench, { kind: 'frame', link: link.id, frame });
   }
 
-  /** How each of the others that live finds this member. */
+  /** How each of the other live members sees this member. */
   viewsOf({ nodeId }: Contact): (MemberView | undefined)[] {
     const others = this.benches.filter((one) => !this.#dead.has(one) && one.self.nodeId !== nodeId);
     return others.map(({ engine }) => engine.member(nodeId));
   }
 
-  /** Delivers what is under way, and what follows from it, as far as there is time. Returns what is left of it. */
+  /**
+   * Delivers queued frames and their replies for at most `withinMs`. Returns the time that is left.
+   */
   #deliver(withinMs: number): number {
     let leftMs = withinMs;
     while (this.#pending.length > 0 && leftMs > hopMs) {

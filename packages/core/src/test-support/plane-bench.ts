@@ -1,4 +1,4 @@
-/** A leader plane by itself, with what it emitted. */
+/** A leader plane in isolation, with the effects that it emitted. */
 import type { Effect } from '../effects.ts';
 import { contact, link1, link2, link3, payments } from './fixtures.ts';
 import type { PushFrame } from '../frames.ts';
@@ -35,7 +35,7 @@ export class PlaneBench {
     this.plane.linkUp(this.#links.add(id, direction === 'outbound' ? dialled : undefined, 0));
   }
 
-  /** A push arrives that was sent this very moment. */
+  /** Delivers a push with no delay. */
   receive(link: LinkId, frame: PushFrame, nowMs: number): void {
     this.tree.receivePush(link, { ...frame, sentAtMs: timestamp(nowMs) }, nowMs);
   }
