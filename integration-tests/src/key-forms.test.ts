@@ -150,7 +150,7 @@ describe('P10: a file of keys', () => {
       ['ca', '', /ca\.pem is empty; it must hold certificates in PEM$/],
       ['ca', ' \n', /ca\.pem is empty;/],
       ['ca', 'ca.crt', /ca\.pem holds nothing in PEM; it must hold certificates/],
-      ['ca', twoInDer, /ca\.pem is binary, and neither one certificate nor one key/],
+      ['ca', twoInDer, /ca\.pem is binary, but is not a single certificate or a single key/],
       ['ca', key, /ca\.pem holds PRIVATE KEY; it must hold certificates/],
       ['ca', ca.slice(0, -20), /ca\.pem holds a PEM block without its end; copy it again/],
       [
@@ -176,7 +176,7 @@ describe('P10: a file of keys', () => {
       ],
       ['trustedKeys', cert, /trusted-keys\.pem holds CERTIFICATE; it must hold the public keys/],
       ['signingKey', trustedKeys, /signing\.key holds PUBLIC KEY; it must hold a private key/],
-      ['signingKey', key, /signing\.key holds a key of ec, not Ed25519; make a pair with/],
+      ['signingKey', key, /signing\.key holds a key of type ec, not Ed25519; make a pair with/],
       [
         'signingKey',
         generateKeyPair().signingKey,
@@ -195,7 +195,10 @@ describe('P10: a file of keys', () => {
         },
       );
     }
-    assert.throws(() => new TlsKeeper({ ca, ...nobody }), /^WireError: cert: names no party: /);
+    assert.throws(
+      () => new TlsKeeper({ ca, ...nobody }),
+      /^WireError: cert: has no Herald identity: /,
+    );
     const late = await expired.issue({ uris: [uriOf('elector')] });
     assert.throws(
       () => new TlsKeeper({ ca: expired.ca, ...late }),
@@ -277,7 +280,7 @@ describe('P10: a file of keys', () => {
     const none = intermediate(uriOf('node'), 'between', 'basicConstraints=CA:FALSE');
     assert.throws(
       () => new TlsKeeper({ ca: none.ca, ...none.leaf }),
-      /ca: holds "CN=between", which is no authority; issue it with basicConstraints=CA:TRUE/,
+      /ca: holds "CN=between", which is not a CA certificate; issue it with basicConstraints=CA:TRUE/,
     );
   });
 

@@ -116,7 +116,7 @@ test('a certificate of ours that is for something else: PERMISSION_DENIED that s
     [elsewhere, /PERMISSION_DENIED: ListMembers: .*elsewhere.*this is cluster "tls-tests"/],
     [nobody, /PERMISSION_DENIED: ListMembers: .*no URI herald:\/\/CLUSTER\/ROLE\/NAME/],
     [twofold, /PERMISSION_DENIED: ListMembers: .*more than one herald: URI/],
-    [quoted, /PERMISSION_DENIED: ListMembers: the herald: URI of the certificate is none/],
+    [quoted, /PERMISSION_DENIED: ListMembers: the herald: URI of the certificate is malformed/],
   ] as const) {
     assert.match(await ask(n.address, unchecked(material)), pattern);
   }

@@ -1,6 +1,7 @@
 /**
- * Writes a module with the functions that encode and decode each message. protobufjs would otherwise read the proto files
- * and compile these functions in each process, which takes a client as long as to load grpc-js.
+ * Writes a module with the functions that encode and decode each message. protobufjs would
+ * otherwise read the proto files and compile these functions in each process, which takes as long
+ * as loading grpc-js.
  */
 import protobuf from 'protobufjs';
 

@@ -1,4 +1,7 @@
-/** What is answered of a held record: what it says, how old it is, and for how long it can still be true. */
+/**
+ * The fields of an answer that describe a held record: its content, its age and its remaining
+ * validity.
+ */
 import { ageMs, recordStatus, timestamp, validForMs } from '@herald/core';
 import type { HeldRecord } from '@herald/core';
 import type { LeaderAnswer } from './node-messages.ts';

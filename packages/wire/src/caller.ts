@@ -1,6 +1,7 @@
 /**
- * What a call to a leader's server says of its caller: the election and the newest leadership that it
- * knows of, in request metadata, so that a server whose time is over finds out from those it serves.
+ * The request metadata that a caller sends to a leader's server: the election, and the newest
+ * leadership that the caller knows. A deposed leader can thus learn of its successor from its
+ * callers.
  */
 import { Metadata } from '@grpc/grpc-js';
 import { InvalidValueError, parseElectionName, withJson } from '@herald/core';
@@ -12,7 +13,7 @@ import type { MetadataValues } from './metadata-values.ts';
 
 /** The newest leadership that a caller knows of when it calls. */
 export interface Caller {
-  /** Whose leader it means to call. */
+  /** The election whose leader the caller wants to reach. */
   readonly election: ElectionName;
   /** 0 to 2^32 − 1. */
   readonly lineage: number;
@@ -30,9 +31,9 @@ const keys = {
 } as const;
 
 /**
- * Request metadata that tells what the caller knows.
+ * Writes the caller's election and token into request metadata.
  *
- * @param onto is added to, and returned; the entries of another caller are replaced.
+ * @param onto Is modified and returned. The entries of an earlier caller are replaced.
  */
 export function callerMetadata(caller: Caller, onto: Metadata = new Metadata()): Metadata {
   onto.set(keys.election, caller.election);
@@ -61,7 +62,7 @@ export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
   }
 }
 
-/** Also that of another copy of grpc-js. */
+/** Also recognises the metadata of another copy of grpc-js. */
 function isMetadata(from: Metadata | HttpHeaders): from is Metadata {
   return typeof from['get'] === 'function';
 }

@@ -1,7 +1,7 @@
 import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
-/** Plain text, without a check of the other end. */
+/** Credentials for plain text, which do not authenticate the server. */
 export function insecureChannel(): ChannelCredentials {
   return credentials.createInsecure();
 }

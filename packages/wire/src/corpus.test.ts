@@ -1,7 +1,7 @@
 /**
- * The corpus of the wire (`corpus/`, grown by `scripts/wire-corpus.mjs`): every kind of frame whole, cut and
- * flipped, and what only a hand writes. Each file is decoded to a frame or to a WireError, and so is whatever
- * a fuzzer makes of two of them.
+ * Tests the corpus in `corpus/`, which `scripts/wire-corpus.mjs` generates. It has every kind of
+ * frame in valid, truncated and mutated form, and some hand-written cases. Each file, and each
+ * fuzzed combination of two files, must decode to a frame or a WireError.
  */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const corpus = readdirSync(folder).map((name) => ({
   bytes: Buffer.from(readFileSync(new URL(name, folder), 'utf8').replaceAll('\n', ''), 'hex'),
 }));
 
-/** All kinds, so that one that is added is missed here. */
+/** A record of all kinds, so that the compiler reports a new kind that is missing here. */
 const kinds: Readonly<Record<Frame['kind'], true>> = {
   hello: true,
   welcome: true,
@@ -38,7 +38,10 @@ const kinds: Readonly<Record<Frame['kind'], true>> = {
   'census-reply': true,
 };
 
-/** A frame that survives being sent on, or a WireError; and on a link never an exception. */
+/**
+ * The bytes must decode to a frame that survives a round trip, or to a WireError. Decoding for a
+ * link must never throw.
+ */
 function decodesOrRefuses(bytes: Buffer): 'frame' | 'refused' {
   const message = decodeMessage(bytes);
   if (message.kind === 'malformed') {
@@ -61,13 +64,13 @@ describe('the corpus of the wire', () => {
   });
 
   for (const { name, bytes } of corpus) {
-    it(`${name} is a frame or refused`, () => {
+    it(`${name} decodes to a frame or is rejected`, () => {
       const outcome = decodesOrRefuses(bytes);
       if (name.endsWith('.valid.hex')) assert.equal(outcome, 'frame');
     });
   }
 
-  it('so is whatever two of them make together', () => {
+  it('any combination of two files decodes to a frame or is rejected', () => {
     const file = fc.constantFrom(...corpus).map(({ bytes }) => bytes);
     const share = fc.double({ min: 0, max: 1, noNaN: true });
     fc.assert(

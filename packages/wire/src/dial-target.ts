@@ -1,17 +1,17 @@
-/** What grpc-js is given to dial, so that it dials what was written, and nothing that a name means to it. */
+/** Builds dial targets that grpc-js takes literally, whatever the host is called. */
 import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 
 /**
- * The target for `host:port`. By itself that would be read as a URI: hosts that are called `dns`, `ipv4` or `herald` would
- * name a scheme, and `unix` a file.
+ * The target for `host:port`. grpc-js reads a bare address as a URI, so a host called `dns`, `ipv4`
+ * or `herald` would be taken for a scheme, and `unix` for a file.
  */
 export function dialTarget(address: string): string {
   return `dns:${address}`;
 }
 
-/** The same credentials, for servers whose certificates may name an IP address. */
+/** Changes the credentials so that they never send an IP address as the TLS server name. */
 export function withoutAddressAsServerName(channel: ChannelCredentials): ChannelCredentials {
   const createConnector = channel._createSecureConnector.bind(channel);
   channel._createSecureConnector = (...options) => {
@@ -23,10 +23,11 @@ export function withoutAddressAsServerName(channel: ChannelCredentials): Channel
 }
 
 /**
- * grpc-js hands on the host as the server name, an IP address too. TLS does not allow that (RFC 6066, section 3), and
- * Node 26 refuses it. Without a server name the certificate is compared with the host all the same.
+ * grpc-js sends the host as the server name, even if it is an IP address. TLS does not allow that
+ * (RFC 6066, section 3), and Node 26 rejects it. Without a server name, the certificate is still
+ * checked against the host.
  *
- * @param connector what grpc-js makes of credentials for one connection
+ * @param connector The object that grpc-js creates from credentials for one connection.
  */
 export function omitAddressAsName(connector: unknown): void {
   const { connectionOptions } = connector as { readonly connectionOptions?: ConnectionOptions };

@@ -28,10 +28,10 @@ export type ResourceKind = keyof typeof typeUrls;
 
 export interface DiscoveryRequest {
   readonly kind: 'request';
-  /** `undefined` for a resource that nobody needs to follow a leader. */
+  /** `undefined` for a kind of resource that is not needed to follow a leader. */
   readonly wanted: ResourceKind | undefined;
   readonly names: readonly string[];
-  /** Of the answer that the client read last; empty before the first one. */
+  /** The nonce of the last response that the client read; empty before the first one. */
   readonly nonce: string;
 }
 
@@ -43,9 +43,9 @@ export interface Endpoint {
 
 export interface DiscoveryResponse {
   readonly kind: ResourceKind;
-  /** Another one for each answer of a stream. */
+  /** Differs for each response of a stream. */
   readonly nonce: string;
-  /** The names that exist, each with its endpoint where endpoints were asked for. */
+  /** The names that exist. In a response about endpoints, each has its endpoint. */
   readonly resources: readonly { readonly name: string; readonly endpoint?: Endpoint }[];
 }
 
@@ -66,7 +66,7 @@ function createCodecs() {
   };
 }
 let created: ReturnType<typeof createCodecs> | undefined;
-/** Made on first use, as the proto file is loaded then. */
+/** Created on first use. */
 const codecs = (): ReturnType<typeof createCodecs> => (created ??= createCodecs());
 
 /** @throws WireError */
@@ -108,13 +108,13 @@ const contents = {
     name,
     type: 'EDS',
     edsClusterConfig: { edsConfig: { ads: {} } },
-    // A client would refuse to have more than 1,024 calls open; all calls go to the one leader.
+    // By default a client allows only 1,024 open calls, which is too few if all go to one leader.
     circuitBreakers: { thresholds: [{ maxRequests: { value: wireBounds.uint32Max } }] },
   }),
   endpoints: (name: string, endpoint: Endpoint | undefined) => {
     const socketAddress = { address: endpoint?.host, portValue: endpoint?.port };
     const lbEndpoints = [{ endpoint: { address: { socketAddress } } }];
-    // Clients leave out a locality without a weight.
+    // Clients ignore a locality without a weight.
     const endpoints = [{ locality: {}, lbEndpoints, loadBalancingWeight: { value: 1 } }];
     return { clusterName: name, endpoints };
   },

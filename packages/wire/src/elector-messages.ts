@@ -1,4 +1,7 @@
-/** What clients, leaders' servers and operators ask an elector, and its answers (`elector.proto`). */
+/**
+ * The requests that clients, leaders' servers and operators send to an elector, and its responses
+ * (`elector.proto`).
+ */
 import { limits } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import {
@@ -21,7 +24,7 @@ import type { ValueOf } from './schema.ts';
 
 export const confirmRequest = message({
   election: electionName,
-  /** The version the caller believes in; `undefined`: any. */
+  /** The version that the caller expects; `undefined` for any. */
   version: optional(version),
 });
 export type ConfirmRequest = ValueOf<typeof confirmRequest>;
@@ -29,11 +32,14 @@ export type ConfirmRequest = ValueOf<typeof confirmRequest>;
 export const confirmResponse = message({
   /** This elector leads, and its version is not older than the caller's. */
   leading: bool,
-  /** How long its own deadline allows it to lead without another renewal, in milliseconds. */
+  /** How long this elector may keep leading without another renewal, in milliseconds. */
   leadingForMs: cappedNumber(limits.validityMsMax),
-  /** The best record known here: its own while leading, else where to go. */
+  /**
+   * The best record known here. It is this elector's own if it leads, and otherwise tells the
+   * caller where to go.
+   */
   best: leaderAnswer,
-  /** When nobody is known to lead: ask again after this many milliseconds. */
+  /** If no leader is known, ask again after this many milliseconds. */
   retryAfterMs: cappedNumber(limits.validityMsMax, Math.ceil),
   electorId: nodeId,
 });
@@ -71,17 +77,17 @@ const jobRun = sparse(
   message({
     /** When it was due. Times are in milliseconds since 1970. */
     dueMs: counter,
-    /** 1, and more where a run that was cut off was begun again. */
+    /** Starts at 1, and is higher if a run that was cut off was started again. */
     attempt: uint32,
-    /** Who ran it. */
+    /** The elector that ran it. */
     electorId: nodeId,
-    /** By the clock of its machine. */
+    /** When the run started, by the clock of that elector's machine. */
     begunMs: counter,
-    /** `undefined` while it goes on, and when nobody knows. */
+    /** `undefined` while the run is in progress, or if its end is unknown. */
     endedMs: optionalTime,
     /** `cut-off`: its elector died, or ceased to lead. */
     result: choice(['running', 'ok', 'failed', 'cut-off']),
-    /** For people, e.g. why it failed; may be empty. */
+    /** A human-readable detail, such as why it failed. May be empty. */
     detail,
     /** The operator, if it is a manual run. */
     orderedBy: optional(line(limits.nameBytesMax), ''),
@@ -91,12 +97,15 @@ export type JobRun = ValueOf<typeof jobRun>;
 
 export const job = sparse(
   message({
-    /** Five fields, as in a crontab; empty: nobody has run a job in this election. */
+    /** Five fields, as in a crontab; empty if no job has run in this election. */
     schedule: line(limits.detailBytesMax),
     timezone: line(limits.nameBytesMax),
-    /** The first due time that was not begun yet, in milliseconds since 1970; `undefined`: none is known, or the job is held. */
+    /**
+     * The earliest due time whose run has not started, in milliseconds since 1970; `undefined` if
+     * none is known, or the job is held.
+     */
     nextDueMs: optionalTime,
-    /** The newest last. */
+    /** The latest runs, newest last. */
     runs: listOf(jobRun, limits.jobRunsMax),
     /** Present while the job is held. */
     hold: optional(jobOrder),
@@ -108,9 +117,9 @@ export type JobInfo = ValueOf<typeof job>;
 
 const listedJob = message({
   election: electionName,
-  /** Holds its last run at most. */
+  /** Includes only the last run. */
   job,
-  /** Why its record cannot be read, for people; empty when it can. */
+  /** Why the job's record cannot be read; empty if it can. */
   trouble: detail,
 });
 export type ListedJob = ValueOf<typeof listedJob>;
@@ -123,13 +132,13 @@ export type JobList = ValueOf<typeof jobList>;
 
 const handOver = message({
   /**
-   * - `finishing`: a run of its job finishes, and it leads as usual.
-   * - `stopping`: nothing new begins, and work in progress ends.
+   * - `finishing`: the elector leads as usual until the current run of its job has finished.
+   * - `stopping`: no new work starts, and work in progress is ending.
    */
   step: choice(['finishing', 'stopping']),
-  /** For people, such as "3 guarded calls". */
+  /** A human-readable description, such as "3 guarded calls". */
   waitingFor: detail,
-  /** Until the limit of this step, in milliseconds. */
+  /** The time until this step times out, in milliseconds. */
   leftMs: cappedNumber(Number.MAX_SAFE_INTEGER),
 });
 export type HandOver = ValueOf<typeof handOver>;
@@ -146,20 +155,26 @@ const electionStatus = sparse(
     state: choice(['joining', 'waiting', 'leading', 'paused', 'refusing', 'stopped']),
     /** Create revision of this candidate's key; 0 when it has none. */
     epoch: revision,
-    /** In milliseconds; 0 unless leading. */
+    /** How long it may keep leading without another renewal, in milliseconds; 0 unless leading. */
     leadingForMs: cappedNumber(limits.validityMsMax),
     best: leaderAnswer,
-    /** The last trouble with etcd, for people; empty when there is none. */
+    /** The last problem with etcd, as human-readable text; empty if there is none. */
     trouble: detail,
     /** For how long it has led, in milliseconds; 0 unless leading. */
     ledForMs: cappedNumber(Number.MAX_SAFE_INTEGER),
     /** Its place among the candidates: 1 leads, 2 is next; 0 when it has none. */
     place: uint32,
-    /** `undefined` when this elector has no schedule for it. Holds its last run at most. */
+    /** `undefined` if this elector has no schedule for the election. Includes only the last run. */
     job: optional(job),
-    /** All candidates, the leader and this one included; `undefined`: an elector of an earlier build does not say. */
+    /**
+     * The number of candidates, including the leader and this one; `undefined` from an elector of
+     * an earlier build.
+     */
     candidates: optional(uint32, 0),
-    /** All that is checked of the service is that its port is open, which it also is where the service hangs. */
+    /**
+     * The only health check is that the service's port is open, which does not detect a service
+     * that hangs.
+     */
     checksPortOnly: asIs<boolean | undefined>(),
     /** Present while the leader waits for its work before it hands over. `state` is still `leading`. */
     handOver: optional(handOver),
@@ -176,9 +191,9 @@ export type StatusResponse = ValueOf<typeof statusResponse>;
 export const stepDownRequest = sparse(
   message({
     election: electionName,
-    /** For people and logs; may be empty. */
+    /** Free text for the logs. May be empty. */
     reason: detail,
-    /** The elector that shall lead next; `undefined`: the first standby. */
+    /** The elector that should lead next; `undefined` for the first standby. */
     to: optional(nodeId, ''),
   }),
 );
@@ -190,7 +205,7 @@ export const stepDownResponse = sparse(
     steppedDown: bool,
     /** The epoch that ended; 0 when none did. */
     epoch: revision,
-    /** Who leads now, where a successor was named; `undefined`: nobody yet. */
+    /** The new leader, if a successor was requested; `undefined` if there is none yet. */
     successor: optional(nodeId, ''),
   }),
 );
@@ -200,11 +215,11 @@ export const setPausedRequest = message({ paused: bool });
 export type SetPausedRequest = ValueOf<typeof setPausedRequest>;
 
 export const raiseLineageRequest = message({
-  /** Only to say what is found, and what would be done. */
+  /** Only report what was found and what would be done. */
   dryRun: bool,
   /** The highest lineage that the caller knows of from elsewhere; the new one will be above it. */
   knownLineage: uint32,
-  /** The new lineage is at least this, also where nothing is wrong; 0: no such wish. */
+  /** Raise the lineage to at least this, even if nothing is wrong. 0 sets no minimum. */
   atLeast: uint32,
 });
 export type RaiseLineageRequest = ValueOf<typeof raiseLineageRequest>;
@@ -218,26 +233,30 @@ const lineageMark = converted(
 export const raiseLineageResponse = message({
   electorId: nodeId,
   /**
-   * - `would-raise`: it would have been raised, had it not been a dry run.
-   * - `not-needed`: nothing is wrong with etcd's history, and nobody knows of a higher lineage.
-   * - `leader-lives`: a leader of the lost history may still lead; not before its record has expired.
+   * - `would-raise`: the lineage would have been raised, but this was a dry run.
+   * - `not-needed`: etcd's history is intact, and no higher lineage is known.
+   * - `leader-lives`: a leader of the lost history may still lead, so the lineage cannot be raised
+   *   until its record has expired.
    */
   outcome: choice(['raised', 'would-raise', 'not-needed', 'leader-lives']),
-  /** Why the elector refuses what etcd holds, for people; empty when it does not. */
+  /** Why the elector rejects etcd's data; empty if it does not. */
   trouble: detail,
-  /** What etcd calls itself, decimal. */
+  /** etcd's cluster id, in decimal. */
   clusterId: line(limits.nameBytesMax),
-  /** What etcd is at. */
+  /** etcd's current revision. */
   revision,
   /** The lineage in etcd's mark; undefined when there is none that can be read. */
   lineageBefore: named('before', optional(lineageMark)),
-  /** The highest that the elector and its caller know of. */
+  /** The highest lineage that the elector and its caller know of. */
   tierLineage: uint32,
   /** The new lineage; 0 when none is needed. */
   raisedTo: uint32,
-  /** For how long a leader of the lost history may live at most, in milliseconds; 0 when none does. */
+  /**
+   * The longest that a leader of the lost history may still lead, in milliseconds; 0 if there is
+   * none.
+   */
   waitMs: cappedNumber(limits.validityMsMax),
-  /** Who that is, for people. */
+  /** A human-readable description of that leader. */
   waitFor: detail,
 });
 export type RaiseLineageResponse = ValueOf<typeof raiseLineageResponse>;

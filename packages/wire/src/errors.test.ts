@@ -5,7 +5,7 @@ import { InvalidValueError, parseNodeId } from '@herald/core';
 import { toServiceError, WireError } from './errors.ts';
 
 describe('a wire error', () => {
-  it('names the field by its path, from the inside out', () => {
+  it('names the field by its full path', () => {
     const inner = new WireError('LIMIT_EXCEEDED', 'epoch', 'must be small');
     const outer = inner.within('version').within('record');
     assert.equal(outer.field, 'record.version.epoch');
@@ -14,7 +14,7 @@ describe('a wire error', () => {
     assert.equal(new WireError('MALFORMED', undefined, 'is bad').within('push').field, 'push');
   });
 
-  it('is made of anything that was thrown', () => {
+  it('can be created from any thrown value', () => {
     const own = new WireError('MALFORMED', undefined, 'no frame');
     assert.equal(WireError.from(own), own);
     const invalid = new InvalidValueError('node id', 'must not be empty');
@@ -26,7 +26,7 @@ describe('a wire error', () => {
     assert.equal(WireError.from('text').message, 'text');
   });
 
-  it('is the caller’s fault to gRPC, and nothing else is', () => {
+  it('becomes INVALID_ARGUMENT in gRPC, and an unexpected error does not', () => {
     const bad = toServiceError(new WireError('MALFORMED', 'election', 'is missing'));
     assert.equal(bad.code, status.INVALID_ARGUMENT);
     assert.equal(bad.details, 'election: is missing');

@@ -1,28 +1,32 @@
 /**
- * The one error of this package: bytes or values that break a rule of the wire, with the field that
- * broke it. Also decides how such an error looks to the other end of a gRPC call.
+ * The only error class of this package: bytes or values violate a rule of the wire. The error names
+ * the field. This file also converts errors to a gRPC status.
  */
 import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import { Metadata, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 
 /**
- * - `MALFORMED`: the bytes are no message of this type, or a part that must be there is missing.
- * - `LIMIT_EXCEEDED`: larger or more numerous than `limits` allows.
- * - `INVALID_VALUE`: well-formed, but against a rule of the domain (alphabet, range, consistency).
+ * - `MALFORMED`: the bytes are not a message of this type, or a required part is missing.
+ * - `LIMIT_EXCEEDED`: a size or count is above what `limits` allows.
+ * - `INVALID_VALUE`: the value is well-formed, but has invalid characters, is out of range or is
+ *   inconsistent.
  */
 export type WireErrorCode = 'MALFORMED' | 'LIMIT_EXCEEDED' | 'INVALID_VALUE';
 
-/** What arrived, or was to be sent, breaks a rule of the wire. */
+/** A received or outgoing value violates a rule of the wire. */
 export class WireError extends Error {
   static {
     brandErrors(this, 'WireError', ['code', 'rule']);
   }
 
   readonly code: WireErrorCode;
-  /** Path of the field in the proto's names, e.g. `push.record.version.epoch`; absent: the whole. */
+  /**
+   * The path of the field in proto names, such as `push.record.version.epoch`; absent if the error
+   * concerns the whole message.
+   */
   readonly field?: string;
-  /** What is wrong, without the field. */
+  /** The message without the name of the field. */
   readonly rule: string;
 
   constructor(code: WireErrorCode, field: string | undefined, rule: string, cause?: unknown) {
@@ -44,7 +48,7 @@ export class WireError extends Error {
     return new WireError(code, undefined, reason, thrown);
   }
 
-  /** The same error, seen from the message that has the broken one as its field `parent`. */
+  /** Returns a copy of this error with `parent` prepended to its field path. */
   within(parent: string): WireError {
     const inner = this.field ?? '';
     const path = inner === '' || inner.startsWith('[') ? parent + inner : `${parent}.${inner}`;
@@ -53,8 +57,8 @@ export class WireError extends Error {
 }
 
 /**
- * `thrown` as seen from the message that has it in `field`, given in camel case. What is neither a WireError
- * nor an InvalidValueError is a fault of our own, and stays as it is.
+ * Prepends `field`, given in camel case, to the path of a validation error. Anything other than a
+ * WireError or an InvalidValueError is a bug in Herald, and is returned unchanged.
  */
 export function errorIn(field: string, thrown: unknown): unknown {
   if (!(thrown instanceof WireError || thrown instanceof InvalidValueError)) return thrown;
@@ -62,7 +66,7 @@ export function errorIn(field: string, thrown: unknown): unknown {
   return WireError.from(thrown).within(protoName);
 }
 
-/** The result of `act`. An error of it gets the path to `field`. */
+/** Runs `act`, and prepends `field` to the path of any validation error that it throws. */
 export function within<Value>(field: string, act: () => Value): Value {
   try {
     return act();
@@ -72,8 +76,8 @@ export function within<Value>(field: string, act: () => Value): Value {
 }
 
 /**
- * The gRPC error that a handler answers with for `thrown`: INVALID_ARGUMENT with the field's path
- * when the caller sent something wrong, else INTERNAL without a detail of our insides.
+ * Converts `thrown` to the gRPC error that a handler returns. Invalid input becomes
+ * INVALID_ARGUMENT with the field's path. Anything else becomes INTERNAL, without internal details.
  */
 export function toServiceError(thrown: unknown): ServiceError {
   const byCaller = thrown instanceof WireError || thrown instanceof InvalidValueError;

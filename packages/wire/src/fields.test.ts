@@ -3,8 +3,8 @@ import { describe, it } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { checkLine, printableText } from './fields.ts';
 
-describe('text that others chose', () => {
-  it('is made printable and short enough, whatever it was', () => {
+describe('untrusted text', () => {
+  it('is always made printable and short enough', () => {
     fc.assert(
       fc.property(
         fc.string({

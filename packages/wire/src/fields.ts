@@ -1,4 +1,4 @@
-/** The fields that hold one value, and what each refuses. */
+/** The scalar fields of messages, and their validation. */
 import {
   limits,
   parseAddress,
@@ -62,21 +62,24 @@ function readCounter({ low, high }: Long): number {
   throw invalid(`must be at most 2^53 - 1, got ${value}`);
 }
 
-/** When a life of a member began; not so far ahead of this machine's clock that nobody could outbid it. */
+/**
+ * A member's start time. It is rejected if it is so far ahead of this machine's clock that the real
+ * member could not outbid it.
+ */
 export const generation: Field<number> = {
   write: same,
   read: (raw: Long) => {
     const value = readCounter(raw);
     const { clockMsMin, generationAheadMsMax } = wireBounds;
-    // It tells the lives of one member apart; no times of two machines are compared for who was first.
+    // This only checks plausibility. The clocks of two machines are never compared to order events.
     // eslint-disable-next-line no-restricted-properties
     const latest = Math.max(Date.now(), clockMsMin) + generationAheadMsMax;
     if (value <= latest) return value;
-    throw new WireError('LIMIT_EXCEEDED', undefined, `is of the future, got ${value}`);
+    throw new WireError('LIMIT_EXCEEDED', undefined, `is too far in the future, got ${value}`);
   },
 };
 
-/** A span of time or another measure, 0 to `max`. One that has grown beyond is sent as `max`. */
+/** A duration or other measure from 0 to `max`. A larger value is sent as `max`. */
 export function cappedNumber(max: number, round: (value: number) => number = same): Field<number> {
   return {
     write: (value) => round(Math.min(value, max)),
@@ -92,8 +95,8 @@ export function inRange(value: number, max: number): number {
 }
 
 /**
- * One of these names. The proto file has them in capitals, behind `prefix`: `would-raise` is WOULD_RAISE.
- * A name that a newer proto file added arrives as its bare number, and is refused.
+ * An enum. In the proto file the names are in capitals and follow `prefix`, so `would-raise` is
+ * WOULD_RAISE. A value from a newer proto file arrives as a number, and is rejected.
  */
 export function choice<const Name extends string>(
   names: readonly Name[],
@@ -113,8 +116,8 @@ export function choice<const Name extends string>(
   };
 }
 
-// What a decoder leaves where the bytes were not UTF-8, and halves of a character, which UTF-8
-// cannot carry: neither survives a round trip.
+// The replacement character that a decoder leaves for invalid UTF-8, and lone surrogates, which
+// UTF-8 cannot encode. Neither survives a round trip.
 const notUtf8 = /[\uFFFD\p{Cs}]/u;
 const notPrintable = /[\uFFFD\p{Cs}\p{Cc}\p{Zl}\p{Zp}]/u;
 const notPrintableAll = new RegExp(notPrintable, 'gu');
@@ -124,7 +127,10 @@ export function line(bytesMax: number): Field<string> {
   return { write: same, read: (text: string) => checkLine(text, bytesMax) };
 }
 
-/** The same, for text that we did not choose ourselves, such as the message of an error: it is made to fit. */
+/**
+ * Like `line`, for text that we do not control, such as an error message. It is sanitised and
+ * truncated before sending.
+ */
 export const detail: Field<string> = { ...line(limits.detailBytesMax), write: printableText };
 
 /** @throws WireError unless `text` is one printable line of at most `bytesMax` bytes of UTF-8. */
@@ -135,7 +141,7 @@ export function checkLine(text: string, bytesMax: number): string {
 }
 
 function checkText(text: string, bytesMax: number): string {
-  // UTF-8 takes at most three bytes for each UTF-16 unit: mostly there is nothing to count.
+  // UTF-8 takes at most three bytes per UTF-16 unit, so short texts need no counting.
   if (text.length * 3 > bytesMax && Buffer.byteLength(text) > bytesMax) {
     throw new WireError('LIMIT_EXCEEDED', undefined, `must be at most ${bytesMax} bytes long`);
   }
@@ -144,8 +150,8 @@ function checkText(text: string, bytesMax: number): string {
 }
 
 /**
- * `text` as one printable line: what is not printable becomes a space, and what goes beyond `bytesMax`
- * bytes is cut off at a character's end.
+ * Makes `text` one printable line. Unprintable characters become spaces, and the text is truncated
+ * to `bytesMax` bytes at a character boundary.
  */
 export function printableText(text: string, bytesMax: number = limits.detailBytesMax): string {
   const clean = text.replace(notPrintableAll, ' ');

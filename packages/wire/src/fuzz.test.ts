@@ -1,6 +1,6 @@
 /**
- * Whatever bytes arrive, a decoder gives a valid value of the domain or throws a WireError. That a
- * value is valid shows when it is sent on and comes back the same.
+ * For any bytes, a decoder returns a valid value or throws a WireError. A value counts as valid if
+ * it survives a round trip.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -49,7 +49,7 @@ interface Method<Request, Response> {
   readonly responseDeserialize: (bytes: Buffer) => Response;
 }
 
-/** What a method is asked, and what it answers. */
+/** The subjects for a method's request and response. */
 function method<Request, Response>(
   { path, ...method }: Method<Request, Response>,
   requests: fc.Arbitrary<Request>,
@@ -59,7 +59,7 @@ function method<Request, Response>(
     encode: method.requestSerialize,
     decode: (bytes) => {
       const arrived = method.requestDeserialize(bytes as Buffer) as Request;
-      // A stream delivers what is none as a value.
+      // A stream delivers a malformed message as a value.
       const { error } = arrived as { readonly error?: Error };
       if (error !== undefined) throw error;
       return arrived;
@@ -95,7 +95,7 @@ const subjects = [
   ...method(elector.orderJob, electors.jobOrderRequest, electors.job),
 ];
 
-/** Edits that keep most of a valid message, so that what is wrong lies deep inside. */
+/** Edits that keep most of a valid message, so that the fault is deep inside it. */
 const edit = fc.record({
   kind: fc.constantFrom('flip', 'set', 'cut', 'insert', 'remove', 'double'),
   at: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
@@ -123,7 +123,7 @@ function edited(bytes: Uint8Array, edits: readonly Edit[]): Buffer {
   return result;
 }
 
-/** Counts as a pass: a WireError, or a value that survives being sent on. */
+/** The bytes must decode to a WireError, or to a value that survives a round trip. */
 function decodesOrRefuses(codec: Codec<unknown>, bytes: Buffer): 'value' | 'refused' {
   let value: unknown;
   try {
@@ -139,7 +139,7 @@ function decodesOrRefuses(codec: Codec<unknown>, bytes: Buffer): 'value' | 'refu
 
 for (const { name, values, codec, numRuns } of subjects) {
   describe(`a ${name}`, () => {
-    it('comes back as it was sent', () => {
+    it('survives a round trip', () => {
       fc.assert(
         fc.property(values, (value) => {
           assert.deepStrictEqual(codec.decode(codec.encode(value)), value);

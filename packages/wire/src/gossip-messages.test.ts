@@ -9,7 +9,7 @@ import { rawCodec } from './proto.ts';
 import { encodeRecord } from './record-messages.ts';
 import { expectWireError } from './test-support/expect-wire-error.ts';
 
-/** Frames and states as proto-loader takes them, so that they can break any rule. */
+/** Frames and states in proto-loader's form, so that tests can violate any rule. */
 type RawFrame = Readonly<Record<string, object>>;
 const rawFrame = rawCodec<RawFrame>('Frame');
 const rawState = rawCodec('MemberState');
@@ -37,7 +37,7 @@ function push(carried: object): RawFrame {
 }
 
 describe('frames', () => {
-  it('carry a record by its very bytes, fields of a newer issuer included', () => {
+  it('carry the exact bytes of a record, including fields from a newer issuer', () => {
     const newer = Buffer.concat([record, Buffer.from([0xa2, 0x06, 0x03, 0x61, 0x62, 0x63])]);
     const first = decodeRaw({
       push: { mode: 'EAGER', record: { record: { record: newer } } },
@@ -80,7 +80,7 @@ describe('frames', () => {
   });
 });
 
-describe('what a frame may hold', () => {
+describe('the content of a frame', () => {
   const accepted: [string, RawFrame][] = [
     ['as many elections as a want may', want(limits.electionsPerFrameMax)],
     ['as many states as a frame may', states(limits.memberStatesPerFrameMax, {})],
@@ -292,7 +292,7 @@ describe('what a frame may hold', () => {
     });
   }
 
-  it('a refusal for a reason of a newer protocol is still a refusal', () => {
+  it('a refusal with a reason from a newer protocol is still decoded as a refusal', () => {
     const refusal = decodeRaw({
       refuse: { reason: 99 as never, detail: 'moon phase' },
     }) as RefuseFrame;
@@ -300,7 +300,7 @@ describe('what a frame may hold', () => {
     assert.equal(refusal.detail, 'moon phase');
   });
 
-  it('an epoch of 2^63 - 1 is an epoch', () => {
+  it('an epoch of 2^63 - 1 is accepted', () => {
     const frame = decodeRaw({
       digest: {
         entries: [{ election: 'a', version: { ...version, epoch: '9223372036854775807' } }],
@@ -347,7 +347,7 @@ describe('what a frame may hold', () => {
 
 describe('the size of a frame', () => {
   it('is bounded when it arrives', () => {
-    // An unknown field of the right length fills a frame to the byte.
+    // An unknown field pads the frame to an exact size.
     const filled = (length: number): Buffer => {
       const head = Buffer.from([0x9a, 0x06, 0, 0, 0]);
       const body = length - head.length;
@@ -368,7 +368,7 @@ describe('the size of a frame', () => {
     expectWireError(() => encodeFrame(frame), 'LIMIT_EXCEEDED', 'want');
   });
 
-  it('holds the largest frame of every kind', () => {
+  it('is enough for the largest frame of every kind', () => {
     const longName = 'n'.repeat(limits.nameBytesMax);
     const revision = 2n ** 63n - 1n;
     const longVersion = {
@@ -442,7 +442,7 @@ describe('the size of a frame', () => {
   });
 });
 
-describe('what is bent to fit when it is sent', () => {
+describe('values that are adjusted when they are sent', () => {
   const sealed = encodeRecord({
     kind: 'vacancy',
     election: parseElectionName('payments'),
@@ -450,7 +450,7 @@ describe('what is bent to fit when it is sent', () => {
     issuer: 'elector-1' as never,
   });
 
-  it('age and hops of a record that outlived their bounds', () => {
+  it('the age and hops of a record are capped at their limits', () => {
     const frame = decodeFrame(
       encodeFrame({
         kind: 'push',
@@ -465,7 +465,7 @@ describe('what is bent to fit when it is sent', () => {
     assert.deepEqual([frame.ageMs, frame.hops], [limits.ageMsMax, limits.hopsMax]);
   });
 
-  it('the detail of a refusal', () => {
+  it('the detail of a refusal is made to fit', () => {
     const detail = `line\nline ${'é'.repeat(limits.detailBytesMax)}\uD800`;
     const frame = decodeFrame(
       encodeFrame({ kind: 'refuse', reason: 'full', detail, contacts: [] }),

@@ -1,6 +1,6 @@
 /**
- * What members say to each other (`gossip.proto`). Decides what becomes of a frame that is not understood:
- * one from a newer protocol is `unknown`, to be ignored and counted; one that breaks a rule is an error.
+ * The frames that members exchange (`gossip.proto`). A frame from a newer protocol is decoded as
+ * `unknown`, to be ignored and counted. A frame that violates a rule is an error.
  */
 import { limits, memberState } from '@herald/core';
 import type {
@@ -53,7 +53,7 @@ const contacts = listOf(contact, limits.contactsPerFrameMax);
 
 export const memberStatus = choice(['up', 'left'], 'MEMBER_STATUS_');
 
-/** Every other member keeps it, so it is bounded as a whole. */
+/** The total size is limited, because every other member stores a copy. */
 const memberMetadata: typeof metadata = {
   ...metadata,
   read: (raw) => {
@@ -68,7 +68,7 @@ const memberMetadata: typeof metadata = {
   },
 };
 
-/** Facts about a member, in its own state and in the lists of others. */
+/** A member's labels, as they appear in its own state and in member lists. */
 export const memberFacts = {
   zone: line(limits.nameBytesMax),
   build: line(limits.nameBytesMax),
@@ -82,11 +82,11 @@ const state = converted(
 );
 
 const stateCodec = codecOf('MemberState', state, limits.frameBytesMax);
-/** The bytes of each state that is held: those it arrived in, or was encoded to once. */
+/** Caches the bytes of each held state, as they were received or first encoded. */
 const bytesOf = new WeakMap<MemberState, Buffer>();
 const recentStates = new RecentlyDecoded<MemberState>(wireBounds.recentStatesMax);
 
-/** A state is encoded by its own member. Others pass on those very bytes. */
+/** Only a member itself encodes its state. Other members forward those exact bytes. */
 const encodedState: Field<MemberState> = {
   write: (state) => {
     const bytes = bytesOf.get(state) ?? stateCodec.encode(state);
@@ -114,8 +114,8 @@ const refuseReasons = choice([
 ]);
 
 /**
- * A refusal may come from a member of a newer protocol, before the two agreed on one. Its reason may
- * be new to us, but a refusal it is: `invalid`, with the contacts and the detail that came along.
+ * A member with a newer protocol may refuse us before we have agreed on a version. An unknown
+ * reason is therefore read as `invalid`, and the contacts and the detail are kept.
  */
 const refuseReason: Field<RefuseReason> = {
   ...refuseReasons,
@@ -123,10 +123,10 @@ const refuseReason: Field<RefuseReason> = {
     typeof raw === 'number' ? 'invalid' : refuseReasons.read(raw as never),
 };
 
-/** 32 bits that are a signed number: a hash, or a clock. */
+/** A signed 32-bit number, such as a hash or a clock reading. */
 const word = asIs<number>();
 
-/** As protobufjs reads them, a list of numbers needs no look at each. */
+/** A list of 32-bit numbers, which is passed to protobufjs without converting each element. */
 function words(countMax: number): Field<readonly number[]> {
   return { ...listOf(word, countMax), write: (values) => values };
 }
@@ -135,7 +135,7 @@ const hashes: Field<readonly number[]> = {
   ...words(limits.memberBuckets),
   read: (values: readonly number[]) => {
     if (values.length === limits.memberBuckets) return values;
-    throw invalid(`must be ${limits.memberBuckets}, got ${values.length}`);
+    throw invalid(`must have ${limits.memberBuckets} entries, got ${values.length}`);
   },
 };
 
@@ -151,7 +151,7 @@ const liveness: Field<readonly Liveness[]> = {
   read: (values: readonly number[]) => {
     const count = values.length / wordsPerMember;
     if (!Number.isInteger(count) || count > limits.livenessPerFrameMax) {
-      const rule = `must be ${wordsPerMember} for each of up to ${limits.livenessPerFrameMax} members, got ${values.length}`;
+      const rule = `must have ${wordsPerMember} numbers for each of up to ${limits.livenessPerFrameMax} members, got ${values.length}`;
       throw invalid(rule);
     }
     return Array.from({ length: count }, (_, index) => {
@@ -171,7 +171,10 @@ export const censusEntry: Field<CensusEntry> = message({
   parent: optional(nodeId, ''),
 });
 
-/** A digest is compared in order: what lies between two entries counts as not held. */
+/**
+ * The entries of a digest must be sorted, because an election between two entries counts as not
+ * held.
+ */
 function checkDigest({ after, upTo, entries }: DigestFrame): void {
   let previous = after;
   for (const { election } of entries) {
@@ -185,7 +188,8 @@ function checkDigest({ after, upTo, entries }: DigestFrame): void {
   }
 }
 
-// The two frames that links are busy with. They do without a table, which would take a third longer.
+// The two most frequent frames. They are coded by hand, because a field table would take a third
+// longer.
 
 const pushMode = choice(['eager', 'lazy', 'repair']);
 
@@ -314,7 +318,7 @@ export interface UnknownFrame {
   readonly kind: 'unknown';
 }
 
-/** What a link delivers; one with a malformed frame is to be closed with the reason. */
+/** What a link delivers. After a malformed frame, the link must be closed with the reason. */
 export type IncomingFrame = Frame | UnknownFrame | Malformed;
 
 /** In the proto file a frame is a `oneof` with a field for each kind: `round_reply` for `round-reply`. */
@@ -333,7 +337,7 @@ export interface RawFrame {
 }
 export const frameCodec = rawCodec<RawFrame>('Frame', limits.frameBytesMax);
 
-/** News goes to several links as one and the same frame, one right after the other. */
+/** Caches the last encoding, because the same frame is sent to several links in a row. */
 let lastEncoded: { readonly frame: Frame; readonly bytes: Buffer } | undefined;
 
 /** @throws WireError `LIMIT_EXCEEDED` when the frame is larger than `limits.frameBytesMax`. */
@@ -349,7 +353,8 @@ export function encodeFrame(frame: Frame): Buffer {
 }
 
 function writeFrame(frame: Frame): RawFrame {
-  // The busy two again: an object of a known form is made and encoded in less time.
+  // A fast path for the two most frequent frames: an object with a fixed shape is quicker to create
+  // and encode.
   if (frame.kind === 'push') return { push: push.write(frame) };
   if (frame.kind === 'round') return { round: round.write(frame) };
   const part = partOfKind.get(frame.kind);
@@ -359,7 +364,7 @@ function writeFrame(frame: Frame): RawFrame {
   return raw;
 }
 
-/** @throws WireError when the bytes are no frame, or one that breaks a rule. */
+/** @throws WireError if the bytes are not a frame, or the frame violates a rule. */
 export function decodeFrame(bytes: Uint8Array): Frame | UnknownFrame {
   return readFrame(frameCodec.decode(bytes));
 }

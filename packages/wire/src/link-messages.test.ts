@@ -23,7 +23,7 @@ test('pushes that share a message arrive as they were sent, in their order', () 
   });
 });
 
-test('one push that breaks a rule makes the whole message malformed, and it says which rule', () => {
+test('one invalid push makes the whole message malformed, and the error names the rule', () => {
   const bytes = encodeMessage({ kind: 'pushes', pushes: [push('a'), push('bad')] });
   bytes.write('b\n', bytes.indexOf('bad'));
   const message = decodeMessage(bytes);
@@ -31,7 +31,7 @@ test('one push that breaks a rule makes the whole message malformed, and it says
   assert.match(message.error.message, /^pushes\.record\./);
 });
 
-test('a message is bounded as a frame is', () => {
+test('a message has the same size limit as a frame', () => {
   const pushes = Array.from({ length: 5_000 }, (_, index) => push(`election-${index}`));
   assert.throws(() => encodeMessage({ kind: 'pushes', pushes }), {
     code: 'LIMIT_EXCEEDED',

@@ -1,6 +1,7 @@
 /**
- * What one message of a link holds: a frame, or all pushes that its sender had for the link at that moment. Most of what a
- * message costs is gRPC's and the same for any size, so that a thousand renewals are cheap together.
+ * A message on a link holds one frame, or all pushes that were waiting for that link. Most of a
+ * message's cost is gRPC overhead that does not depend on its size, so a thousand renewals are
+ * cheap if they are sent together.
  */
 import { limits } from '@herald/core';
 import type { Frame, PushFrame, SealedRecord } from '@herald/core';
@@ -30,7 +31,7 @@ export function pushBytesMax({ bytes }: SealedRecord): number {
   return bytes.byteLength + pushOverheadMax;
 }
 
-/** Whether pushes of so many bytes leave room for the rest of a message. */
+/** Whether pushes of this total size leave room for the rest of a message. */
 export function fitsOneMessage(pushBytes: number): boolean {
   return pushBytes + pushOverheadMax <= limits.frameBytesMax;
 }
@@ -41,7 +42,7 @@ interface RawPushes {
 }
 
 const pushCodec = codecOf('Push', push, limits.frameBytesMax);
-/** News goes to several links as one and the same push. */
+/** Caches encodings, because the same push is sent to several links. */
 const bytesOf = new WeakMap<PushFrame, Buffer>();
 
 /** @throws WireError `LIMIT_EXCEEDED` when it is larger than `limits.frameBytesMax`. */

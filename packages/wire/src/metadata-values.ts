@@ -1,11 +1,11 @@
 /**
- * Decides what one value of a call's metadata is. A key that stands there twice says two things, of
- * which no reader can know the right one: that is an error, as is a value of another form.
+ * Reads single values from a call's metadata. A key that occurs twice is ambiguous, so it is an
+ * error, and so is a value of the wrong type.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { WireError } from './errors.ts';
 
-/** gRPC's metadata, or what says as much of another protocol's headers. */
+/** gRPC metadata, or the headers of another protocol behind the same interface. */
 export type MetadataValues = Pick<Metadata, 'get'>;
 
 /** @throws WireError */
@@ -32,7 +32,7 @@ export function bytesIn(metadata: MetadataValues, key: `${string}-bin`): Buffer 
 export function decimalIn(metadata: MetadataValues, key: string, max: bigint): bigint | undefined {
   const text = textIn(metadata, key);
   if (text === undefined) return undefined;
-  // Nothing larger is a number of the protocol's, and a long text is not worth reading as one.
+  // The protocol's numbers have at most 19 digits, and parsing a long text would be expensive.
   if (!/^[0-9]{1,19}$/.test(text)) {
     throw new WireError('MALFORMED', key, 'must be a whole number in at most 19 digits');
   }

@@ -1,4 +1,4 @@
-/** What clients ask a gossip member, and its answers (`node.proto`). */
+/** The requests that clients send to a gossip member, and its responses (`node.proto`). */
 import { limits } from '@herald/core';
 import type { Address } from '@herald/core';
 import { wireBounds } from './bounds.ts';
@@ -29,18 +29,20 @@ export type GetLeaderRequest = ValueOf<typeof getLeaderRequest>;
 export const watchLeaderRequest = message({
   election: electionName,
   minVersion: optional(version),
-  /** Also send an answer for every renewal, and after a second without one the same again. */
+  /**
+   * Also send an answer for every renewal, and repeat the last answer after a second without one.
+   */
   includeRenewals: bool,
 });
 export type WatchLeaderRequest = ValueOf<typeof watchLeaderRequest>;
 
 /** Which kind of record an answer has, by its status. */
 const kindFor = {
-  /** A leader whose lease can still live. */
+  /** A leader whose lease may still be valid. */
   current: 'leader',
   /** The last leader known, whose record has expired. */
   expired: 'leader',
-  /** The newest record says that nobody leads. */
+  /** The newest record is a vacancy. */
   vacant: 'vacancy',
   /** The member has never heard of the election. */
   unknown: 'none',
@@ -57,12 +59,15 @@ export const leaderAnswer = message(
     behind: bool,
     /** Members to ask instead, best first; only when `behind`. */
     ask: listOf(address, limits.contactsPerFrameMax),
-    /** Who answers. */
+    /** The member that answers. */
     nodeId,
-    /** When, by its own clock (`timestamp`): what an answer of a watch takes above the quickest, it has waited. */
+    /**
+     * The sending time by the member's own clock (`timestamp`). A watcher compares it with that of
+     * the quickest answer to estimate the delay.
+     */
     sentAtMs: asIs<number>(),
   },
-  // A reader that acts on the status must find the record that the status speaks of.
+  // The record must match the status, because readers rely on the status.
   ({ status, carried, validForMs }) => {
     const found = carried?.sealed.record.kind ?? 'none';
     if (found !== kindFor[status]) {
@@ -79,7 +84,7 @@ export type LeaderAnswer = ValueOf<typeof leaderAnswer>;
 /** The id of the last member on a page. */
 const pageToken: Field<string> = { ...nodeId, write: (token) => token };
 
-/** Protobuf does not tell an empty list from none. */
+/** Protobuf does not distinguish an empty list from an absent one. */
 const addressesToCheck = converted<readonly Address[] | undefined, readonly Address[]>(
   listOf(address, wireBounds.addressesToCheckMax),
   (addresses = []) => addresses,
@@ -89,7 +94,10 @@ const addressesToCheck = converted<readonly Address[] | undefined, readonly Addr
 /** Asks for one page of the members, in the order of their ids, or for a sample of them. */
 export const listMembersRequest = sparse(
   message({
-    /** Members in the answer at the most; the member that answers decides when absent, and may send fewer. */
+    /**
+     * The maximum number of members in the answer. The answering member may send fewer, and chooses
+     * the size if this is absent.
+     */
     pageSize: optional(uint32, 0),
     /** `nextPageToken` of the page before; absent for the first. */
     pageToken: optional(pageToken, ''),
@@ -115,15 +123,21 @@ export type MemberStanding = ValueOf<typeof facts>;
 const memberInfo = sparse(
   message({
     contact,
-    /** The member that answers holds a link to it now. */
+    /** The answering member currently has a link to this member. */
     linked: bool,
     /** It is the member that answers. */
     self: bool,
-    /** Smoothed round trip of the link in milliseconds, a minute at the most; 0 when not linked or not measured. */
+    /**
+     * The smallest of the link's latest round trips in milliseconds, at most a minute; 0 if it is
+     * not linked or not measured.
+     */
     roundTripMs: cappedNumber(60_000),
-    /** The link is of the tree that changes travel; over others they come later, if they are still missing. */
+    /**
+     * The link is part of the broadcast tree. Other links get a change later, and only if it is
+     * still missing.
+     */
     inTree: bool,
-    /** Its own facts and its standing; absent for a contact of which no more is known. */
+    /** The member's labels and status; absent if only its contact is known. */
     facts: optional(facts),
   }),
 );
@@ -142,28 +156,33 @@ export type MemberList = ValueOf<typeof memberList>;
 export const convergenceRequest = sparse(
   message({
     election: electionName,
-    /** Name each member, with how the change came to it: the tree that it travelled. Default: false. */
+    /** List each member and how the change reached it, which shows the tree. Default: false. */
     details: optional(bool),
   }),
 );
 export type ConvergenceRequest = ValueOf<typeof convergenceRequest>;
 
-/** Who holds the newest change of an election, counted along the tree at the moment of the question. */
+/**
+ * Which members hold the newest change of an election, counted along the tree at the time of the
+ * request.
+ */
 export const convergenceAnswer = message(
   {
     election: electionName,
     /** The newest change that the answering member holds; undefined when it does not know the election. */
     newest: optional(version),
-    /** Members that answered, and those of them that hold it. */
+    /** Members that answered. `applied` counts those of them that hold the change. */
     counted: uint32,
     applied: uint32,
-    /** Live members as the answering member knows them: who did not answer is missing from `counted`. */
+    /**
+     * Live members known to the answering member. Those that did not answer are not in `counted`.
+     */
     live: uint32,
-    /** Some of those that answered and are behind, `limits.censusBehindMax` at most. */
+    /** Some of the members that answered and lack the change, at most `limits.censusBehindMax`. */
     behind: listOf(censusEntry, limits.censusBehindMax),
     /** All that answered, when details were asked for; otherwise empty. */
     entries: listOf(censusEntry, limits.membersMax),
-    /** Who answers. */
+    /** The member that answers. */
     nodeId,
   },
   ({ applied, counted }) => {

@@ -35,14 +35,14 @@ const refusal: NotLeader = {
 };
 const code = status.FAILED_PRECONDITION;
 
-/** The trailers of `refusal`, as `change` leaves them. */
+/** The trailers of a refusal, after `change` has modified them. */
 function changed(change: (metadata: Metadata) => void, of: NotLeader = refusal) {
   const { metadata } = notLeaderStatus(of);
   change(metadata);
   return readNotLeader({ code, metadata });
 }
 
-/** HTTP/2's reckoning of a header list: each line takes 32 bytes beside its name and value. */
+/** The size of a header list as HTTP/2 counts it: 32 bytes per line, plus its name and value. */
 function headerListBytes(lines: Record<string, unknown>): number {
   return Object.entries(lines).reduce((sum, [name, values]) => {
     const value = String(values);
@@ -50,8 +50,8 @@ function headerListBytes(lines: Record<string, unknown>): number {
   }, 0);
 }
 
-describe('P8: a refusal NOT_LEADER', () => {
-  it('comes back as it was given', () => {
+describe('P8: a NOT_LEADER refusal', () => {
+  it('survives a round trip', () => {
     fc.assert(
       fc.property(arbitrary.notLeader, (given) => {
         assert.deepStrictEqual(readNotLeader(notLeaderStatus(given)), given);
@@ -60,7 +60,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     );
   });
 
-  it('says the same in a rich status, to programs that know nothing of Herald', () => {
+  it('includes a rich status for programs that do not know Herald', () => {
     const { metadata, details } = notLeaderStatus(refusal);
     assert.equal(details, 'not the leader of payments: a leads it at epoch 17');
     const [bytes] = metadata.get('grpc-status-details-bin');
@@ -80,7 +80,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     );
   });
 
-  it('names no leader where there is none to call, and says when to ask again', () => {
+  it('names no leader if there is none to call, and includes a retry delay', () => {
     const { metadata, details } = notLeaderStatus({ ...refusal, retryAfterMs: 99.5 });
     assert.match(details, /no other is known: ask again after 100 ms$/);
     assert.deepEqual(metadata.get('herald-retry-after-ms'), ['100']);
@@ -94,7 +94,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     ]);
   });
 
-  it('is read from the rich status where plain metadata was lost, but for the record', () => {
+  it('is read from the rich status, without the record, if the plain metadata was lost', () => {
     fc.assert(
       fc.property(arbitrary.notLeader, (given) => {
         const read = changed((metadata) => {
@@ -107,7 +107,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     );
   });
 
-  it('is told in trailers that every gRPC accepts, also with the largest record', () => {
+  it('fits the trailer limit of every gRPC implementation, even with the largest record', () => {
     const long = parseElectionName('e'.repeat(limits.nameBytesMax));
     const id = parseNodeId('n'.repeat(limits.nameBytesMax));
     const address = '\u{1F600}'.repeat(65);
@@ -132,7 +132,7 @@ describe('P8: a refusal NOT_LEADER', () => {
         validityMs: limits.validityMsMax,
       });
     const rest = limits.recordBytesMax - recordOf([1024, 1024, 1024, 0]).bytes.byteLength;
-    // The lengths of the value and of its entry take a byte more each.
+    // The length prefixes of the value and of its entry each take one more byte.
     const largest = recordOf([1024, 1024, 1024, rest - 2]);
     assert.equal(largest.bytes.byteLength, limits.recordBytesMax);
     const keyId = 'k'.repeat(limits.nameBytesMax);
@@ -150,7 +150,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     }
   });
 
-  it('is nothing when it breaks a rule', () => {
+  it('is ignored if it violates a rule', () => {
     const breaks: Record<string, (metadata: Metadata) => void> = {
       'an election that is none': (m) => m.set('herald-election', '-'),
       'no election': (m) => m.remove('herald-election'),
@@ -171,7 +171,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     }
   });
 
-  it('is nothing when the rich status, alone, is of another kind', () => {
+  it('is ignored if there is only a rich status, and that is of another kind', () => {
     const read = (bytes: Buffer) => {
       const metadata = new Metadata();
       metadata.set('grpc-status-details-bin', bytes);
@@ -189,7 +189,7 @@ describe('P8: a refusal NOT_LEADER', () => {
     assert.equal(read(Buffer.from([0x9f])), undefined);
   });
 
-  it('is read from an error of its status code only, with its metadata', () => {
+  it('is read only from an error with the right status code and metadata', () => {
     const { metadata } = notLeaderStatus(refusal);
     assert.equal(readNotLeader({ code: status.UNAVAILABLE, metadata }), undefined);
     assert.equal(readNotLeader({ metadata }), undefined);
@@ -244,13 +244,13 @@ describe('P8: a refusal NOT_LEADER', () => {
     assert.ok(seen.read > 0 && seen.refused > 0, JSON.stringify(seen));
   });
 
-  it('refuses to be given a time that no reader would accept', () => {
+  it('rejects a retry delay that no reader would accept', () => {
     for (const retryAfterMs of [-1, NaN, limits.validityMsMax + 1]) {
       assert.throws(() => notLeaderStatus({ ...refusal, retryAfterMs }), { name: 'WireError' });
     }
   });
 
-  it('crosses a connection, and so does what its caller knows', async () => {
+  it("crosses a real connection, and so does the caller's token", async () => {
     const server = new Server();
     const seen: unknown[] = [];
     addElectorService(server, {
@@ -298,8 +298,8 @@ describe('a rich status', () => {
   });
 });
 
-describe('what a caller knows', () => {
-  it('comes back as it was told', () => {
+describe("the caller's election and token", () => {
+  it('survive a round trip', () => {
     fc.assert(
       fc.property(arbitrary.caller, (caller) => {
         assert.deepStrictEqual(readCaller(callerMetadata(caller)), caller);
@@ -307,7 +307,7 @@ describe('what a caller knows', () => {
     );
   });
 
-  it('comes back from the headers of an HTTP request', () => {
+  it('are read from the headers of an HTTP request', () => {
     const headers = { host: 'a', 'herald-election': election, 'herald-lineage': '1' };
     const told = { ...headers, 'herald-epoch': '17' };
     assert.deepEqual(readCaller(told), { election, lineage: 1, epoch: 17n });
@@ -316,7 +316,7 @@ describe('what a caller knows', () => {
     }
   });
 
-  it('is added to the metadata of a call, in the place of what was told before', () => {
+  it('replace earlier entries in the metadata of a call', () => {
     const metadata = new Metadata();
     metadata.set('authorization', 'secret');
     callerMetadata({ election, lineage: 0, epoch: 3n }, metadata);
@@ -326,7 +326,7 @@ describe('what a caller knows', () => {
     assert.deepEqual(readCaller(metadata), newer);
   });
 
-  it('is nothing when it is not told, not all of it, or against a rule', () => {
+  it('are ignored if they are missing, incomplete or invalid', () => {
     const told = () => callerMetadata({ election, lineage: 1, epoch: 2n });
     const breaks: ((metadata: Metadata) => void)[] = [
       (m) => m.remove('herald-election'),
@@ -349,7 +349,7 @@ describe('what a caller knows', () => {
     }
   });
 
-  it('never throws, whatever is told', () => {
+  it('are read without throwing, whatever the metadata holds', () => {
     const text = fc.stringMatching(/^[ -~]{0,40}$/);
     fc.assert(
       fc.property(text, text, text, (named, lineage, epoch) => {

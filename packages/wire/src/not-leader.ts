@@ -1,10 +1,11 @@
 /**
- * NOT_LEADER as a gRPC status or as HTTP headers, and back. Decides what such a refusal says twice: google.rpc.Status for
- * programs that know nothing of Herald, and plain metadata for those that do, with the record's bytes
- * as they were issued. Readers use the plain metadata, and the rich status where that is absent.
+ * Encodes and decodes NOT_LEADER, as a gRPC status or as HTTP headers. A gRPC refusal is sent in
+ * two forms: as google.rpc.Status for programs that do not know Herald, and as plain metadata with
+ * the record's original bytes for those that do. Readers prefer the plain metadata, and fall back
+ * to the rich status.
  *
- * A refusal that breaks a rule in any part is read as none: what its sender says is worth nothing then,
- * and the caller is left with the error that it is.
+ * If any part of a refusal is invalid, none of it is trusted, and the caller sees an ordinary
+ * error.
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import type { StatusObject } from '@grpc/grpc-js';
@@ -25,13 +26,14 @@ export interface NotLeader {
   /** Name of the election. */
   readonly election: ElectionName;
   /**
-   * The best record known to the one who refuses, as issued, so that it can be verified; undefined when
-   * it knows none. It may be a vacancy or have expired: its version says whether it is news.
+   * The best record that the refusing server knows, in its original bytes so that it can be
+   * verified; undefined if it knows none. It may be a vacancy or have expired, so compare its
+   * version to see whether it is new.
    */
   readonly known: CarriedRecord | undefined;
   /**
-   * Set when `known` names nobody to call instead: a lookup or a call makes sense after this many
-   * milliseconds, whole ones, 0 to `limits.validityMsMax`.
+   * Set if `known` names no leader to call instead. Retry the lookup or call after this many whole
+   * milliseconds, from 0 to `limits.validityMsMax`.
    */
   readonly retryAfterMs: number | undefined;
 }
@@ -52,8 +54,9 @@ const keys = {
 } as const;
 
 /**
- * The status that refuses a call: FAILED_PRECONDITION, since to repeat it here would not help. A handler
- * may end its call with it as it is; its trailers take less than 8 KiB, which every gRPC accepts.
+ * The status that refuses a call. Its code is FAILED_PRECONDITION, because retrying on this server
+ * would not help. A handler can end its call with it directly. The trailers take less than 8 KiB,
+ * which every gRPC implementation accepts.
  *
  * @throws WireError when `retryAfterMs` is out of its range.
  */
@@ -103,8 +106,8 @@ export function readNotLeaderHeaders(
 }
 
 /**
- * What a call that failed was refused for, or undefined when that was anything but NOT_LEADER, or is told
- * in a way that breaks a rule. Never throws, whatever arrived.
+ * Reads the NOT_LEADER refusal from a failed call. Returns undefined if the call failed for another
+ * reason, or the refusal is invalid. Never throws.
  */
 export function readNotLeader(error: {
   readonly code?: number | undefined;
@@ -130,7 +133,9 @@ function fromPlainMetadata(metadata: Metadata): NotLeader | undefined {
   return { election, known, retryAfterMs: inWhole(retryAfterMs) };
 }
 
-/** Names and numbers without the record's bytes cannot be verified, so they name no leader. */
+/**
+ * The rich status lacks the record's bytes and cannot be verified, so no leader is taken from it.
+ */
 function fromRichStatus(metadata: Metadata): NotLeader | undefined {
   const bytes = bytesIn(metadata, keys.richStatus);
   if (bytes === undefined) return undefined;
@@ -143,12 +148,16 @@ function fromRichStatus(metadata: Metadata): NotLeader | undefined {
   };
 }
 
-/** @throws WireError unless it is a time that a reader would accept. */
+/**
+ * Rounds up to whole milliseconds.
+ *
+ * @throws WireError if a reader would reject the time.
+ */
 function inWhole(ms: bigint | number | undefined): number | undefined {
   return ms === undefined ? undefined : Math.ceil(inRange(Number(ms), limits.validityMsMax));
 }
 
-/** For people and for programs that do not read records. */
+/** The record's main fields as text, for people and for programs that cannot decode records. */
 function factsOf(refusal: NotLeader): Record<string, string> {
   const { election, known } = refusal;
   if (known === undefined) return { election };
@@ -163,7 +172,10 @@ function factsOf(refusal: NotLeader): Record<string, string> {
   };
 }
 
-/** Without the leader's address: a foreign candidate's may be long, and trailers are not. */
+/**
+ * The message omits the leader's address, because that of a foreign candidate may be too long for
+ * the trailers.
+ */
 function describe(refusal: NotLeader): string {
   const { election, known, retryAfterMs } = refusal;
   const leader = leaderToCall(refusal);

@@ -16,7 +16,7 @@ function warningsOf(given: unknown): string[] {
   return warnings;
 }
 
-test('an unknown option is named with the nearest one', () => {
+test('the warning about an unknown option suggests the nearest name', () => {
   const meant = {
     ttl: 'ttlSeconds',
     ttlMs: 'ttlSeconds',
@@ -33,11 +33,11 @@ test('an unknown option is named with the nearest one', () => {
   }
 });
 
-test('if none is near, all are listed', () => {
+test('the warning lists all options if no name is near', () => {
   assert.match(warningsOf({ constructor: 1 }).join(), /The options are elections, .*ttlSeconds$/);
 });
 
-test('known options, undefined ones, and what is no object are left alone', () => {
+test('known options, undefined values and non-objects cause no warning', () => {
   for (const given of [{ ttlSeconds: 1, ttl: undefined }, undefined, null, 'text', ['a']]) {
     assert.deepEqual(warningsOf(given), []);
   }

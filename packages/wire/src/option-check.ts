@@ -1,4 +1,7 @@
-/** Warns of options that a function does not have. It never throws, because programs that give them work today. */
+/**
+ * Warns about unknown options. It never throws, because existing programs that pass them must keep
+ * working.
+ */
 import { nearestName } from '@herald/core';
 import type { Warn } from '@herald/core';
 
@@ -8,7 +11,7 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 /** @param warn Default: a process warning, once for each name. */
 export type OptionCheck = (given: unknown, warn?: Warn) => void;
 
-/** For each function. Names can come from data, and then there is no end to them. */
+/** The limit per function, because option names can come from data and be unbounded. */
 const warningsMax = 32;
 
 /** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
@@ -34,7 +37,7 @@ function describe(name: string, known: readonly string[]): string {
   return `the option ${JSON.stringify(name.slice(0, 64))} is unknown, and is ignored. ${hint}`;
 }
 
-/** Beside slips of the keyboard, people get the case wrong, and leave out the unit or give another one. */
+/** Besides making typos, users get the case wrong, and omit the unit or use another one. */
 function nearestOption(name: string, known: readonly string[]): string | undefined {
   const stemOf = (each: string): string =>
     each

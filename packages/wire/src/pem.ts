@@ -1,7 +1,8 @@
 /**
- * Reads certificates and keys in PEM as people and tools save them: joined without a line end between two blocks,
- * indented, in quotes, on one line, in UTF-16. OpenSSL wants each line as the standard has it, and passes over the rest
- * without a word. So each block is written anew, and only what was read and checked here is given to OpenSSL.
+ * Reads PEM certificates and keys in the forms in which people and tools save them: joined without
+ * a newline, indented, quoted, on one line, or in UTF-16. OpenSSL expects the standard layout and
+ * silently skips anything else. So each block is reformatted, and OpenSSL gets only what was parsed
+ * and checked here.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { WireError } from './errors.ts';
@@ -13,14 +14,14 @@ export interface PemBlock {
   readonly text: string;
 }
 
-/** Programs give what they have read from a file as a text or as its bytes. */
+/** The content of a file, as text or as bytes. */
 export type Pem = string | Uint8Array;
 
 /**
- * All blocks, each once; what stands between them is for people.
+ * Returns the distinct blocks, and ignores any text between them.
  *
- * @param field What errors name.
- * @throws WireError when a block has no end: the file is being written at this moment, or was cut off.
+ * @param field The name to use in errors.
+ * @throws WireError if a block has no end, because the file is truncated or still being written.
  */
 export function pemBlocks(field: string, pem: Pem): readonly PemBlock[] {
   const text = plainText(pem);
@@ -31,7 +32,7 @@ export function pemBlocks(field: string, pem: Pem): readonly PemBlock[] {
     throw new WireError('MALFORMED', field, 'holds a PEM block without its end; copy it again');
   }
   const read = blocks.map(([, label = '', body = '']) => {
-    // A header of the old format: nothing else that Herald reads has one.
+    // This header marks the legacy encrypted format. No other input has headers.
     if (/^\s*Proc-Type:.*ENCRYPTED/.test(body)) return { label: `ENCRYPTED ${label}`, text: '' };
     return { label, text: blockOf(label, body.replace(/\s/g, '')) };
   });
@@ -46,12 +47,15 @@ export function blockOf(label: string, base64: string): string {
 
 function plainText(pem: Pem): string {
   const text = typeof pem === 'string' ? pem : textIn(pem);
-  // Secrets of Kubernetes come in Base64 once more; JSON and .env files write line ends out.
+  // Kubernetes secrets add another layer of Base64. JSON and .env files escape their newlines.
   const plain = /^\s*LS0tLS1CRUdJTi/.test(text) ? Buffer.from(text, 'base64').toString() : text;
   return plain.replace(/\\r|\\n/g, '\n');
 }
 
-/** @throws WireError when there is none, or only with a passphrase. It never quotes a key. */
+/**
+ * @throws WireError if there is no private key, or only encrypted ones. The error never quotes a
+ * key.
+ */
 export function privateKeysIn(field: string, pem: Pem): readonly PemBlock[] {
   const blocks = pemBlocks(field, pem);
   const keys = blocks.filter(({ label }) => label.endsWith('PRIVATE KEY'));
@@ -62,7 +66,7 @@ export function privateKeysIn(field: string, pem: Pem): readonly PemBlock[] {
   throw new WireError('INVALID_VALUE', field, rule);
 }
 
-/** Says what a text holds instead of what is `wanted`. */
+/** An error that names what the text holds instead of `wanted`. */
 export function missingIn(
   field: string,
   pem: Pem,
@@ -76,18 +80,21 @@ export function missingIn(
 
 function withoutBlocks(text: string): string {
   if (text.trim() === '') return 'is empty';
-  // What is left of bytes that are no text.
+  // These characters remain when binary data is decoded as text.
   return /[\0\uFFFD]/.test(text)
-    ? 'is binary, and neither one certificate nor one key without a passphrase'
+    ? 'is binary, but is not a single certificate or a single key without a passphrase'
     : 'holds nothing in PEM';
 }
 
-/** The text of a file: by its byte order mark, if it has one, and of a certificate or key in DER its PEM. */
+/**
+ * Decodes a file to text, using its byte order mark if it has one. A DER certificate or key is
+ * converted to PEM.
+ */
 export function textIn(bytes: Uint8Array): string {
   return pemOfDer(Buffer.from(bytes)) ?? new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
-/** Without a byte order mark, UTF-16 shows by the zero in its first character, which no other text has. */
+/** Without a byte order mark, UTF-16 is recognised by the zero byte in its first character. */
 function encodingOf([first, second]: Uint8Array): string {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
@@ -96,7 +103,7 @@ function encodingOf([first, second]: Uint8Array): string {
 
 const derKeys = ['pkcs8', 'sec1', 'pkcs1'] as const;
 
-/** What DER can be here, as PEM. Each throws when it is something else. */
+/** Converters from each supported kind of DER to PEM. Each throws for any other kind. */
 const readings: readonly ((der: Buffer) => string | Buffer)[] = [
   (der) => new X509Certificate(der).toString(),
   ...derKeys.map(
@@ -117,17 +124,18 @@ function pemOfDer(bytes: Buffer): string | undefined {
     try {
       return read(bytes).toString();
     } catch {
-      // The next reading may fit.
+      // Try the next converter.
     }
   }
   return undefined;
 }
 
-/** Whether the bytes are one SEQUENCE of ASN.1 from their first to their last. */
+/** Whether the bytes are exactly one ASN.1 SEQUENCE. */
 function isOneSequence(bytes: Buffer): boolean {
   const [tag, size = 0] = bytes;
   if (tag !== 0x30) return false;
-  // Up to 127 the length stands in one byte; above, that byte says in how many it follows.
+  // A length up to 127 takes one byte. Otherwise that byte gives the number of length bytes that
+  // follow.
   const more = size < 0x80 ? 0 : size - 0x80;
   if (more > 4 || bytes.length < 2 + more) return false;
   const length = more === 0 ? size : bytes.readUIntBE(2, more);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { localFailures, readableReason } from './plain-reason.ts';
 
-test('errors of grpc-js are told without codes and notes', () => {
+test('errors of grpc-js are shown without codes and notes', () => {
   const failed = 'No connection established. Last error: Error: ';
   for (const [reason, expected] of [
     [

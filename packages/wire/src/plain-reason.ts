@@ -1,8 +1,13 @@
-/** Says why a call failed in words for people: grpc-js adds codes, notes of its own and names of system errors. */
+/**
+ * Turns the error of a failed call into a readable reason. grpc-js adds status codes, its own notes
+ * and the names of system errors.
+ */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
-/** Failures of this machine, with their remedies. They say nothing about the peer or its address. */
+/**
+ * Failures of this machine, with their remedies. They reveal nothing about the peer or its address.
+ */
 export const localFailures = {
   EMFILE:
     'this process has run out of file descriptors (EMFILE): raise its limit (ulimit -n), or find the leak',

@@ -1,6 +1,6 @@
 /**
- * The pushes that wait for one link: the newest of each election, so a slow peer never causes a backlog. Decides which
- * of them share a message.
+ * The pushes that wait for one link, and their grouping into messages. Only the newest push of each
+ * election is kept, so a slow peer never causes a backlog.
  */
 import type { ElectionName, PushFrame } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from './link-messages.ts';
@@ -19,14 +19,17 @@ export class PushQueue {
     this.#waiting.set(push.sealed.record.election, push);
   }
 
-  /** The push that has waited longest, for a peer that takes one in each message. */
+  /** Takes the oldest push, for a peer that accepts only one per message. */
   takeOne(): PushFrame | undefined {
     const [push] = this.#waiting.values();
     if (push !== undefined) this.#remove(push);
     return push;
   }
 
-  /** The next message: a whole batch, or as many pushes as fit and come before the next one. An open batch stays. */
+  /**
+   * Takes the next message: a whole batch, or as many pushes as fit, up to the next batch. The
+   * pushes of an open batch stay queued.
+   */
   take(): PushFrame | PushesFrame | undefined {
     const pushes: PushFrame[] = [];
     let bytes = 0;
@@ -45,7 +48,7 @@ export class PushQueue {
     return pushes.length > 1 ? { kind: 'pushes', pushes } : pushes[0];
   }
 
-  /** The batch that begins with this push, if all its records wait. */
+  /** The batch that starts with this push, if all its records are queued. */
   #batchFrom(first: PushFrame): PushesFrame | undefined {
     const batch = this.#batches.startingWith(first.sealed);
     if (batch === undefined) return undefined;

@@ -1,13 +1,16 @@
 /**
- * Values that were decoded a moment ago, found again by their bytes. A member is shown the same record
- * or state by several links: it is read and checked once. Decides how many are kept; what breaks a rule
- * never gets in.
+ * A bounded cache of recently decoded values, keyed by their bytes. A member receives the same
+ * record or state over several links, but decodes and validates it only once. Invalid values are
+ * never cached.
  */
 import { asBuffer } from './proto.ts';
 
 export class RecentlyDecoded<Value> {
   readonly #countMax: number;
-  /** By the bytes. When the newer half is full, it replaces the older one: to delete single entries costs far more. */
+  /**
+   * The cache has two halves. When the newer one is full it replaces the older one, which is far
+   * cheaper than deleting single entries.
+   */
   #newer = new Map<string, Value>();
   #older = new Map<string, Value>();
 
@@ -15,9 +18,11 @@ export class RecentlyDecoded<Value> {
     this.#countMax = countMax;
   }
 
-  /** What these bytes were decoded to, if `fits` accepts it. Otherwise what `decode` makes of them. */
+  /**
+   * Returns the cached value for these bytes if `fits` accepts it, and otherwise calls `decode`.
+   */
   get(bytes: Uint8Array, decode: () => Value, fits?: (known: Value) => boolean): Value {
-    // One character a byte: as exact as the bytes themselves, and quick to hash and compare.
+    // One character per byte gives an exact key that is quick to hash and compare.
     const key = asBuffer(bytes).toString('latin1');
     const known = this.#newer.get(key) ?? this.#older.get(key);
     if (known !== undefined && fits?.(known) !== false) return known;

@@ -28,7 +28,7 @@ function claimOf(change: Partial<Leader>): LeaderRecord {
   return claim({ leader: { ...leader, ...change } });
 }
 
-/** What proto-loader makes of this, so that it can break any rule. */
+/** Decodes a record from proto-loader's raw form, so that tests can violate any rule. */
 function decodeRaw(change: object): LeaderRecord {
   const raw = {
     election: 'payments',
@@ -40,7 +40,7 @@ function decodeRaw(change: object): LeaderRecord {
 }
 
 describe('a leader record', () => {
-  it('comes back as it was issued', () => {
+  it('survives a round trip', () => {
     fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
         const sealed = encodeRecord(record);
@@ -53,7 +53,7 @@ describe('a leader record', () => {
     );
   });
 
-  it('is held by a copy of its bytes and signature', () => {
+  it('keeps its own copy of its bytes and signature', () => {
     const { bytes } = encodeRecord(claim());
     const signature = Buffer.alloc(64, 1);
     const arrived = Buffer.from(bytes);
@@ -70,14 +70,14 @@ describe('a leader record', () => {
     assert.ok(!('electorAddress' in record.leader));
   });
 
-  it('takes the free text of a foreign candidate for its address', () => {
+  it('accepts free text as the address of a foreign candidate', () => {
     for (const address of ['', 'https://example.org/päth?x=1', 'a b', '票务'.repeat(40)]) {
       const { record } = encodeRecord(claimOf({ address }));
       assert.ok(record.kind === 'leader' && record.leader.address === address);
     }
   });
 
-  it('keeps metadata keys that mean something to JavaScript, and pollutes nothing', () => {
+  it('keeps metadata keys that are special in JavaScript, without prototype pollution', () => {
     const metadata = JSON.parse('{"__proto__":"x","constructor":"y"}') as Record<string, string>;
     const { record } = encodeRecord(claimOf({ metadata }));
     assert.ok(record.kind === 'leader');
@@ -95,13 +95,13 @@ describe('a leader record', () => {
     assert.ok(record.kind === 'leader' && record.validityMs === 2999);
   });
 
-  it('holds the highest revision of etcd', () => {
+  it('can carry the highest revision of etcd', () => {
     const highest = { ...version, epoch: 2n ** 63n - 1n, sequence: 2n ** 63n - 1n };
     assert.deepEqual(encodeRecord(claim({ version: highest })).record.version, highest);
   });
 });
 
-describe('a publisher finds out that a record', () => {
+describe('a publisher validates a record that', () => {
   const entries = (count: number, value = 'v'): Record<string, string> =>
     Object.fromEntries(Array.from({ length: count }, (_, index) => [`key-${index}`, value]));
   const refused: [string, LeaderRecord, string, string][] = [
@@ -237,12 +237,12 @@ describe('a publisher finds out that a record', () => {
     ['has a renewal of 2^32 - 1', claim({ version: { ...version, renewal: 2 ** 32 - 1 } })],
   ];
   for (const [what, record] of accepted) {
-    it(`${what}, and that this is fine`, () => {
+    it(`${what}, and accepts it`, () => {
       assert.deepEqual(encodeRecord(record).record.version, record.version);
     });
   }
 
-  it('is exactly as large as it may be, and that one byte more is too much', () => {
+  it('is exactly at the size limit, and rejects one that is a byte larger', () => {
     const base = { a: 'v'.repeat(1024), b: 'v'.repeat(1024), c: 'v'.repeat(1024) };
     const sizeWith = (length: number): number =>
       encodeRecord(claimOf({ metadata: { ...base, d: 'v'.repeat(length) } })).bytes.length;
@@ -292,7 +292,7 @@ describe('a record that arrived', () => {
     );
   });
 
-  it('of no bytes at all is refused', () => {
+  it('that is empty is refused', () => {
     expectWireError(() => decodeRecord(nothing, '', nothing), 'INVALID_VALUE', 'record.election');
   });
 

@@ -1,6 +1,6 @@
 /**
- * Leader records (`record.proto`). A record is encoded once, by the elector that issues it; whoever
- * forwards it carries those very bytes, so nothing here ever encodes a record that arrived.
+ * Leader records (`record.proto`). A record is encoded once, by the elector that issues it. Members
+ * forward those exact bytes, so a received record is never encoded again.
  */
 import { limits } from '@herald/core';
 import type { Leader, LeaderRecord, SealedRecord, Version } from '@herald/core';
@@ -75,7 +75,8 @@ const leaderRecord = converted(
       : { ...base, vacancy: { unknownHolder: record.unknownHolder ?? false } };
   },
   ({ election, version, issuer, leader, vacancy, validityMs }): LeaderRecord => {
-    // Decoders differ in which of two claims they would see; a record must read the same to all.
+    // Decoders would disagree about which of two claims wins, but a record must mean the same to
+    // all.
     if (leader && vacancy) throw new WireError('MALFORMED', 'claim', 'is made twice');
     if (leader) return { kind: 'leader', election, version, issuer, leader, validityMs };
     if (!vacancy) throw missing('leader');
@@ -89,11 +90,12 @@ const noSignature = Buffer.alloc(0);
 const recentRecords = new RecentlyDecoded<SealedRecord>(wireBounds.recentRecordsMax);
 
 /**
- * Encodes a record, once, and seals it. The sealed record holds what everyone will decode from these
- * bytes, e.g. whole milliseconds of validity, rounded down.
+ * Encodes a record, once, and seals it. The sealed record holds what everyone will decode from
+ * these bytes, e.g. whole milliseconds of validity, rounded down.
  *
- * @param signer Signs the bytes. An unsigned record is accepted only where signatures are not checked.
- * @throws WireError when the record breaks a rule or a limit that its readers would refuse it for.
+ * @param signer Signs the bytes. An unsigned record is accepted only where signatures are not
+ * checked.
+ * @throws WireError if the record violates a rule or limit, so that readers would reject it.
  */
 export function encodeRecord(record: LeaderRecord, signer?: RecordSigner): SealedRecord {
   const bytes = within('record', () => recordCodec.encode(record));
@@ -102,9 +104,9 @@ export function encodeRecord(record: LeaderRecord, signer?: RecordSigner): Seale
 }
 
 /**
- * The record in `bytes`, all its parts checked. The sealed record holds a copy of the bytes, so that
- * keeping a record does not keep the network buffer that it came in. Whether the signature is one is not
- * looked at here: that is for a `RecordCheck` to say, before anybody believes the record.
+ * Decodes and validates a record. The result holds a copy of the bytes, so that it does not keep
+ * the network buffer alive. The signature is not verified here. A `RecordCheck` must do that before
+ * the record is used.
  *
  * @param bytes at most `limits.recordBytesMax`
  * @param keyId at most `limits.nameBytesMax` bytes; empty when the record is not signed
@@ -122,14 +124,14 @@ export function decodeRecord(
     keyId: within('keyId', () => checkLine(keyId, limits.nameBytesMax)),
     signature: signatureOf(signature),
   });
-  // A forged copy of a record must not pass for the true one, nor the true one for the copy.
+  // A forged copy and the genuine record must not be confused in the cache.
   const fits = (known: SealedRecord): boolean =>
     known.keyId === keyId && Buffer.compare(known.signature, signature) === 0;
   return recentRecords.get(bytes, decode, fits);
 }
 
 /**
- * A copy of a signature that has arrived.
+ * Returns a copy of a received signature.
  *
  * @throws WireError
  */
@@ -142,10 +144,10 @@ export function signatureOf(bytes: Uint8Array): Uint8Array {
   return bytes.byteLength === 0 ? noSignature : Buffer.from(bytes);
 }
 
-/** A sealed record with what changes at every hop. */
+/** A sealed record with the fields that change at every hop. */
 export interface CarriedRecord {
   readonly sealed: SealedRecord;
-  /** Milliseconds since the record was issued, as the sender reckons them. */
+  /** Milliseconds since the record was issued, as estimated by the sender. */
   readonly ageMs: number;
   /** Links crossed before this one. */
   readonly hops: number;
@@ -161,7 +163,10 @@ interface RawCarried {
   readonly hops: number;
 }
 
-/** Without a table, which would take a third longer: every push and every answer has one. */
+/**
+ * Coded by hand, because every push and answer has one, and a field table would take a third
+ * longer.
+ */
 export const carriedRecord: Field<CarriedRecord> = {
   write: ({ sealed: { bytes, keyId, signature }, ageMs, hops }): RawCarried => ({
     record: { record: bytes, keyId, signature },

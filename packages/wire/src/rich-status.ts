@@ -1,6 +1,6 @@
 /**
- * The details of a gRPC error that programs of any language read: google.rpc.Status with ErrorInfo and
- * RetryInfo in it, to bytes and back. Other details are passed over.
+ * Encodes and decodes the standard details of a gRPC error, which programs in any language can
+ * read: google.rpc.Status with ErrorInfo and RetryInfo. Other details are ignored.
  */
 import { limits } from '@herald/core';
 import { wireBounds } from './bounds.ts';
@@ -37,7 +37,7 @@ const statusCodec = codecOf(
 );
 
 export interface RichStatus {
-  /** A code of gRPC. */
+  /** A gRPC status code. */
   readonly code: number;
   readonly message: string;
   readonly errorInfo?: ValueOf<typeof errorInfo> | undefined;
@@ -56,7 +56,7 @@ export function encodeRichStatus({ code, message, errorInfo, retryAfterMs }: Ric
   return statusCodec.encode({ code, message, details });
 }
 
-/** @throws WireError when the bytes are no status, or are larger than trailers of a call may be. */
+/** @throws WireError if the bytes are not a status, or exceed the size limit of trailers. */
 export function decodeRichStatus(bytes: Uint8Array): RichStatus {
   const { code, message, details } = statusCodec.decode(bytes);
   const valueOf = (url: string) => details.find(({ type_url }) => type_url === url)?.value;

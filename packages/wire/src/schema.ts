@@ -1,17 +1,20 @@
 /**
- * A message is a table of its fields, written once. From the table follow how the message is sent, how it
- * is read, what is refused, and its type. Its names are those of the proto file, in camel case.
- * `fields.ts` has the fields that hold one value; this file has what is built of them.
+ * Each message is declared once, as a table of its fields. The table determines its encoding,
+ * decoding, validation and type. Field names are those of the proto file, in camel case.
+ * `fields.ts` has the scalar fields, and this file has the combinators.
  */
 import { errorIn, WireError, within } from './errors.ts';
 
-/** How a value travels: `write` gives what proto-loader encodes, `read` takes what it has decoded. */
+/**
+ * Converts one value. `write` returns what proto-loader encodes, and `read` takes what it decoded.
+ */
 export interface Field<Value> {
-  /** The name in the proto file, where it is not that in the table. */
+  /** The name in the proto file, if it differs from the name in the table. */
   readonly rawName?: string;
   readonly write: (value: Value) => unknown;
   /**
-   * `never` lets each field say what it takes; the proto file decides that it is given just that.
+   * The parameter is `never` so that each field can declare its own raw type, which the proto file
+   * guarantees.
    *
    * @throws WireError or InvalidValueError
    */
@@ -75,7 +78,7 @@ export function message<Fields extends Readonly<Record<string, AnyField>>>(
   };
 }
 
-/** A message within another one that must be there. */
+/** Throws if a required nested message is absent. */
 export function required<Raw>(raw: Raw | null | undefined): Raw {
   if (raw === null || raw === undefined) throw missing();
   return raw;
@@ -106,7 +109,7 @@ export type Sparse<Message> = {
   ]?: Message[Name];
 };
 
-/** The same message for those who write it: a field that may be undefined may be left out. */
+/** The same message, with a type in which fields that may be undefined are optional. */
 export function sparse<Message>(field: Field<Message>): Field<Sparse<Message>> {
   return field as unknown as Field<Sparse<Message>>;
 }
@@ -130,7 +133,10 @@ export function named<Value>(rawName: string, field: Field<Value>): Field<Value>
   return { ...field, rawName };
 }
 
-/** Tells one kind of message from the others of a union. It is not sent: the proto file has a name for each. */
+/**
+ * The discriminant of a union of messages. It is not sent, because the proto file has a separate
+ * field for each kind.
+ */
 export function kind<const Kind extends string>(name: Kind): Field<Kind> {
   return { write: () => undefined, read: () => name };
 }

@@ -1,6 +1,6 @@
 /**
- * The definitions on real sockets, against peers that send what they should not: a raw client and a
- * raw server, whose serialisers pass bytes through.
+ * Tests the service definitions on real sockets, against a raw client and a raw server that can
+ * send arbitrary bytes.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -41,7 +41,7 @@ import {
 } from './index.ts';
 import type { IncomingFrame, LeaderAnswer, NodeHandlers } from './index.ts';
 
-// Field 99 of wire type 7, which there is not: no message of any type.
+// Field 99 with the nonexistent wire type 7, which is invalid in any message.
 const garbage = Buffer.from([0x9f, 0x06, 0xff, 0x00, 0x13]);
 const newerFrame = Buffer.from([0x9a, 0x06, 0x02, 0x08, 0x01]);
 const election = parseElectionName('payments');
@@ -146,7 +146,7 @@ function rawClient(service: ServiceDefinition, address: string): RawClient {
   return closing(new Constructor(address, credentials.createInsecure()) as unknown as RawClient);
 }
 
-/** Deadlines of a test's own: long enough for a busy machine, short enough to be told what hangs. */
+/** A deadline that is long enough for a busy machine, but still reveals which call hangs. */
 const soon = () => ({ signal: AbortSignal.timeout(60_000) });
 
 async function errorOf(
@@ -210,7 +210,7 @@ describe('a link', () => {
     await finish(stream);
   });
 
-  it('tells a server what is malformed and what is unknown, and goes on', async () => {
+  it('reports malformed and unknown frames to the server, and stays open', async () => {
     const address = await serve(echoing);
     const stream = rawClient(rawGossipService, address).link();
     const replies: string[] = [];
@@ -219,7 +219,7 @@ describe('a link', () => {
       const [reply] = (await once(stream, 'data', soon())) as [Buffer];
       replies.push(reply.toString('latin1').replace(/[^ -~]+/g, ''));
     }
-    assert.match(replies[0] ?? '', /these bytes are no Frame/);
+    assert.match(replies[0] ?? '', /these bytes are not a valid Frame/);
     assert.match(replies[1] ?? '', /unknown/);
     assert.match(replies[2] ?? '', /unknown/);
     assert.match(replies[3] ?? '', /hello/);
@@ -237,7 +237,7 @@ describe('a link', () => {
     assert.equal(replies, samples.length);
   });
 
-  it('tells a client what is malformed, and goes on', async () => {
+  it('reports a malformed frame to the client, and stays open', async () => {
     const address = await serve((server) => {
       server.addService(rawGossipService, {
         link: (stream: ClientDuplexStream<Buffer, Buffer>) => {
@@ -303,7 +303,7 @@ describe('a link', () => {
 describe('the node service', () => {
   const request = { election, minVersion: undefined };
 
-  it('speaks the domain on both ends', async () => {
+  it('uses domain types at both ends', async () => {
     const address = await serve((server) => {
       addNodeService(server, nodeHandlers);
     });
@@ -339,14 +339,14 @@ describe('the node service', () => {
     await valueOf<LeaderAnswer>((done) => client.getLeader(request, done));
   });
 
-  it('answers a bad request with INVALID_ARGUMENT and the field, and goes on', async () => {
+  it('answers a bad request with INVALID_ARGUMENT and the field, and keeps serving', async () => {
     const address = await serve((server) => {
       addNodeService(server, nodeHandlers);
     });
     const bad = rawClient(rawNodeService, address);
     const unary = await errorOf((done) => bad.getLeader(garbage, done));
     assert.equal(unary.code, status.INVALID_ARGUMENT);
-    assert.match(unary.details, /these bytes are no GetLeaderRequest/);
+    assert.match(unary.details, /these bytes are not a valid GetLeaderRequest/);
     const unnamed = await errorOf((done) => bad.getLeader(Buffer.alloc(0), done));
     assert.match(unnamed.details, /^election: election name: must not be empty/);
     const long = await errorOf((done) => bad.getLeader(Buffer.alloc(5000), done));
@@ -380,7 +380,7 @@ describe('the node service', () => {
     );
     const unary = await errorOf((done) => client.getLeader(request, done));
     assert.equal(unary.code, status.INTERNAL);
-    assert.match(unary.details, /these bytes are no LeaderAnswer/);
+    assert.match(unary.details, /these bytes are not a valid LeaderAnswer/);
     const list = await errorOf((done) => client.listMembers({}, done));
     assert.match(list.details, /cluster: cluster name: must not be empty/);
     const watch = client.watchLeader({ ...request, includeRenewals: true });
@@ -389,7 +389,7 @@ describe('the node service', () => {
 });
 
 describe('the elector service', () => {
-  it('speaks the domain on both ends', async () => {
+  it('uses domain types at both ends', async () => {
     const electorId = parseNodeId('elector-1');
     const address = await serve((server) => {
       addElectorService(server, {

@@ -16,7 +16,7 @@ import { eventually } from '@herald/testbed';
 import { channelOptions } from './channel-options.ts';
 import { NodeClient } from './services.ts';
 
-/** Less than the limit of a dial, which would end the socket as well. */
+/** Shorter than the dial timeout, which would also end the socket. */
 const soon = { timeoutMs: 15_000 };
 
 /** The sockets that this process dials from now on. */
@@ -97,7 +97,7 @@ test('a channel that is closed in the turn of its first call does not go on dial
   await eventually('no socket', () => dials.every(({ destroyed }) => destroyed), soon);
 });
 
-test('closing a channel ends a wait for it, which does not make it dial again', async (t) => {
+test('closing a channel ends a wait for readiness, and does not start another dial', async (t) => {
   const client = open(t, await startBlackHole(t));
   const dials = watchDials(t);
   let failure: Error | undefined;

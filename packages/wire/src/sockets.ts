@@ -1,9 +1,11 @@
 /**
- * Ends the sockets that grpc-js leaves open. It waits without limit for a dial and for the handshakes of TLS and HTTP/2,
- * even after the channel was closed (grpc/grpc-node#2785), and for the peer's end of a connection that it has closed.
+ * Ends the sockets that grpc-js leaves open. grpc-js waits indefinitely for a dial and for the TLS
+ * and HTTP/2 handshakes, even after the channel was closed (grpc/grpc-node#2785). It also waits for
+ * the peer to close its side of a connection.
  *
- * A load-balancing policy chooses the address that grpc-js passes to `net.connect`, so the address can carry a `signal`.
- * Nothing is patched: a version that ignores the signal keeps its sockets, and works otherwise.
+ * A load-balancing policy chooses the address that grpc-js passes to `net.connect`, so the address
+ * can carry a `signal`. Nothing is patched. A version of grpc-js that ignores the signal would
+ * leave its sockets open, but work normally.
  */
 import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
@@ -12,7 +14,10 @@ type Helper = experimental.ChannelControlHelper;
 type Subchannel = experimental.SubchannelInterface;
 type DialAddress = experimental.SubchannelAddress & { signal?: AbortSignal };
 
-/** From the dial to the first frame of HTTP/2. gRPC has the same limit in other languages. */
+/**
+ * The time limit from the dial to the first HTTP/2 frame. gRPC has the same limit in other
+ * languages.
+ */
 const connectTimeoutMs = 20_000;
 /** How long a connection that grpc-js has closed may take to send its last frames. */
 const lingerMs = 1_000;
@@ -90,7 +95,10 @@ class Connections {
     this.#cancelIfUnused(this.current);
   }
 
-  /** In the next turn, when the socket exists: Node dials in spite of a signal that was aborted before. */
+  /**
+   * Waits one turn for the socket to exist, because Node dials even if the signal was already
+   * aborted.
+   */
   #cancelIfUnused(connection: Connection | undefined): void {
     if (this.#users > 0) return;
     setImmediate(() => {
@@ -120,7 +128,7 @@ class CountedSubchannel extends experimental.BaseSubchannelWrapper {
   }
 }
 
-/** The same helper, for a policy whose sockets end when it no longer needs them. */
+/** Wraps a helper so that the policy's sockets are ended when it no longer needs them. */
 export function withOwnedSockets(helper: Helper): Helper {
   return experimental.createChildChannelControlHelper(helper, {
     createSubchannel: (address, options) => {
@@ -184,7 +192,7 @@ class PolicyConfig implements experimental.TypedLoadBalancingConfig {
   }
 }
 
-/** gRPC's default policy, `pick_first`, with owned sockets. */
+/** gRPC's default policy, `pick_first`, with sockets that end when it no longer needs them. */
 class Policy extends experimental.ChildLoadBalancerHandler {
   constructor(helper: Helper) {
     super(withOwnedSockets(helper));
@@ -202,7 +210,10 @@ class Policy extends experimental.ChildLoadBalancerHandler {
   }
 }
 
-/** A channel that stays closed. One of grpc-js starts to dial again if it is used after `close()`, and never stops. */
+/**
+ * A channel that stays closed. A plain grpc-js channel redials for ever if it is used after
+ * `close()`.
+ */
 class OwnedChannel extends Channel {
   #isClosed = false;
 

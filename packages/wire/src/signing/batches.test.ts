@@ -77,9 +77,9 @@ describe('P7.8: the signature of a batch', () => {
     assert.ok(verify(null, content, createPublicKey(mine.trustedKey), signature));
   });
 
-  it('replaces the checks of its records, until its key is removed', () => {
+  it('makes checks of its single records unnecessary, until its key is removed', () => {
     const trust = trustBoth();
-    // Only a record whose own signature fails can show that it is not checked.
+    // Only a record with an invalid signature of its own can show that it is not checked.
     const records = [a, damaged(b)] as const;
     assert.equal(trust.objectionTo(records[1]), 'bad-signature');
     assert.ok(new Batches({ trust }).verify(message(records, signer.signBatch(records))));
@@ -107,21 +107,21 @@ describe('P7.8: the signature of a batch', () => {
     "a record's own signature": message([a], a.signature),
   };
   for (const [what, forged] of Object.entries(forgeries)) {
-    it(`does not hold with ${what}, and is not passed on`, () => {
+    it(`is invalid with ${what}, and is not forwarded`, () => {
       const batches = new Batches({ trust: trustBoth() });
       assert.equal(batches.verify(forged), false);
       assert.equal(batches.startingWith(forged.pushes[0]!.sealed), undefined);
     });
   }
 
-  it('lets no record in if it is forged', () => {
+  it('admits no record if it is forged', () => {
     const trust = trustBoth();
     const lie = damaged(b);
     new Batches({ trust }).verify(message([a, lie], signature));
     assert.equal(trust.objectionTo(lie), 'bad-signature');
   });
 
-  it('by an unknown key is no forgery, proves nothing, and is not passed on', () => {
+  it('is neither counted as forged, trusted nor forwarded if its key is unknown', () => {
     const by = signerOf(strange);
     const records = [record(1, { by }), record(2, { by })] as const;
     const trust = trustBoth();
@@ -131,7 +131,7 @@ describe('P7.8: the signature of a batch', () => {
     assert.equal(batches.startingWith(records[0]), undefined);
   });
 
-  it('covers only records of the key that is in use when it is made', () => {
+  it('covers only records that were signed with the current key', () => {
     const rotating = signerOf(mine);
     const batches = new Batches({ signer: rotating });
     batches.issued(record(1, { by: rotating }));
@@ -156,7 +156,7 @@ describe('the pushes that wait for a link', () => {
     assert.deepEqual(takeAll(queue), [message([a, b], signer.signBatch([a, b]))]);
   });
 
-  it('pass a batch on with its signature only if all its records wait', () => {
+  it('are sent with a batch signature only if all records of the batch are queued', () => {
     const batches = new Batches({ trust: trustBoth() });
     assert.ok(batches.verify(message([a, b, c], signature)));
     const taken = (...records: SealedRecord[]) => {
@@ -174,7 +174,7 @@ describe('the pushes that wait for a link', () => {
     assert.deepEqual(taken(a, b, c, newer), [{ kind: 'pushes', pushes: [a, newer, c].map(push) }]);
   });
 
-  it('all leave once, in messages that fit and whose signatures hold', () => {
+  it('are each sent once, in messages that fit the limit and have valid signatures', () => {
     const records = Array.from({ length: 60 }, (_, index) => record(index, { padding: 3 }));
     const step = fc.record({ isSent: fc.nat(30), isLast: fc.nat(30) });
     const steps = fc.array(step, { minLength: records.length, maxLength: records.length });
@@ -200,7 +200,7 @@ describe('the pushes that wait for a link', () => {
     fc.assert(property, { numRuns: 20 });
   });
 
-  it('go without the signature of a batch that is too large for one message', () => {
+  it('are sent without the signature if their batch is too large for one message', () => {
     const records = Array.from({ length: 30 }, (_, index) => record(index, { padding: 3 }));
     const batches = new Batches({ trust: trustBoth() });
     assert.ok(batches.verify(message(records, signer.signBatch(records))));

@@ -1,10 +1,12 @@
 /**
- * The batches that a member can pass on. An elector renews all its leaderships at one moment, and to check a signature
- * costs several times as much as all else that a member does with a record. So the records that an elector issues together
- * get one more signature, over all of them. A link that has all records of a batch waiting sends them as one message with
- * that signature, and its peer checks only this one.
+ * The signed batches that a member can forward. An elector renews all its leaderships at once, and
+ * verifying a signature costs several times as much as all other work on a record. So the records
+ * that an elector issues together get one additional signature over all of them. If all records of
+ * a batch are queued for a link, they are sent as one message with that signature, and the peer
+ * verifies only that one.
  *
- * Nothing depends on a batch. Each record keeps its own signature, which counts wherever it travels without its batch.
+ * Batches are only an optimisation. Each record keeps its own signature, which is verified whenever
+ * it travels without its batch.
  */
 import type { ElectionName, SealedRecord } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from '../link-messages.ts';
@@ -15,7 +17,7 @@ import type { RecordCheck, SignedBatch } from './trust-set.ts';
 export class Batches {
   readonly #signer: RecordSigner | undefined;
   readonly #trust: RecordCheck | undefined;
-  /** By its first record, and forgotten with it. */
+  /** Keyed by the first record, so that a batch is garbage-collected with it. */
   readonly #known = new WeakMap<SealedRecord, SignedBatch>();
   /** The open batch: what this member has issued since it closed the last one. */
   readonly #issued = new Map<ElectionName, SealedRecord>();
@@ -54,9 +56,10 @@ export class Batches {
   }
 
   /**
-   * Checks the signature of a message, if it has one. If it holds, its records need no check of their own.
+   * Verifies the batch signature of a message, if it has one. If it is valid, the records need no
+   * separate check.
    *
-   * @returns false if it is forged
+   * @returns false if the signature is forged
    */
   verify({ pushes, signature }: PushesFrame): boolean {
     if (signature === undefined || this.#trust?.objectionToBatch === undefined) return true;

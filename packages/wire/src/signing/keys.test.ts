@@ -13,7 +13,7 @@ import {
 const pair = generateKeyPair();
 const other = generateKeyPair();
 
-/** What is said of a key that is no good; nothing of the key itself may be in it. */
+/** Returns the error message for an invalid key, which must not contain any part of the key. */
 function refusalOf(parse: (pem: string) => unknown, pem: string, code: string): string {
   try {
     parse(pem);
@@ -45,7 +45,7 @@ describe('a key id', () => {
 });
 
 describe('trusted keys', () => {
-  it('stand in one file, in any number up to a bound, with text between them, each once', () => {
+  it('are read from one file up to a limit, ignoring duplicates and text between them', () => {
     const text = `old\n${pair.trustedKey}\nnew since May\n${other.trustedKey}${pair.trustedKey}`;
     assert.deepEqual(
       parseTrustedKeys(text).map(({ keyId }) => keyId),
@@ -60,13 +60,13 @@ describe('trusted keys', () => {
     );
   });
 
-  it('are refused with the fix', () => {
+  it('are rejected with a message that names the fix if they are invalid', () => {
     const cases: readonly (readonly [string, string, RegExp])[] = [
       ['', 'INVALID_VALUE', /is empty; it must hold .*; make a pair with: herald keys new/],
       [pair.signingKey, 'INVALID_VALUE', /holds a private key, which electors alone may have/],
       [pair.trustedKey + pair.signingKey, 'INVALID_VALUE', /holds a private key/],
       [pair.trustedKey.slice(0, -10), 'MALFORMED', /without its end/],
-      [rsa().publicKey, 'INVALID_VALUE', /holds a key of rsa, not Ed25519/],
+      [rsa().publicKey, 'INVALID_VALUE', /holds a key of type rsa, not Ed25519/],
       [
         block('CERTIFICATE', 'AAAA'),
         'INVALID_VALUE',
@@ -81,7 +81,7 @@ describe('trusted keys', () => {
 });
 
 describe('a signing key', () => {
-  it('is refused with the fix', () => {
+  it('is rejected with a message that names the fix if it is invalid', () => {
     const encrypted = generateKeyPairSync('ed25519').privateKey.export({
       format: 'pem',
       type: 'pkcs8',
@@ -98,7 +98,7 @@ describe('a signing key', () => {
         'INVALID_VALUE',
         /is encrypted; write it without its passphrase: openssl/,
       ],
-      [rsa().privateKey, 'INVALID_VALUE', /holds a key of rsa, not Ed25519/],
+      [rsa().privateKey, 'INVALID_VALUE', /holds a key of type rsa, not Ed25519/],
       [block('PRIVATE KEY', 'AAAA'), 'MALFORMED', /cannot be read/],
     ];
     for (const [pem, code, message] of cases) {

@@ -1,7 +1,7 @@
 /**
- * Ed25519 keys in PEM: what a signing key and trusted keys may be, and what a key is called. A key's id is
- * the start of the hash of the public key, so that it can be told by anybody who holds either half, and
- * nobody has to agree on names.
+ * Parses Ed25519 signing keys and trusted keys in PEM, and computes key ids. A key's id is the
+ * start of the hash of its public key. It can be derived from either half of the pair, so keys need
+ * no agreed names.
  */
 import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
@@ -14,7 +14,7 @@ export interface SigningKey {
   readonly privateKey: KeyObject;
 }
 
-/** A key whose signatures count. */
+/** A public key whose signatures are accepted. */
 export interface TrustedKey {
   readonly keyId: string;
   readonly publicKey: KeyObject;
@@ -27,10 +27,16 @@ export interface KeyPairPem {
   readonly trustedKey: string;
 }
 
-/** Hexadecimal digits of a key id: 64 bits are beyond any accident, and still short enough to compare by eye. */
+/**
+ * Hexadecimal digits of a key id. 64 bits rule out accidental collisions, and are short enough to
+ * compare by eye.
+ */
 const keyIdDigits = 16;
 
-/** Keys trusted at once: one for each elector, twice that while they are replaced, and room. */
+/**
+ * The most keys that can be trusted at once: one per elector, twice that during a rotation, and
+ * some to spare.
+ */
 export const trustedKeysMax = 64;
 
 const howToMake = 'make a pair with: herald keys new --out DIR';
@@ -53,7 +59,7 @@ export function keyIdOf(publicKey: KeyObject): string {
 /**
  * The one private key in `pem`.
  *
- * @throws WireError with what is wrong and the fix; never with anything of the key.
+ * @throws WireError that names the problem and the fix. It never quotes the key.
  */
 export function parseSigningKey(pem: string): SigningKey {
   const field = 'signingKey';
@@ -66,9 +72,10 @@ export function parseSigningKey(pem: string): SigningKey {
 }
 
 /**
- * All public keys in `pem`, at least one; what stands between the blocks is for people.
+ * Returns all public keys in `pem`, of which there must be at least one. Text between the blocks is
+ * ignored.
  *
- * @throws WireError with what is wrong and the fix.
+ * @throws WireError that names the problem and the fix.
  */
 export function parseTrustedKeys(pem: string): readonly TrustedKey[] {
   const field = 'trustedKeys';
@@ -83,7 +90,7 @@ export function parseTrustedKeys(pem: string): readonly TrustedKey[] {
     throw missingIn(field, pem, blocks, wanted);
   }
   if (blocks.length > trustedKeysMax) {
-    const rule = `holds ${blocks.length} keys, and ${trustedKeysMax} at most can be trusted; remove those of old`;
+    const rule = `holds ${blocks.length} keys, and ${trustedKeysMax} at most can be trusted; remove the old ones`;
     throw new WireError('LIMIT_EXCEEDED', field, rule);
   }
   const keys = blocks.map(({ text }) => read(field, () => createPublicKey(text)));
@@ -96,10 +103,15 @@ function read(field: string, create: () => KeyObject): KeyObject {
   try {
     key = create();
   } catch {
-    // What OpenSSL says of it is of no help to anybody, and might tell of the key.
+    // OpenSSL's message is dropped, because it is unhelpful and might reveal something about the
+    // key.
     throw new WireError('MALFORMED', field, `holds a key that cannot be read; ${howToMake}`);
   }
   if (key.asymmetricKeyType === 'ed25519') return key;
   const found = key.asymmetricKeyType ?? 'another kind';
-  throw new WireError('INVALID_VALUE', field, `holds a key of ${found}, not Ed25519; ${howToMake}`);
+  throw new WireError(
+    'INVALID_VALUE',
+    field,
+    `holds a key of type ${found}, not Ed25519; ${howToMake}`,
+  );
 }

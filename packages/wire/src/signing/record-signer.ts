@@ -1,4 +1,4 @@
-/** Signs the records that an elector issues. Decides nothing but with which key: the last one given. */
+/** Signs the records that an elector issues, with the key that was set last. */
 import { sign } from 'node:crypto';
 import { parseClusterName, takeName } from '@herald/core';
 import type { ClusterName, SealedRecord } from '@herald/core';
@@ -18,7 +18,10 @@ export class RecordSigner {
   readonly #content: SignedContent;
   #key: SigningKey;
 
-  /** @throws WireError when it is no such key, with the fix; InvalidValueError when `cluster` is no name. */
+  /**
+   * @throws WireError that names the fix if the key is invalid; InvalidValueError if `cluster` is
+   * not a valid name.
+   */
   constructor({ cluster, signingKey }: RecordSignerOptions) {
     this.#content = new SignedContent(takeName(cluster, 'cluster', parseClusterName));
     this.#key = parseSigningKey(signingKey);
@@ -34,7 +37,7 @@ export class RecordSigner {
     return sign(null, this.#content.ofRecord(record), this.#key.privateKey);
   }
 
-  /** @internal One signature over records that this key has signed singly. */
+  /** @internal Signs a batch of records that this key has already signed one by one. */
   signBatch(records: readonly SealedRecord[]): Buffer {
     return sign(null, this.#content.ofBatch(records), this.#key.privateKey);
   }
@@ -42,7 +45,7 @@ export class RecordSigner {
   /**
    * Signs with this key from now on. All members and clients must already trust it.
    *
-   * @throws WireError when it is no such key; the one before stays.
+   * @throws WireError if the key is invalid. The previous key then stays in use.
    */
   replace(signingKey: string): void {
     this.#key = parseSigningKey(signingKey);
@@ -57,7 +60,8 @@ const checkNames = optionCheck<RecordSignerOptions>('createRecordSigner', {
 /**
  * The key that an elector signs its records with, for `createElector({ signingKey })`.
  *
- * @throws WireError when it is no such key, with the fix; InvalidValueError when `cluster` is no name.
+ * @throws WireError that names the fix if the key is invalid; InvalidValueError if `cluster` is not
+ * a valid name.
  */
 export function createRecordSigner(options: RecordSignerOptions): RecordSigner {
   checkNames(options);

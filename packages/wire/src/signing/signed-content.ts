@@ -1,7 +1,7 @@
 /**
- * Decides what a signature is over: the very bytes of a record or a batch, behind what they are and for which cluster.
- * So a record of one cluster proves nothing in another one that trusts the same key, and neither does
- * anything else that the key may ever sign.
+ * Builds the content that a signature covers: a prefix with the kind of content and the cluster's
+ * name, followed by the exact bytes of a record or batch. So a record is not valid in another
+ * cluster that trusts the same key, and nothing else that the key signs can pass for a record.
  */
 import type { ClusterName, SealedRecord } from '@herald/core';
 
@@ -9,7 +9,10 @@ export class SignedContent {
   readonly #recordPrefix: Buffer;
   readonly #batchPrefix: Buffer;
 
-  /** Each prefix ends in the byte 0, which no name of a cluster holds: no two clusters have the start in common. */
+  /**
+   * Each prefix ends in a zero byte, which no cluster name contains, so one cluster's prefix is
+   * never the start of another's.
+   */
   constructor(cluster: ClusterName) {
     this.#recordPrefix = Buffer.from(`herald.v1.record\0${cluster}\0`);
     this.#batchPrefix = Buffer.from(`herald.v1.batch\0${cluster}\0`);
@@ -20,8 +23,9 @@ export class SignedContent {
   }
 
   /**
-   * Covers the records' own signatures, too. Otherwise a member could damage one, honest members would pass it on, and
-   * clients would refuse the record. The lengths keep anybody from moving the borders between the parts.
+   * The content includes the records' own signatures. Otherwise a member could corrupt one, honest
+   * members would forward it, and clients would reject the record. The length prefixes keep a
+   * forger from shifting the boundaries between the parts.
    */
   ofBatch(records: readonly SealedRecord[]): Buffer {
     let length = this.#batchPrefix.byteLength;

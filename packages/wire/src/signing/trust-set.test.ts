@@ -20,7 +20,7 @@ function trusting(...keys: readonly { readonly trustedKey: string }[]): TrustSet
   return createTrustSet({ cluster, trustedKeys: keys.map((key) => key.trustedKey).join('') });
 }
 
-/** As a record of these bytes would arrive; undefined when the bytes are none. */
+/** Decodes a record as if it had been received; undefined if the bytes are not a record. */
 function arrived(
   bytes: Uint8Array,
   keyId: string,
@@ -35,7 +35,7 @@ function arrived(
 }
 
 describe('P7: a trust set', () => {
-  it('believes what a trusted key has signed, and nothing that differs from it in one bit', () => {
+  it('accepts what a trusted key has signed, and rejects it if a single bit differs', () => {
     const trust = trusting(mine, theirs);
     const whole = fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true });
     fc.assert(
@@ -52,14 +52,14 @@ describe('P7: a trust set', () => {
           both.subarray(bytes.byteLength),
         );
         if (forged !== undefined) assert.equal(trust.objectionTo(forged), 'bad-signature');
-        // And the true copy is believed all the same afterwards.
+        // The genuine copy is still accepted afterwards.
         assert.equal(trust.objectionTo(decodeRecord(bytes, keyId, signature)), undefined);
       }),
       { numRuns: 300 },
     );
   });
 
-  it('says why it does not believe', () => {
+  it('reports why it rejects a record', () => {
     const trust = trusting(mine);
     fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
@@ -78,7 +78,7 @@ describe('P7: a trust set', () => {
     );
   });
 
-  it('believes no record of another cluster, and no other use of the key', () => {
+  it('rejects a record of another cluster, and any other use of the key', () => {
     const elsewhere = createRecordSigner({
       cluster: parseClusterName('signing-tests-2'),
       signingKey: mine.signingKey,
@@ -87,7 +87,8 @@ describe('P7: a trust set', () => {
     fc.assert(
       fc.property(arbitrary.leaderRecord, (record) => {
         assert.equal(trust.objectionTo(encodeRecord(record, elsewhere)), 'bad-signature');
-        // What is signed is told in PROTOCOL.md: anybody can verify it without this package.
+        // PROTOCOL.md describes the signed content, so that it can be verified without this
+        // package.
         const { bytes, signature } = encodeRecord(record, signer);
         const publicKey = createPublicKey(mine.trustedKey);
         const content = Buffer.concat([Buffer.from('herald.v1.record\0signing-tests\0'), bytes]);
@@ -98,7 +99,7 @@ describe('P7: a trust set', () => {
     );
   });
 
-  it('verifies a record once: further copies are found again', () => {
+  it('verifies a record once, and recognises further copies', () => {
     const trust = trusting(mine);
     const [record] = fc.sample(arbitrary.leaderRecord, 1);
     assert.ok(record !== undefined);
@@ -108,7 +109,7 @@ describe('P7: a trust set', () => {
     assert.equal(trust.objectionTo(first), undefined);
     const second = decodeRecord(Buffer.from(bytes), keyId, Buffer.from(signature));
     assert.equal(second, first);
-    // Only who looks at the signature again would notice.
+    // Only a second verification would notice this.
     first.signature.fill(0);
     assert.equal(trust.objectionTo(second), undefined);
     assert.equal(trusting(mine).objectionTo(second), 'bad-signature');
@@ -116,7 +117,7 @@ describe('P7: a trust set', () => {
     first.signature.set(intact);
   });
 
-  it('is replaced while old and new keys overlap, so that nothing is refused on the way', () => {
+  it('rejects no record during a rotation in which old and new keys overlap', () => {
     const rotating = createRecordSigner({ cluster, signingKey: mine.signingKey });
     const trust = trusting(mine);
     let told = 0;
@@ -143,7 +144,7 @@ describe('P7: a trust set', () => {
     assert.equal(trust.objectionTo(old), undefined, 'trusted again');
   });
 
-  it('keeps the keys that it has when others are no good', () => {
+  it('keeps its keys if the new ones are invalid', () => {
     const trust = trusting(mine);
     assert.throws(() => {
       trust.replace('nonsense');

@@ -1,10 +1,10 @@
 /**
- * Decides which records are accepted: those whose very bytes a trusted key has signed for this cluster.
- * Several keys are trusted at the same time, which is what a rotation without interruption takes.
+ * Accepts only records whose exact bytes a trusted key has signed for this cluster. Several keys
+ * can be trusted at once, so that they can be rotated without interruption.
  *
- * A member is shown each record by several links, and a process may hold many members. A record is found
- * again by its bytes (`recently-decoded.ts`), so that it is one object in all of the process, and a key
- * remembers the objects that it was found to have signed: a second copy costs a look into a set.
+ * A member receives each record over several links, and a process may host many members. Equal
+ * bytes decode to the same object throughout the process (`recently-decoded.ts`), and each key
+ * remembers the objects that it has verified. So a second copy costs only a set lookup.
  */
 import { verify } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
@@ -17,7 +17,7 @@ import { SignedContent } from './signed-content.ts';
 /**
  * Why a record is not accepted.
  * - `unsigned`: it carries no signature at all.
- * - `unknown-key`: it says to be signed by a key that is not trusted (not yet, not any longer, never).
+ * - `unknown-key`: the key that it names is not currently trusted.
  * - `bad-signature`: the key that it names has not signed these bytes for this cluster.
  */
 export type RecordObjection = 'unsigned' | 'unknown-key' | 'bad-signature';
@@ -28,7 +28,7 @@ export interface SignedBatch {
   readonly signature: Uint8Array;
 }
 
-/** What stands at every entrance of records. */
+/** The check that every received record must pass. */
 export interface RecordCheck {
   /** Ids of the trusted keys, for metrics. */
   readonly keyIds?: readonly string[];
@@ -36,7 +36,10 @@ export interface RecordCheck {
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
   /** @internal The same for a batch. If it is accepted, `objectionTo` accepts its records without another check. */
   objectionToBatch?(batch: SignedBatch): RecordObjection | undefined;
-  /** Calls `listener` each time when accepted records may no longer be acceptable; returns what stops that. */
+  /**
+   * Calls `listener` whenever accepted records may have become unacceptable. Returns a function
+   * that unsubscribes.
+   */
   onReplaced(listener: () => void): () => void;
 }
 
@@ -49,7 +52,7 @@ export interface TrustSetOptions {
 
 interface KnownKey {
   readonly publicKey: KeyObject;
-  /** What it was found to have signed. Forgotten with the records themselves. */
+  /** The records that were verified with this key. They are held weakly. */
   readonly signed: WeakSet<SealedRecord>;
 }
 
@@ -58,7 +61,9 @@ export class TrustSet implements RecordCheck {
   readonly #listeners = new Set<() => void>();
   #keys: ReadonlyMap<string, KnownKey>;
 
-  /** @throws WireError with what is wrong with the keys; InvalidValueError when `cluster` is no name. */
+  /**
+   * @throws WireError if the keys are invalid; InvalidValueError if `cluster` is not a valid name.
+   */
   constructor({ cluster, trustedKeys }: TrustSetOptions) {
     this.#content = new SignedContent(takeName(cluster, 'cluster', parseClusterName));
     this.#keys = keysOf(trustedKeys);
@@ -87,7 +92,8 @@ export class TrustSet implements RecordCheck {
     if (keyId === '') return 'unsigned';
     const key = this.#keys.get(keyId);
     if (key === undefined) return 'unknown-key';
-    // No signature covers the ids. A record under the id of another key would outlive the key that has signed it.
+    // No signature covers the key ids. A record with another key's id would stay trusted after its
+    // real key was removed.
     if (records.some((sealed) => sealed.keyId !== keyId)) return 'bad-signature';
     const content = this.#content.ofBatch(records);
     if (!verify(null, content, key.publicKey, signature)) return 'bad-signature';
@@ -96,9 +102,9 @@ export class TrustSet implements RecordCheck {
   }
 
   /**
-   * From now on these keys are trusted, and no others.
+   * Replaces the set of trusted keys.
    *
-   * @throws WireError with what is wrong with them; those before stay.
+   * @throws WireError if the new keys are invalid. The previous keys then stay in use.
    */
   replace(trustedKeys: string): void {
     this.#keys = keysOf(trustedKeys, this.#keys);
@@ -113,7 +119,7 @@ export class TrustSet implements RecordCheck {
   }
 }
 
-/** A key that was trusted before keeps what it was found to have signed: the same id is the same key. */
+/** A key that stays trusted keeps its verified records, because the same id means the same key. */
 function keysOf(
   pem: string,
   before?: ReadonlyMap<string, KnownKey>,
@@ -134,7 +140,7 @@ const checkNames = optionCheck<TrustSetOptions>('createTrustSet', {
 /**
  * The keys that electors sign with, for `createClient({ trustedKeys })`.
  *
- * @throws WireError with what is wrong with the keys; InvalidValueError when `cluster` is no name.
+ * @throws WireError if the keys are invalid; InvalidValueError if `cluster` is not a valid name.
  */
 export function createTrustSet(options: TrustSetOptions): TrustSet {
   checkNames(options);

@@ -38,7 +38,9 @@ import type {
   WatchLeaderRequest,
 } from '../index.ts';
 
-/** An object like those that decoders make; fast-check's own would now and then lack a prototype. */
+/**
+ * An arbitrary object like those that decoders return. fast-check's own sometimes lack a prototype.
+ */
 export function plain<Value>(fields: { [Key in keyof Value]: fc.Arbitrary<Value[Key]> }) {
   return fc.record(fields, { noNullPrototype: true }) as fc.Arbitrary<Value>;
 }
@@ -154,7 +156,7 @@ function carrying(record: fc.Arbitrary<LeaderRecord>): fc.Arbitrary<CarriedRecor
 }
 
 const counter = fc.oneof(fc.maxSafeNat(), fc.constantFrom(0, 1, Number.MAX_SAFE_INTEGER));
-/** Up to some time in the year 2036, which every clock that tests run under lets through. */
+/** Generations up to the year 2036, which pass the limit under any clock that tests run with. */
 const generation = fc.oneof(fc.nat(), fc.integer({ min: 0, max: Date.UTC(2035, 11, 31) }));
 
 export const contact: fc.Arbitrary<Contact> = plain({

@@ -1,4 +1,4 @@
-/** Arbitrary questions and orders to an elector, and its answers, for property tests. */
+/** Arbitrary requests to an elector and its responses, for property tests. */
 import { limits } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import {

@@ -1,4 +1,4 @@
-/** Asserts that a call throws a WireError, and which. */
+/** Asserts that a call throws a WireError with this code and field. */
 import assert from 'node:assert/strict';
 import { WireError } from '../errors.ts';
 import type { WireErrorCode } from '../errors.ts';

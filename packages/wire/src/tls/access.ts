@@ -1,7 +1,8 @@
 /**
- * Decides who may call what, by the role in the caller's certificate: members link to each other, all
- * may ask, and only operators change anything. The one table of it; what is not in it and not one of
- * the standard services is for operators, so that a new method is closed until it gets a line here.
+ * The access table: which methods a caller may use, by the role in its certificate. Only members
+ * open links, any role may read, and only operators change anything. An unlisted method is for
+ * operators only, unless it belongs to a standard service, so a new method is closed until it is
+ * added here.
  */
 import type { ClusterName } from '@herald/core';
 import { discoveryPath } from '../discovery.ts';
@@ -26,7 +27,10 @@ const rolesByPath = new Map<string, readonly PeerRole[]>([
   [electorService.orderJob.path, operators],
 ]);
 
-/** Health and reflection: balancers and tools ask them, and they tell no secret. */
+/**
+ * Health and reflection are open to all roles, because balancers and tools need them and they
+ * reveal no secrets.
+ */
 const isStandard = /^\/grpc\.(health|reflection)\./;
 
 /** The roles that may call the method at `path`, e.g. `/herald.v1.Elector/StepDown`. */

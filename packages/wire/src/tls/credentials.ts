@@ -1,6 +1,6 @@
 /**
- * Makes the credentials of a program from its options: a folder of keys, single keys, or none. Plain text has to be asked
- * for by name.
+ * Builds a program's credentials from its options: a folder of keys, single keys, or none. Plain
+ * text must be requested explicitly.
  */
 import { isUint8Array } from 'node:util/types';
 import { ifGiven, takeObject, takeText, takeYesNo } from '@herald/core';
@@ -16,23 +16,26 @@ import { keyPathsIn, partyPathsIn } from './key-folder.ts';
 import { TlsKeeper } from './tls-keeper.ts';
 import type { TlsMaterial } from './tls-material.ts';
 
-/** PEM texts, or what was made of them. */
+/** PEM texts, or the objects that were created from them. */
 interface SingleKeys {
   readonly tls?: TlsKeeper | TlsMaterial | undefined;
   readonly trustedKeys?: string | RecordCheck | undefined;
   readonly signingKey?: string | RecordSigner | undefined;
 }
 
-/** Either `keys`, a folder; or single ones; or `insecure`. */
+/** Give exactly one of: the folder `keys`, single keys, or `insecure`. */
 export interface CredentialOptions extends SingleKeys {
   readonly keys?: string | undefined;
   readonly insecure?: boolean | undefined;
 }
 
 export interface Needs {
-  /** What the program cannot do without. */
+  /** The keys that the program requires. */
   readonly keys: readonly (keyof SingleKeys)[];
-  /** Whether the files for etcd in the folder are read: those of an etcd that is not in use need not be good. */
+  /**
+   * Whether to read the folder's files for etcd. A program that does not use etcd ignores them,
+   * even if they are invalid.
+   */
   readonly etcd?: boolean;
 }
 
@@ -44,8 +47,8 @@ const nothingOpen = {
 };
 
 /**
- * @returns To be disposed of: a folder is read again until then.
- * @throws WireError, or InvalidValueError, that names the option and the fix.
+ * @returns Credentials that reload their folder until they are disposed of.
+ * @throws WireError or InvalidValueError that names the option and the fix.
  */
 export function openCredentials(options: CredentialOptions, needs: Needs): Credentials {
   const tls = ifGiven(options.tls, 'tls', (given, field) =>
@@ -75,7 +78,8 @@ export function openCredentials(options: CredentialOptions, needs: Needs): Crede
       '"herald certs" writes a folder of keys; for a trial on one machine say insecure: true instead';
     throw new WireError('INVALID_VALUE', what, `must be given: ${how}`);
   }
-  // Recognised by its methods: the packages for clients and for electors each have a class of their own.
+  // A keeper is recognised by its methods, because the client and elector packages each bundle
+  // their own class.
   const keeper = 'channel' in tls ? tls : within('tls', () => new TlsKeeper(tls));
   const { cluster } = keeper.identity;
   const trust =
@@ -88,7 +92,7 @@ export function openCredentials(options: CredentialOptions, needs: Needs): Crede
   return { tls: keeper, trust, signer, ...nothingOpen };
 }
 
-/** PEM text, also as the bytes of a file, or what was made of it. */
+/** Accepts PEM as text or bytes, or the object that was created from it. */
 function takeKey<Made>(
   given: string | Made,
   field: string,

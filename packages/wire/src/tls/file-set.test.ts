@@ -37,7 +37,7 @@ function follow(names: readonly string[]): FileSet<string, string> {
   });
 }
 
-test('files are used together, at once and again when one was replaced', () => {
+test('files are loaded together, at the start and whenever one is replaced', () => {
   write('cert', 'c1');
   write('key', 'k1');
   const files = follow(['cert', 'key']);
@@ -48,7 +48,7 @@ test('files are used together, at once and again when one was replaced', () => {
   assert.deepEqual(reports, [`replaced: files were replaced: ${path('cert')}, ${path('key')}`]);
 });
 
-test('the swap of a symbolic link is seen, by which orchestrators replace secrets', () => {
+test('the swap of a symbolic link, by which orchestrators replace secrets, is noticed', () => {
   write('first', 'one');
   write('second', 'two');
   symlinkSync(path('first'), path('keys'));
@@ -59,7 +59,7 @@ test('the swap of a symbolic link is seen, by which orchestrators replace secret
   assert.equal(files.opened, 'two');
 });
 
-test('what is refused changes nothing, is told of once, and is tried again at each look', () => {
+test('rejected contents change nothing, are reported once, and are retried at each reload', () => {
   write('cert', 'one');
   const files = follow(['cert']);
   write('cert', 'bad until tomorrow');
@@ -68,14 +68,14 @@ test('what is refused changes nothing, is told of once, and is tried again at ea
   assert.equal(files.opened, 'one');
   const refusal = `refused: ${path('cert')} holds bad until tomorrow. The previous files stay in use`;
   assert.deepEqual(reports, [refusal]);
-  // Nothing happens to the file: only the day has come.
+  // The file is unchanged, but has become valid with time.
   refuses = () => false;
   files.reload();
   assert.equal(files.opened, 'bad until tomorrow');
   assert.match(reports[1] ?? '', /^replaced: /);
 });
 
-test('a mistake that is made again after it was put right is told of again', () => {
+test('a mistake is reported again if it recurs after it was fixed', () => {
   write('cert', 'one');
   const files = follow(['cert']);
   for (const text of ['bad', 'one', 'bad']) {
@@ -97,7 +97,7 @@ test('a file that vanishes for a moment changes nothing', () => {
   assert.equal(reports.length, 1);
 });
 
-test('what cannot be used at the start is an error that names the file', () => {
+test('an unusable file at the start causes an error that names the file', () => {
   assert.throws(() => follow(['missing']), /missing cannot be read: ENOENT/);
   assert.throws(() => follow(['.']), /must be a regular file/);
   write('large', 'x'.repeat(1_048_577));

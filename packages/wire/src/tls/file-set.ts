@@ -1,7 +1,7 @@
 /**
- * Files that may be replaced while a program runs. They are read and used together, since a certificate fits one key
- * only. Contents that are refused change nothing, and are tried again at each look: a certificate may be valid from
- * tomorrow.
+ * Files that may be replaced while a program runs. They are loaded together, because a certificate
+ * matches only one key. Rejected contents change nothing, and are retried at each reload, because a
+ * certificate may become valid later.
  */
 import { messageOf } from '@herald/core';
 import { WireError } from '../errors.ts';
@@ -15,10 +15,10 @@ export type FileReport = (outcome: 'replaced' | 'refused', text: string) => void
 export interface FileSetOptions<Name extends string, Opened> {
   readonly paths: { readonly [File in Name]?: string | undefined };
   /**
-   * Makes of the contents what is in use from then on. To refuse them it throws an error with the reason, and changes
-   * nothing. If the error is a WireError whose field is the name of a file, it gets the path of that file.
+   * Builds the value to use from the contents. To reject them, it must throw and change nothing. If
+   * the error is a WireError whose field is the name of a file, the message gets that file's path.
    *
-   * @param before What is in use until then; undefined at the start.
+   * @param before The value in use so far; undefined at the start.
    */
   readonly open: (texts: FileTexts<Name>, before: Opened | undefined) => Opened;
   readonly report: FileReport;
@@ -37,7 +37,7 @@ export class FileSet<Name extends string, Opened> {
     this.#opened = this.#open(this.#texts);
   }
 
-  /** What is in use. */
+  /** The value that is currently in use. */
   get opened(): Opened {
     return this.#opened;
   }

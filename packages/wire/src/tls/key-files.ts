@@ -1,6 +1,6 @@
 /**
- * The credentials of a party, from files that may be replaced while it runs: its certificate, the public keys that it
- * trusts and, of an elector, its signing key and its credentials for etcd.
+ * The credentials of a process, from files that may be replaced while it runs: its certificate and
+ * the public keys that it trusts. An elector also has a signing key and credentials for etcd.
  */
 import { WireError } from '../errors.ts';
 import { parseSigningKey, parseTrustedKeys } from '../signing/keys.ts';
@@ -15,7 +15,7 @@ import { TlsKeeper } from './tls-keeper.ts';
 import { checkEtcdMaterial } from './tls-material.ts';
 import type { EtcdMaterial } from './tls-material.ts';
 
-/** Credentials for etcd, and the authority that its certificate must have. */
+/** Credentials for etcd, and the CA that must have signed etcd's certificate. */
 export interface EtcdSecrets extends EtcdMaterial {
   readonly password?: string;
 }
@@ -23,7 +23,7 @@ export interface EtcdSecrets extends EtcdMaterial {
 export type EtcdPaths = { readonly [Part in keyof EtcdSecrets]?: string | undefined };
 
 export interface KeySources {
-  /** Absent: plain text. */
+  /** Absent for plain text. */
   readonly party?: PartyPaths | undefined;
   readonly etcd?: EtcdPaths | undefined;
 }
@@ -36,27 +36,30 @@ export interface Credentials extends Disposable {
   readonly trust: RecordCheck | undefined;
   /** Undefined where there is no signing key. */
   readonly signer: RecordSigner | undefined;
-  /** As it is now. */
+  /** The current credentials for etcd. */
   readonly etcd: EtcdSecrets;
-  /** How often changed files were taken, and how often refused. It goes on counting. */
+  /** Live counters of how often changed files were accepted and rejected. */
   readonly reloads: { readonly replaced: number; readonly refused: number };
 }
 
 export interface KeyFilesOptions {
-  /** Default: a warning of the process for what is refused. */
+  /** Default: a process warning for each rejection. */
   readonly report?: FileReport | undefined;
   readonly intervalMs?: number | undefined;
 }
 
-/** To read them costs a few kilobytes, and a rotation takes hours. */
+/**
+ * Polling is cheap, because the files have a few kilobytes, and fast enough, because a rotation
+ * takes hours.
+ */
 const reloadIntervalMs = 5_000;
 
 /**
- * The files are read every few seconds instead of watched: a watch of the file system misses the swap of a symbolic
+ * The files are polled every few seconds, because a file system watch misses the swap of a symbolic
  * link, by which orchestrators replace mounted secrets.
  *
- * Those for members and those for etcd do not wait for each other: a leader must get its new password for etcd also
- * when something is wrong with its certificate.
+ * The files for members and those for etcd are reloaded independently, so that a leader gets its
+ * new etcd password even if its certificate is broken.
  */
 export class KeyFiles implements Credentials {
   readonly reloads = { replaced: 0, refused: 0 };
@@ -65,7 +68,7 @@ export class KeyFiles implements Credentials {
   readonly #timer: NodeJS.Timeout;
 
   /**
-   * Reads the files, and from then on again, without keeping the process alive.
+   * Reads the files and starts polling them. The timer does not keep the process alive.
    *
    * @throws WireError `INVALID_VALUE` that names file and fix.
    */
@@ -117,7 +120,7 @@ const warn: FileReport = (outcome, text) => {
   if (outcome === 'refused') process.emitWarning(text, 'HeraldWarning');
 };
 
-/** Stays the same for as long as the process runs: what is replaced is replaced in its parts. */
+/** These objects last as long as the process. A reload replaces their contents. */
 interface Party {
   readonly tls: TlsKeeper;
   readonly trust: TrustSet;
@@ -135,13 +138,15 @@ function openParty(texts: FileTexts<keyof PartyPaths>, before: Party | undefined
     return { tls, trust: new TrustSet({ cluster, trustedKeys }), signer };
   }
   before.tls.replace({ ca, cert, key });
-  // Both were found good above, so that neither of the two refuses.
+  // Both were validated above, so neither call can throw.
   before.trust.replace(trustedKeys);
   if (signingKey !== undefined) before.signer?.replace(signingKey);
   return before;
 }
 
-/** Records that are signed with another key would be ignored everywhere: trust comes first, then the signature. */
+/**
+ * A key must be trusted before it is used for signing, or its records would be ignored everywhere.
+ */
 export function checkSigningKey(keyId: string, trustedIds: readonly string[]): void {
   if (trustedIds.includes(keyId)) return;
   const rule = `holds the key ${keyId}, which is not among the trusted keys; add its public half to them first, everywhere`;

@@ -5,13 +5,13 @@ import { WireError } from '../errors.ts';
 
 /** Names of the files. Each party has those that it needs. */
 export const keyFileNames = {
-  /** Authorities whose certificates are accepted. */
+  /** The CAs whose certificates are accepted. */
   ca: 'ca.pem',
   cert: 'cert.pem',
   key: 'cert.key',
   /** Public keys of the electors, which sign records. */
   trustedKeys: 'trusted-keys.pem',
-  /** With which an elector signs its records. */
+  /** The key with which an elector signs its records. */
   signingKey: 'signing.key',
   etcdCa: 'etcd-ca.pem',
   etcdCert: 'etcd.pem',
@@ -23,7 +23,7 @@ export type KeyPaths = { readonly [File in KeyFile]?: string | undefined };
 
 const neededFiles = ['ca', 'cert', 'key', 'trustedKeys'] as const satisfies readonly KeyFile[];
 
-/** Where the files are that every party has, and the signing key of an elector. */
+/** The paths of the files that every party needs, and of an elector's signing key. */
 export interface PartyPaths extends Readonly<Record<(typeof neededFiles)[number], string>> {
   readonly signingKey?: string | undefined;
 }
@@ -37,10 +37,11 @@ export function keyPathsIn(folder: string): KeyPaths {
 }
 
 /**
- * Those of a party, all there. A file that is away for a moment must not make anybody do without.
+ * Returns the paths of a party's files, which must all exist. A file that is briefly missing must
+ * not let a process run without it.
  *
- * @param folder What to name if some are missing.
- * @param signs Whether it is an elector's, which has a signing key.
+ * @param folder The name to use in the error.
+ * @param signs Whether the party is an elector, which needs a signing key.
  * @throws WireError
  */
 export function partyPathsIn(paths: KeyPaths, folder: string, signs = false): PartyPaths {

@@ -1,4 +1,7 @@
-/** P10: whom a certificate speaks for, as Node writes its names, and what that role may. */
+/**
+ * P10: reading the identity from a certificate's names as Node formats them, and what each role may
+ * call.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseClusterName } from '@herald/core';
@@ -24,8 +27,8 @@ const identity: fc.Arbitrary<PeerIdentity> = fc
   )
   .map((made) => ({ ...made }) as PeerIdentity);
 
-describe('P10: whom a certificate speaks for', () => {
-  it('every identity is read back from its URI, whatever other names stand around it', () => {
+describe('P10: the identity in a certificate', () => {
+  it('every identity is read back from its URI, whatever other names surround it', () => {
     const other = fc.constantFrom(
       'DNS:node-1',
       'IP Address:127.0.0.1',
@@ -88,13 +91,13 @@ describe('P10: whom a certificate speaks for', () => {
     ['a name that is too long', `URI:herald://a/node/${'n'.repeat(129)}`, 'malformed-identity'],
     ['names without end', `DNS:${'x'.repeat(20_000)}`, 'malformed-identity'],
   ] as const) {
-    it(`${what}: nobody, ${reason}`, () => {
+    it(`${what}: refused as ${reason}`, () => {
       const reading = readIdentity(names);
       assert.equal(reading.kind === 'refused' && reading.reason, reason);
     });
   }
 
-  it('only members are vouched for, by name where there is one', () => {
+  it("only a member's certificate certifies a member, with its name if it has one", () => {
     const of = (uri: string) => {
       const made = parsePeerIdentity(uri);
       return made && memberFactsIn(made);
@@ -106,10 +109,10 @@ describe('P10: whom a certificate speaks for', () => {
   });
 });
 
-describe('P10: who may call what', () => {
+describe('P10: access by role', () => {
   const may = (path: string): string => rolesFor(path).join(' ');
 
-  it('members link, all ask, operators change; what nobody thought of is closed', () => {
+  it('members may link, all roles may read, and changes and unlisted methods need an operator', () => {
     assert.equal(may(gossipService.link.path), 'elector node');
     for (const { path } of Object.values(nodeService)) assert.equal(may(path), peerRoles.join(' '));
     assert.equal(may(discoveryPath), peerRoles.join(' '));
@@ -125,7 +128,7 @@ describe('P10: who may call what', () => {
     assert.equal(may('/evil/grpc.health.v1.Health/Check'), 'operator');
   });
 
-  it('a role is worth nothing in another cluster', () => {
+  it('a role grants no access in another cluster', () => {
     const reading = readIdentity('URI:herald://elsewhere/operator');
     const refusal = accessRefusal(electorService.stepDown.path, reading, parseClusterName('prod'));
     assert.equal(refusal?.reason, 'wrong-cluster');
@@ -137,7 +140,7 @@ describe('P10: who may call what', () => {
   });
 });
 
-describe('what is said of TLS that did not come about', () => {
+describe('the explanation of a failed TLS handshake', () => {
   for (const [text, pattern, isAnswered] of [
     [
       'Last error: Error: self-signed certificate in certificate chain. Resolution note: ',
@@ -152,10 +155,10 @@ describe('what is said of TLS that did not come about', () => {
       true,
     ],
     ['Last error: read ECONNRESET (2026-11-26T00:42:01Z)', /refuses our certificate/, true],
-    ['Last error: Error: read ECONNRESET', /none of ours/, false],
+    ['Last error: Error: read ECONNRESET', /not a Herald member/, false],
     [
       'Client network socket disconnected before secure TLS connection was established',
-      /none of ours/,
+      /not a Herald member/,
       false,
     ],
   ] as const) {
@@ -166,7 +169,7 @@ describe('what is said of TLS that did not come about', () => {
     });
   }
 
-  it('is nothing of a connection that was refused, or broke later', () => {
+  it('is absent for a connection that was refused or broke later', () => {
     assert.equal(tlsTroubleIn('connect ECONNREFUSED 127.0.0.1:1'), undefined);
     assert.equal(tlsTroubleIn('read ECONNRESET'), undefined);
   });

@@ -1,15 +1,19 @@
 /**
- * Decides who a certificate speaks for: the one URI `herald://CLUSTER/ROLE[/NAME]` among its subject
- * alternative names. Host names and addresses in it mean nothing here, since members are dialled at
- * addresses that change; that a trusted authority signed it has been checked before.
+ * Reads the identity from a certificate: the single URI `herald://CLUSTER/ROLE[/NAME]` among its
+ * subject alternative names. Host names and IP addresses are ignored, because the addresses of
+ * members change. The certificate's signature has already been verified.
  *
- * Elector and node certificates name the one member that may use them. Without a name any member of
- * that role may: one certificate for a fleet, and whoever takes it can be any of them.
+ * An elector or node certificate names the one member that may use it. Without a name, any member
+ * with that role may. One certificate then serves a whole fleet, but a thief can impersonate any of
+ * its members.
  */
 import { InvalidValueError, parseClusterName, parseNodeId } from '@herald/core';
 import type { ClusterName, NodeId, CertifiedIdentity } from '@herald/core';
 
-/** What the holder of a certificate is: members are electors and nodes, all others only ask. */
+/**
+ * The roles that a certificate can have. Electors and nodes are members, and the others only make
+ * calls.
+ */
 export const peerRoles = ['elector', 'node', 'client', 'operator'] as const;
 export type PeerRole = (typeof peerRoles)[number];
 
@@ -17,11 +21,11 @@ export type PeerRole = (typeof peerRoles)[number];
 export interface PeerIdentity {
   readonly cluster: ClusterName;
   readonly role: PeerRole;
-  /** The node id of a member, or how a client or operator wants to be called. */
+  /** The node id of a member, or the display name of a client or operator. */
   readonly name?: NodeId;
 }
 
-/** Why a certificate is refused; for counters. */
+/** Why a certificate is refused. Used as the label of a counter. */
 export type IdentityRefusal =
   'no-identity' | 'several-identities' | 'malformed-identity' | 'wrong-cluster' | 'wrong-role';
 
@@ -29,14 +33,16 @@ export type IdentityReading =
   | { readonly kind: 'identity'; readonly identity: PeerIdentity }
   | { readonly kind: 'refused'; readonly reason: IdentityRefusal; readonly detail: string };
 
-/** Names of a sane certificate are a few hundred bytes; TLS itself would allow some 100 kB. */
+/**
+ * The names in a normal certificate take a few hundred bytes. TLS itself would allow about 100 kB.
+ */
 const alternativeNamesBytesMax = 16_384;
 /** `herald://` + two names of 128 + a role + slashes. */
 const uriBytesMax = 280;
 
 /**
- * Reads the subject alternative names as Node writes them: `URI:…, DNS:…`, and a name with anything in
- * it that could be mistaken (a comma, a quote, a control character) as a JSON string.
+ * Reads the subject alternative names in Node's format, `URI:…, DNS:…`. Node writes a name as a
+ * JSON string if it contains a comma, a quote or a control character.
  */
 export function readIdentity(alternativeNames: string | undefined): IdentityReading {
   const text = alternativeNames ?? '';
@@ -58,13 +64,13 @@ export function readIdentity(alternativeNames: string | undefined): IdentityRead
   if (identity === undefined) {
     return refused(
       'malformed-identity',
-      `the herald: URI of the certificate is none: ${JSON.stringify(uri.slice(0, uriBytesMax))}`,
+      `the herald: URI of the certificate is malformed: ${JSON.stringify(uri.slice(0, uriBytesMax))}`,
     );
   }
   return { kind: 'identity', identity };
 }
 
-/** Whether this identity belongs to `cluster` and has one of `roles`; else why not. */
+/** Why this identity is refused; undefined if it belongs to `cluster` and has one of `roles`. */
 export function identityRefusalOf(
   identity: PeerIdentity,
   cluster: ClusterName,
@@ -104,13 +110,16 @@ export function formatPeerIdentity({ cluster, role, name }: PeerIdentity): strin
   return `herald://${cluster}/${role}${name === undefined ? '' : `/${name}`}`;
 }
 
-/** What a certificate vouches for of the member that shows it; undefined when it is no member's. */
+/** The member that a certificate identifies; undefined if it is not a member's certificate. */
 export function memberFactsIn({ role, name }: PeerIdentity): CertifiedIdentity | undefined {
   if (role !== 'elector' && role !== 'node') return undefined;
   return { role, ...(name === undefined ? {} : { nodeId: name }) };
 }
 
-/** All URIs of our scheme; one that Node had to quote counts, and can then be nothing valid. */
+/**
+ * All URIs with the `herald` scheme. One that Node had to quote is included, and fails to parse
+ * later.
+ */
 function heraldUris(alternativeNames: string): readonly string[] {
   const uris: string[] = [];
   for (const [, type, value = ''] of alternativeNames.matchAll(

@@ -1,10 +1,13 @@
-/** Reads the files that users give: keys, certificates, passwords. Windows and other tools save them in several ways. */
+/**
+ * Reads the key, certificate and password files that users provide, in the various encodings that
+ * Windows and other tools save.
+ */
 import { readFileSync, statSync } from 'node:fs';
 import { messageOf } from '@herald/core';
 import { WireError } from '../errors.ts';
 import { textIn } from '../pem.ts';
 
-/** A trust store of all public authorities is a quarter of it. */
+/** About four times the size of a trust store with all public CAs. */
 export const keyFileBytesMax = 1_048_576;
 
 /** @throws WireError `INVALID_VALUE` that names the file. */
@@ -22,7 +25,8 @@ export function readText(path: string): string {
 }
 
 /**
- * The one line of a file that holds a password. Spaces and quotes belong to it, and empty lines do not.
+ * Returns the single line of a password file. Spaces and quotes are part of the password, and empty
+ * lines are ignored.
  *
  * @throws WireError
  */

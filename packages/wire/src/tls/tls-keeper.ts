@@ -1,7 +1,7 @@
 /**
- * Holds the certificate of this process and the authorities that it trusts. Decides when new material
- * counts: for each connection that is opened after it was replaced, at either end. Connections that
- * stand are left alone until they end by themselves, also those of an authority that was taken away.
+ * Holds this process's certificate and the CAs that it trusts. Replaced material is used for every
+ * new connection, inbound or outbound. Existing connections stay open until they end by themselves,
+ * even if their CA was removed.
  */
 import { constants } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
@@ -12,7 +12,7 @@ import type { PeerIdentity, PeerRole } from './peer-identity.ts';
 import { checkTlsMaterial, wallClock } from './tls-material.ts';
 import type { CheckedMaterial, TlsMaterial, WallClock } from './tls-material.ts';
 
-/** Whom a channel is meant to reach: any member, or the elector beside a leader. */
+/** The intended peer of a channel: any member, or a leader's elector. */
 export type ChannelPurpose = 'member' | 'elector';
 
 const rolesAt: Readonly<Record<ChannelPurpose, readonly PeerRole[]>> = {
@@ -37,7 +37,7 @@ export class TlsKeeper {
     return this.#checked.identity;
   }
 
-  /** When our certificate ends, in milliseconds since 1970. */
+  /** When our certificate expires, in milliseconds since 1970. */
   get expiresAtMs(): number {
     return this.#checked.expiresAtMs;
   }
@@ -47,7 +47,7 @@ export class TlsKeeper {
   }
 
   /**
-   * From now on new connections use this. Changes nothing when it throws.
+   * Uses this material for new connections. Changes nothing if it throws.
    *
    * @throws WireError `INVALID_VALUE`, also if the certificate is that of another party.
    */
@@ -62,7 +62,11 @@ export class TlsKeeper {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Calls `listener` after each replacement. @returns stops that. */
+  /**
+   * Calls `listener` after each replacement.
+   *
+   * @returns A function that unsubscribes.
+   */
   onReplace(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -70,7 +74,10 @@ export class TlsKeeper {
     };
   }
 
-  /** For channels. The same object until the material is replaced, so that pools can compare it. */
+  /**
+   * Credentials for channels. The same object is returned until the material is replaced, so that
+   * pools can compare it.
+   */
   channel(purpose: ChannelPurpose): ChannelCredentials {
     const credentials = this.#channels.get(purpose) ?? this.#newChannel(purpose);
     this.#channels.set(purpose, credentials);
@@ -83,8 +90,9 @@ export class TlsKeeper {
   }
 
   /**
-   * For a server that asks for certificates and looks at them itself. Sessions cannot be resumed: a
-   * resumed one would carry the trust of the day on which it began past the end of what it rests on.
+   * Options for a server that requests client certificates and checks them itself. Session
+   * resumption is off, because a resumed session would stay trusted after its certificate or CA no
+   * longer is.
    */
   serverContext(): SecureContextOptions {
     return { ...this.#checked.options, secureOptions: constants.SSL_OP_NO_TICKET };
@@ -92,7 +100,7 @@ export class TlsKeeper {
 
   #newChannel(purpose: ChannelPurpose, onPeer?: (peer: PeerIdentity) => void): ChannelCredentials {
     return ChannelCredentials.createFromSecureContext(this.#checked.context, {
-      // Called once the chain is found good; takes the place of Node's look at host names.
+      // Called after the chain was verified. It replaces Node's check of the host name.
       checkServerIdentity: (_host, certificate: PeerCertificate) => {
         const reading = readIdentity(certificate.subjectaltname);
         const refusal =

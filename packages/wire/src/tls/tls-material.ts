@@ -1,7 +1,7 @@
 /**
- * Decides whether a certificate, its key and the authorities are fit for use, before anything listens or dials with
- * them: what is wrong is said here once, with the fix, and not by every handshake. What comes out is made of the very
- * certificates that were checked, and OpenSSL has taken it.
+ * Validates a certificate, its key and the CAs before anything listens or dials with them. A
+ * problem is thus reported once, with its fix, instead of at every handshake. The result contains
+ * exactly the certificates that were checked, and OpenSSL has accepted it.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
@@ -13,7 +13,7 @@ import type { Pem } from '../pem.ts';
 import { readIdentity } from './peer-identity.ts';
 import type { PeerIdentity } from './peer-identity.ts';
 
-/** What one end shows and trusts, as PEM texts. */
+/** The certificate, key and trusted CAs of one process, as PEM texts. */
 export interface TlsMaterial {
   /** Certificates of the trusted CAs; several during a rotation. */
   readonly ca: string;
@@ -26,28 +26,31 @@ export interface TlsMaterial {
 export interface CheckedMaterial {
   readonly material: TlsMaterial;
   readonly identity: PeerIdentity;
-  /** When the own certificate ends, in milliseconds since 1970. */
+  /** When this process's certificate expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;
   /** For servers, which make contexts of their own. */
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
 }
 
-/** What is shown to etcd, and trusted of it, as PEM texts. */
+/** The client certificate, key and trusted CAs for etcd, as PEM texts. */
 export type EtcdMaterial = { readonly [Part in keyof TlsMaterial]?: string | undefined };
 
 /** Milliseconds since 1970. */
 export type WallClock = () => number;
 
-// Certificates are dated by the wall clock; nothing of the protocol is.
+// Certificates are dated by the wall clock, unlike everything in the protocol.
 // eslint-disable-next-line no-restricted-properties
 export const wallClock: WallClock = () => Date.now();
 
-/** All parties are Herald's own, so that nothing older than TLS 1.3 has to be spoken. */
+/** All peers are Herald processes, so nothing older than TLS 1.3 is needed. */
 const minVersion = 'TLSv1.3';
-/** Authorities in one file, and certificates in one chain: each costs time in every handshake. */
+/**
+ * The limit on CAs in one file and on certificates in one chain, because each slows every
+ * handshake.
+ */
 export const certificatesMax = 64;
-/** Links from a certificate to its authority; real ones have two or three. */
+/** The longest chain from a certificate to its CA. Real chains have two or three links. */
 const chainLengthMax = 8;
 
 /**
@@ -73,7 +76,7 @@ export function checkTlsMaterial(material: TlsMaterial, nowMs: number): CheckedM
   if (reading.kind === 'refused') {
     throw invalid(
       'cert',
-      `names no party: ${reading.detail}; issue it with one, see docs/CERTIFICATES.md`,
+      `has no Herald identity: ${reading.detail}; issue it with one, see docs/CERTIFICATES.md`,
     );
   }
   const options = { ca: anchorsOf(authorities), cert: textOf(chain), key, minVersion } as const;
@@ -87,7 +90,7 @@ export function checkTlsMaterial(material: TlsMaterial, nowMs: number): CheckedM
 }
 
 /**
- * The same for etcd, which judges by itself whether a certificate is good for it.
+ * Validates the material for etcd. Whether the client certificate is trusted is left to etcd.
  *
  * @throws WireError `INVALID_VALUE` with the field `ca`, `cert` or `key`.
  */
@@ -102,7 +105,7 @@ export function checkEtcdMaterial({ ca, cert, key }: EtcdMaterial): EtcdMaterial
   return checked;
 }
 
-/** All certificates in a PEM text, at least one. Keys beside them are passed over. */
+/** All certificates in a PEM text, of which there must be at least one. Keys are ignored. */
 export function certificatesIn(field: string, pem: Pem): readonly X509Certificate[] {
   const blocks = pemBlocks(field, pem);
   const found = blocks.filter(({ label }) => /^((X509|TRUSTED) )?CERTIFICATE$/.test(label));
@@ -119,8 +122,8 @@ export function certificatesIn(field: string, pem: Pem): readonly X509Certificat
 type Chain = readonly [X509Certificate, ...X509Certificate[]];
 
 /**
- * The private key, and the certificates with the one that it belongs to as the first, in whatever order they were. A
- * renewed certificate can stand beside the old one of the same key: the one that counts now is taken.
+ * Returns the private key and the certificates, with the key's own certificate moved to the front.
+ * If a renewed certificate and the old one share the key, the one that is valid now is chosen.
  */
 function pairIn(
   { cert, key }: Pick<TlsMaterial, 'cert' | 'key'>,
@@ -141,12 +144,12 @@ function parsedKey(text: string) {
   try {
     return createPrivateKey(text);
   } catch {
-    // The cause is not kept: what a library says of a secret is not ours to vouch for.
+    // The cause is dropped, because a library's message might reveal part of the key.
     throw invalid('key', 'holds a private key that cannot be read; copy it again');
   }
 }
 
-/** Why a certificate does not count now. */
+/** Why a certificate is not valid at this time; undefined if it is. */
 function datesTrouble({ validFrom, validTo }: X509Certificate, nowMs: number): string | undefined {
   if (Date.parse(validTo) <= nowMs)
     return `expired on ${validTo}; issue a new one, or set the clock`;
@@ -155,8 +158,8 @@ function datesTrouble({ validFrom, validTo }: X509Certificate, nowMs: number): s
 }
 
 /**
- * Follows the signatures from the own certificate to an authority, as whoever is shown it does. One that the own
- * authorities do not vouch for would be refused by everybody else as well.
+ * Follows the signatures from our certificate to a CA, as a peer would. If our own CAs do not
+ * accept the certificate, every peer would reject it too.
  */
 function checkChain(chain: Chain, authorities: readonly X509Certificate[], nowMs: number): void {
   let [subject] = chain;
@@ -180,7 +183,10 @@ function checkChain(chain: Chain, authorities: readonly X509Certificate[], nowMs
   );
 }
 
-/** Who signed `subject`; of several with that name and key one that counts now, while one replaces the other. */
+/**
+ * The certificate that signed `subject`. If several have that name and key, as during a renewal, a
+ * currently valid one is preferred.
+ */
 function issuerOf(
   subject: X509Certificate,
   among: readonly X509Certificate[],
@@ -192,18 +198,24 @@ function issuerOf(
   return issuers.find((each) => issuerTrouble(each, nowMs) === undefined) ?? issuers[0];
 }
 
-/** The extension by which a certificate says whether it is an authority's. */
+/** The OID of the extension that marks a certificate as a CA or not. */
 const basicConstraints = Buffer.from('0603551d13', 'hex');
 
-/** Why nobody accepts what this one has signed. OpenSSL takes a root that does not say whether it is an authority. */
+/**
+ * Why this certificate is not acceptable as an issuer. Like OpenSSL, this accepts a root without
+ * basicConstraints.
+ */
 function issuerTrouble(issuer: X509Certificate, nowMs: number): string | undefined {
   const isAuthority = issuer.ca || (isRoot(issuer) && !issuer.raw.includes(basicConstraints));
   return isAuthority
     ? datesTrouble(issuer, nowMs)
-    : 'is no authority; issue it with basicConstraints=CA:TRUE and keyUsage=keyCertSign';
+    : 'is not a CA certificate; issue it with basicConstraints=CA:TRUE and keyUsage=keyCertSign';
 }
 
-/** Whether it has signed itself. While one key replaces another, a certificate with the same name can be signed by the old one. */
+/**
+ * Whether a certificate is self-signed. The signature must be checked, because during a key
+ * rotation a certificate can be signed by an older key with the same name.
+ */
 function isRoot(certificate: X509Certificate): boolean {
   return certificate.checkIssued(certificate) && certificate.verify(certificate.publicKey);
 }
@@ -212,9 +224,9 @@ function isRoot(certificate: X509Certificate): boolean {
 const trustedForTls = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 /**
- * Authorities for OpenSSL. It takes a certificate that another one has signed for an authority only if it can follow
- * the signatures to a root, or if the certificate itself is marked as trusted. Node has an option for that,
- * `allowPartialTrustChain`, which its servers do not pass on.
+ * Formats the CAs for OpenSSL, which accepts an intermediate CA as a trust anchor only if it chains
+ * to a root or is marked as trusted. Node's option for this, `allowPartialTrustChain`, is ignored
+ * by its servers.
  */
 function anchorsOf(authorities: readonly X509Certificate[]): string {
   const marked = (der: Buffer): string =>

@@ -1,13 +1,13 @@
 /**
- * Decides what is said of a connection that TLS did not let come about, and whether somebody was there
- * all the same. OpenSSL, Node and grpc-js say it in words of their own, or only that the connection
- * ended; here it becomes what is wrong and what to do about it.
+ * Explains why a TLS connection failed, and tells whether a process answered. OpenSSL, Node and
+ * grpc-js each use their own words, or report only that the connection ended. This file turns those
+ * into a cause and a remedy.
  */
 
 export interface TlsTrouble {
-  /** What is wrong, and the fix; for people. */
+  /** The problem and its fix, as human-readable text. */
   readonly explanation: string;
-  /** A process answered, so that it lives, whatever is wrong with it or with us. */
+  /** A process answered, so it is alive even though the connection failed. */
   readonly isAnswered: boolean;
 }
 
@@ -38,7 +38,7 @@ const answered: readonly (readonly [RegExp, string])[] = [
   ],
   [/unsupported protocol|alert protocol version/i, 'the other end speaks no TLS 1.3'],
   [
-    // Of HTTP/2, after TLS stood: what ends before it is told as `Error: …`.
+    // HTTP/2 failed after the TLS handshake. Earlier failures are reported as `Error: …`.
     /Last error: (?:Failed to connect|read ECONNRESET|write EPIPE|socket hang up)/,
     'the other end took the connection and ended it: it refuses our certificate (its log says why), ' +
       'or speaks TLS while we do not (--insecure)',
@@ -48,14 +48,14 @@ const answered: readonly (readonly [RegExp, string])[] = [
 const silent =
   /before secure TLS connection|Last error: Error: (?:socket hang up|Socket closed|read ECONNRESET)/;
 
-/** What is behind `reason`, an error's text, if it is TLS; undefined when it is something else. */
+/** Explains the error text `reason`; undefined if it is not about TLS. */
 export function tlsTroubleIn(reason: string): TlsTrouble | undefined {
   const explanation = answered.find(([pattern]) => pattern.test(reason))?.[1];
   if (explanation !== undefined) return { explanation, isAnswered: true };
   if (!silent.test(reason)) return undefined;
   return {
     explanation:
-      'the connection ended before TLS stood: the other end is going, or is none of ours',
+      'the connection ended during the TLS handshake: the other end is shutting down, or is not a Herald member',
     isAnswered: false,
   };
 }
