@@ -1,4 +1,7 @@
-/** What one address may take of a member, that it costs no other address anything, and that it is told seldom. */
+/**
+ * The limits on what one address may use of a member. Other addresses are unaffected, and refusals
+ * are logged at a limited rate.
+ */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { connect } from 'node:net';
@@ -15,7 +18,7 @@ import type { MemberLogger } from './options.ts';
 import { silentLogger } from './options.ts';
 import { portOf, startMember } from './testing.ts';
 
-/** What the gate uses of a socket. */
+/** The part of a socket that `Admission` uses. */
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string | undefined;
   isDestroyed = false;
@@ -109,7 +112,7 @@ test('silent connections beyond the share of their address are closed, and close
   const silent = Array.from({ length: 4 }, () => connect(port, '127.0.0.1'));
   await Promise.all(silent.map((socket) => once(socket, 'connect')));
   const beyond = connect(port, '127.0.0.1').resume();
-  beyond.on('error', () => undefined); // reset or ended, as it comes
+  beyond.on('error', () => undefined); // it may be reset or ended
   await eventually('the fifth to be closed', () => beyond.closed);
   assert.equal(member.stats().connectionsRefused, 1);
   const other = await startMember('other', { seeds: [member.address] });
@@ -124,13 +127,16 @@ test('a member that closes ends silent connections, too', async () => {
   const member = await startMember('closing');
   const port = portOf(member);
   const silent = connect(port, '127.0.0.1').resume();
-  silent.on('error', () => undefined); // reset or ended, as it comes
+  silent.on('error', () => undefined); // it may be reset or ended
   await once(silent, 'connect');
   await member.close();
   await eventually('the connection to be closed', () => silent.closed);
 });
 
-/** An admission whose clock stands, and what it says of one more link of an address, which greets at once. */
+/**
+ * An admission with a stopped clock, and a function that returns its verdict on one more link from
+ * an address. That link greets at once.
+ */
 function linkGate() {
   const time = { nowMs: 0 };
   const gate = new Admission({}, silentLogger, () => time.nowMs);
@@ -191,7 +197,7 @@ test('hostOf removes the port', () => {
   );
 });
 
-/** A stream that somebody opened, whose frames the test decides. */
+/** An inbound stream whose frames the test supplies. */
 function openedStream() {
   const peer: { frame?: (frame: IncomingFrame) => void; aborted: string[] } = { aborted: [] };
   const stream: FrameStream = {

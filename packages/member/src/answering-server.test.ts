@@ -1,4 +1,4 @@
-/** Answers that nobody reads, of a server that is asked by raw HTTP/2. */
+/** Tests the limits on unread answers, with a raw HTTP/2 client. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:http2';
@@ -12,7 +12,7 @@ import { eventually } from '@herald/testbed';
 import { AnsweringServer } from './answering-server.ts';
 import type { AnswerBounds } from './answering-server.ts';
 
-/** More than the windows of HTTP/2 let through unread. */
+/** More than HTTP/2's flow control lets through unread. */
 const answerBytes = 200_000;
 const path = '/test/Large';
 
@@ -65,7 +65,7 @@ async function stage(bounds: Partial<AnswerBounds>): Promise<Stage> {
   };
 }
 
-/** Asks, and reads no answer until told to. */
+/** Sends a request without reading its answer. */
 function ask(session: ClientHttp2Session): ClientHttp2Stream {
   const stream = session.request({
     ':method': 'POST',
@@ -96,13 +96,13 @@ it('P6: unread answers are bounded for each connection, and others are served', 
   await eventually('three answers wait', () => here.server.unreadBytes === 3 * answerBytes);
   assert.equal(await statusOf(ask(idle)), status.RESOURCE_EXHAUSTED);
   assert.equal(await statusOf(ask(here.connect())), status.OK);
-  // Whoever reads at last has room for new answers.
+  // Once the caller reads its answers, it has room for new ones.
   assert.deepEqual(await Promise.all(unread.map(statusOf)), [0, 0, 0]);
   await eventually('nothing waits', () => here.server.unreadBytes === 0);
   assert.equal(await statusOf(ask(idle)), status.OK);
 });
 
-it('P6: unread answers are bounded in all, and a connection that ends frees its share', async () => {
+it('P6: unread answers are bounded in total, and a connection that ends frees its share', async () => {
   await using here = await stage({ bytesMax: 3 * answerBytes });
   const idle = [here.connect(), here.connect(), here.connect()];
   for (const session of idle) ask(session);

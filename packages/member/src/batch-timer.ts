@@ -1,7 +1,8 @@
 /**
- * Decides when a batch of this member's own records is complete. An elector issues many records over several turns of the
- * event loop, so as not to block its program. Every member pays for each batch, so one stays open until it is full or a turn
- * has added nothing. A single record waits for nothing.
+ * Decides when a batch of this member's own records is complete. An elector issues many records
+ * over several turns of the event loop, to avoid blocking its program. Every batch costs every
+ * member a signature check, so a batch stays open until it is full or a turn adds nothing. A single
+ * record is sent without delay.
  */
 import type { SealedRecord } from '@herald/core';
 import type { Batches } from '@herald/wire';

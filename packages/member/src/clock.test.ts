@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { SuspendAwareClock } from './clock.ts';
 
-/** @param bootStepMs As `/proc/uptime` has it: 10 ms. */
+/** @param bootStepMs The resolution of the boot clock. That of `/proc/uptime` is 10 ms. */
 function newMachine(bootStepMs = 10) {
   const machine = { monotonic: 5_000, wall: 1_700_000_000_000, boot: 90_000, bootReads: 0 };
   const sources = {
@@ -101,7 +101,8 @@ test('the clock never goes back, and misses no suspension that is longer than th
         else setWallClock(ms);
         const nowMs = clock.nowMs();
         assert.ok(nowMs >= lastMs);
-        // The hint misses what is below its tolerance, and so never more than that and a step.
+        // A suspension below the hint's tolerance is missed, so the error is at most that tolerance
+        // plus one step.
         if (kind === 'suspend' && ms > 300) assert.ok(nowMs - lastMs >= ms - 170);
         lastMs = nowMs;
       }

@@ -1,15 +1,17 @@
 /**
- * The clock for ages and leases. It is based on CLOCK_MONOTONIC, which nobody can set. That clock stands still while
- * the machine is suspended, but a lease in etcd does not, so this clock adds the time of suspensions.
+ * The clock for ages and leases. It is based on CLOCK_MONOTONIC, which cannot be set. That clock
+ * stops while the machine is suspended, but a lease in etcd does not, so this clock adds the time
+ * of suspensions.
  *
- * The boot clock counts suspensions, but to read it for each frame or `isLeader()` would cost a file read. The wall
- * clock is cheap, and is used as a *hint* only: the boot clock is read when the wall clock has moved differently from
- * the monotonic one. So an operator who sets the wall clock causes one read and no change.
+ * The boot clock counts suspensions, but to read it for each frame or `isLeader()` would cost a
+ * file read. The wall clock is cheap, and is used as a *hint* only: the boot clock is read when the
+ * wall clock has moved differently from the monotonic one. So an operator who sets the wall clock
+ * causes one read and no change.
  */
 import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
 
-/** Time as leases and deadlines need it. */
+/** The clock that leases and deadlines use. */
 export interface LeaseClock {
   /** Milliseconds, monotonic, counting suspension. */
   nowMs(): number;
@@ -28,8 +30,9 @@ export interface ClockSources {
 }
 
 /**
- * How far the other two are ahead of CLOCK_MONOTONIC, in milliseconds. All processes of a machine have the same values,
- * so one process can tell another from when on suspended time counts.
+ * How far the wall clock and the boot clock are ahead of CLOCK_MONOTONIC, in milliseconds. All
+ * processes of a machine see the same values, so one process can pass them to another as the
+ * starting point for counting suspensions.
  */
 export interface SuspendedTime {
   readonly wallMs: number;
@@ -102,7 +105,10 @@ export class SuspendAwareClock implements LeaseClock {
     return { wallMs: this.#wallAheadMs, bootMs: this.#bootAheadAtStartMs + this.#suspendedMs };
   }
 
-  /** @param movedMs How far the wall clock has moved: a suspension, or an operator has set it. */
+  /**
+   * @param movedMs How far the wall clock has jumped, because of a suspension or because an
+   * operator set it.
+   */
   #askBootClock(monotonicMs: number, movedMs: number): void {
     const { bootMs, bootStepMs = fineStepMs } = this.#sources;
     const byBootMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;

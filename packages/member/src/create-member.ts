@@ -31,7 +31,7 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
   const admission = new Admission({ perAddressMax }, logger, nowMs);
-  // In plain text nobody has a role.
+  // In plain text, callers have no role.
   const questions = new QuestionQueue((call) => gatekeeper?.isClient(call) ?? true, logger, nowMs);
   const interceptors = gatekeeper ? [gatekeeper.interceptor] : (options.server?.interceptors ?? []);
   const server = new AnsweringServer(

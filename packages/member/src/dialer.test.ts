@@ -9,7 +9,7 @@ import { causeIn, Dialer } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 
 describe('a dial', () => {
-  it('that only looks ends when the connection is accepted, and is refused if nobody listens', async () => {
+  it('for a look ends when the connection is accepted, and is refused if no process listens', async () => {
     const server = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
@@ -32,7 +32,7 @@ describe('a dial', () => {
     assert.equal(await look(), 'refused');
   });
 
-  it('that fails on this machine says nothing about the peer', () => {
+  it('that fails on this machine is not blamed on the peer', () => {
     const causes = {
       'connect ECONNREFUSED 10.0.0.1:7400': 'refused',
       'connect EHOSTUNREACH 10.0.0.1:7400': 'lost',

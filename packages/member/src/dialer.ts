@@ -133,7 +133,10 @@ export class Dialer {
   }
 }
 
-/** Errors of this machine, which lacks descriptors, ports, memory or permission. They say nothing about the peer. */
+/**
+ * Errors of this machine, which lacks descriptors, ports, memory or permission. They reveal nothing
+ * about the peer.
+ */
 export const localFailure = /\b(?:EMFILE|ENFILE|ENOBUFS|EADDRNOTAVAIL|ENOMEM|EACCES|EPERM)\b/;
 
 /** A refused connection means that the process is gone. No answer can also mean a slow machine or network. */

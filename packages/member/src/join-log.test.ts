@@ -1,4 +1,4 @@
-/** What an operator reads while a member cannot join: one that dials, and what stands at the other end. */
+/** What an operator reads in the log while a member cannot join, for various kinds of peer. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
@@ -10,7 +10,7 @@ import { eventually } from '@herald/testbed';
 import { silentLogger } from './options.ts';
 import { startMember } from './testing.ts';
 
-/** Keeps what is told of joining. */
+/** Collects the log lines about joining. */
 function keptLog() {
   const causes: string[] = [];
   const joined: object[] = [];
@@ -79,7 +79,7 @@ it('an unknown host, a web server and a silent port have different explanations'
     sockets.push(socket.on('error', () => undefined));
   });
   const [webPort, silentPort] = [await listen(web), await listen(silent)];
-  // Only the one that says nothing is given up for the time that it takes.
+  // Only the dial to the silent port has to time out.
   for (const [seed, cause, handshakeMs] of [
     ['nobody.invalid:7400', /host not found/, 60_000],
     [`127.0.0.1:${webPort}`, /not the gRPC port of a member/, 60_000],
@@ -125,7 +125,7 @@ it('a graceful stop of the only other member causes warnings only if its address
   }
 });
 
-it('an address that no operator has given needs no correction if its member is gone', async () => {
+it("the log suggests no correction for a lost member's address that no operator configured", async () => {
   const causes = new Map<unknown, unknown>();
   const warn = ({ address, cause }: { address?: string; cause?: string }): void => {
     causes.set(address, cause);

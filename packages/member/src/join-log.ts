@@ -48,10 +48,13 @@ const explanations: readonly (readonly [RegExp, string])[] = [
 
 export class JoinLog {
   readonly #logger: MemberLogger;
-  /** Addresses to join by: configured ones, and those found in etcd. */
+  /** The addresses to join through: configured ones, and those found in etcd. */
   readonly #joinAddresses: Set<Address>;
   readonly #configuredAddresses: Set<Address>;
-  /** Addresses of members that left gracefully and that no operator has named. Nobody expects an answer there. */
+  /**
+   * Addresses of members that left gracefully and that no operator has configured. No answer is
+   * expected there.
+   */
   readonly #vacatedAddresses = new Set<Address>();
   /** Dials without a result so far. */
   readonly #dials = new Map<LinkId, Address>();
@@ -138,15 +141,15 @@ export class JoinLog {
       reason === 'cluster-mismatch'
         ? `wrong cluster: ${detail}; correct --cluster, or the address`
         : `refused (${reason}): ${detail}`;
-    // That member accepts other names.
+    // That member would accept us under another node id.
     if (detail.includes('is taken by')) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
     this.#logCause(address, cause);
   }
 
   /**
-   * A dial has failed. If a member answered, the cause is always logged. Otherwise it is logged only for addresses to
-   * join by, and only while there is no link.
+   * A dial has failed. If a member answered, the cause is always logged. Otherwise it is logged
+   * only for a join address, and only while there is no link.
    */
   failed(link: LinkId, reason: string, cause: CloseCause): void {
     const address = this.#dials.get(link);

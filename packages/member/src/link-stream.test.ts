@@ -43,7 +43,7 @@ class BlockableStream implements FrameStream {
   }
 }
 
-/** So many bytes, as large values. */
+/** Metadata of this total size, made of large values. */
 function metadataOf(bytes: number): Readonly<Record<string, string>> {
   const count = Math.ceil(bytes / limits.metadataValueBytesMax);
   return Object.fromEntries(
@@ -57,7 +57,7 @@ function push(epoch: number, renewal = 0, election = 'e', padding = 0): PushFram
   return { kind: 'push', mode: 'eager', sealed, ageMs: 10, hops: 0, sentAtMs: 5 };
 }
 
-/** What is sent in one turn goes out at its end. */
+/** Frames that are sent during a turn are written at its end. */
 const endOfTurn = (): Promise<void> => Promise.resolve();
 
 async function blockedLink(): Promise<{ stream: BlockableStream; link: LinkStream }> {
@@ -96,7 +96,7 @@ describe('LinkStream', () => {
     assert.equal(accepted, controlQueueMax);
   });
 
-  it('writes waiting frames in order, with pushes and others by turns, and stops when it is blocked again', async () => {
+  it('writes queued frames in order, alternating pushes and others, and stops when it is blocked again', async () => {
     const { stream, link } = await blockedLink();
     link.send(push(7));
     link.send({ kind: 'round-reply', nonce: 1, sentAtMs: 6 });

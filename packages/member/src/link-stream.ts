@@ -136,7 +136,7 @@ export class LinkStream {
     }
   }
 
-  /** One of the two members sends a welcome, and from then on both know the protocol. */
+  /** The welcome states the protocol version, whichever end sends it. */
   #learnProtocol(frame: IncomingFrame): void {
     if (frame.kind === 'welcome') this.#sharesMessages = frame.protocol >= pushesProtocol;
   }

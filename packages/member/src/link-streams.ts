@@ -1,6 +1,7 @@
 /**
- * The streams that carry a member's links. Decides what ends a stream before the engine hears of it: a host that
- * opens too many links, a flood of frames, a record without a trusted signature.
+ * The streams that carry a member's links. A stream is ended here, before the engine sees its
+ * frames, if its host opens too many links, floods it with frames, or sends a record without a
+ * trusted signature.
  */
 import type { Server } from '@grpc/grpc-js';
 import { TokenBucket } from '@herald/core';

@@ -1,5 +1,6 @@
 /**
- * Opens the port of a member. grpc-js could do it, but would neither count connections nor say why it cannot listen.
+ * Opens the port of a member. grpc-js could do that, but would neither count connections nor report
+ * why it cannot listen.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:net';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { LogThrottle } from './log-throttle.ts';
 
-it('a continuous event is logged once a minute in the end, with the number of suppressed ones', () => {
+it('a continuous event ends up being logged once a minute, with the number of suppressed ones', () => {
   let nowMs = 0;
   const throttle = new LogThrottle(() => nowMs);
   const passed: string[] = [];

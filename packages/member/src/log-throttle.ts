@@ -20,7 +20,10 @@ export class LogThrottle {
     this.#nowMs = nowMs;
   }
 
-  /** How many events of this kind have been suppressed since the last logged one. Undefined: suppress this one, too. */
+  /**
+   * Returns how many events of this kind were suppressed since the last logged one, or undefined if
+   * this one must be suppressed too.
+   */
   admit(kind: string): number | undefined {
     const admittedAtMs = this.#nowMs();
     const known = this.#kinds.get(kind);

@@ -72,12 +72,12 @@ class Fleet {
 
 const idsOf = ({ members }: MemberList): string[] => members.map(({ contact }) => contact.nodeId);
 
-test('pages list nobody twice while members come and go', () => {
+test('pages list no member twice while members join and leave', () => {
   const fleet = new Fleet(1_200);
   const ids = [...fleet.views.keys()].sort();
   const pages = [fleet.lists.answer({ pageSize: 10_000 }, 0)];
   for (let token = pages[0]?.nextPageToken; token; token = pages.at(-1)?.nextPageToken) {
-    // The last one of the page is forgotten, and a member joins whose place would have been on it.
+    // The page's last member is forgotten, and a member joins that would have been on that page.
     fleet.views.delete(parseNodeId(token));
     fleet.set({ ...contactOf(0), nodeId: parseNodeId('m-0000-new') });
     pages.push(fleet.lists.answer({ pageToken: token }, 0));

@@ -19,8 +19,8 @@ type MemberSource = Pick<
 >;
 
 /**
- * Finds reachable members without looking at all of them. It holds only ids, so what an answer says of a member is read at the
- * time of the question.
+ * An index for finding reachable members without a scan. It holds only ids, so each member's
+ * details are read at the time of the request.
  */
 interface Index {
   readonly revision: number;

@@ -30,7 +30,7 @@ async function closing<T>(members: Member[], body: () => Promise<T>): Promise<T>
   }
 }
 
-/** Stands before a port on loopback, so that its connections can be broken. */
+/** A relay in front of a loopback port, whose connections the test can break. */
 async function relayTo(target: number): Promise<{
   readonly port: number;
   readonly sockets: Socket[];
@@ -131,7 +131,7 @@ describe('a member over gRPC', () => {
         members[0]?.publish(leaderRecord(epoch, { renewal: 1, issuer: 'm0' }));
       }
       assert.equal(backwards, 0);
-      // Somebody may be missed for some milliseconds, while the tree mends itself after a change.
+      // A member may be missed for some milliseconds while the tree repairs itself after a change.
       const counts: string[] = [];
       for (const member of members) {
         const { applied, behind, counted } = await member.convergence(testElection);
@@ -200,7 +200,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a caller that knows more is told whom to ask, and makes the member catch up', async () => {
+  it('a caller with a newer version is told which members to ask, and makes the member catch up', async () => {
     const slow = { roundMs: 3_600_000, lazyDelayMs: 3_600_000 };
     const a = await startMember('a', { tuning: slow });
     const b = await startMember('b', { seeds: [a.address], tuning: slow });
@@ -272,7 +272,7 @@ describe('a member over gRPC', () => {
     }
   });
 
-  it('members know each other with their facts, and convergence asks all of them', async () => {
+  it("members know each other's labels, and a convergence count includes all of them", async () => {
     const a = await startMember('a', { facts: { zone: 'north', build: '1.0.0' } });
     const b = await startMember('b', { seeds: [a.address], facts: { zone: 'south' } });
     const c = await startMember('c', { seeds: [a.address] });
@@ -302,7 +302,7 @@ describe('a member over gRPC', () => {
     });
   });
 
-  it('a newcomer learns of all members by one link, even if they have much metadata', async () => {
+  it('a newcomer learns of all members over one link, even if they have a lot of metadata', async () => {
     const a = await startMember('a');
     const client = new GossipClient(a.address, credentials.createInsecure(), channelOptions.link);
     await closing([a], async () => {
@@ -327,7 +327,7 @@ describe('a member over gRPC', () => {
     client.close();
   });
 
-  it('a member that closes has left at once, and does not count as failed', async () => {
+  it('a member that closes is seen as having left at once, not as failed', async () => {
     const changes: string[] = [];
     const a = await startMember('a', {
       observer: {

@@ -90,7 +90,7 @@ test('GetLeader returns what the member knows, its age and its validity', async 
   assert.equal(answer.behind, false);
 });
 
-test('GetLeader tells a caller that knows more that this member is behind, and whom to ask', async () => {
+test('GetLeader tells a caller with a newer version that this member is behind, and which members to ask', async () => {
   await using first = await startAsked('node-a');
   await using second = await startAsked('node-b', { seeds: [first.member] });
   await eventually('both are linked', () => second.member.links().length === 1);
@@ -99,7 +99,7 @@ test('GetLeader tells a caller that knows more that this member is behind, and w
   const answer = await getLeader(second.client, { minVersion: version });
   assert.equal(answer.behind, true);
   assert.deepEqual(answer.ask, [first.member.address]);
-  // A renewal that is on its way is no reason to go elsewhere.
+  // A renewal that is still in transit does not make the member count as behind.
   const renewed = leaderRecord(7, { renewal: 5 }).version;
   assert.equal((await getLeader(second.client, { minVersion: renewed })).behind, false);
 });
@@ -119,7 +119,7 @@ test('P13.5: a member spreads a burst of questions over several turns, and answe
     return answer(...given);
   });
   await Promise.all(Array.from({ length: 400 }, () => getLeader(asked.client, {})));
-  // The turns of this count can overlap two of the queue's.
+  // One turn as counted here can overlap two turns of the queue.
   assert.ok(Math.max(...answersByTurn) <= 200, String(answersByTurn));
 });
 
@@ -167,7 +167,7 @@ test('WatchLeader sends the present answer and each change, and renewals on requ
   await using asked = await startAsked('node-a');
   const plain = collect(asked.client.watchLeader(watchRequest));
   const all = collect(asked.client.watchLeader({ ...watchRequest, includeRenewals: true }));
-  // Without those that are repeated while nothing happens.
+  // Ignores the answers that are repeated while nothing changes.
   const renewals = (): Set<number | undefined> =>
     new Set(all.answers.map(({ carried }) => renewalOf(carried)));
   await eventually('the first answers', () => plain.answers.length === 1 && renewals().size === 1);
@@ -234,7 +234,7 @@ test('a watcher that does not read causes no queue, and gets the newest answer w
   const metadata = Object.fromEntries(['a', 'b', 'c'].map((key) => [key, key.repeat(1_000)]));
   for (let renewal = 0; renewal <= last; renewal++) {
     asked.member.publish(leaderRecord(7, { renewal, metadata }));
-    // Lets what can be written be written.
+    // Lets the stream write as much as it can.
     if (renewal % 20 === 0) await new Promise((resolve) => setImmediate(resolve));
   }
   const received: number[] = [];
@@ -246,7 +246,7 @@ test('a watcher that does not read causes no queue, and gets the newest answer w
   assert.ok(
     received.every((renewal, index) => index === 0 || renewal > (received[index - 1] ?? 0)),
   );
-  // What the flow control windows of one stream hold, and not what was published.
+  // The reader gets what fits the stream's flow control windows, not everything that was published.
   assert.ok(received.length < 1_000, `${String(received.length)} answers`);
   stream.cancel();
 });
@@ -267,10 +267,10 @@ test('watches are bounded, and one that ends makes room', async () => {
 });
 
 test('the watch of a client that vanishes silently ends', async () => {
-  // Longer than a busy machine keeps a process that lives from answering.
+  // Longer than a live process takes to answer on a busy machine.
   const pings = { 'grpc.keepalive_time_ms': 50, 'grpc.keepalive_timeout_ms': 1_500 };
   await using asked = await startAsked('node-a', { server: pings });
-  // Between the two stands a machine that can fall silent: connections stay, and nothing passes.
+  // The relay between the two can go silent, so that connections stay open but carry nothing.
   const sockets: Socket[] = [];
   const relay = createServer((inbound) => {
     const outbound = connect(portOf(asked.member), '127.0.0.1');
@@ -307,7 +307,7 @@ test('an invalid election name is a clear error', async () => {
   await using asked = await startAsked('node-a');
   const bad = 'no spaces' as ReturnType<typeof parseElectionName>;
   await assert.rejects(getLeader(asked.client, { election: bad }), (thrown: ServiceError) => {
-    // The client's own serialiser refuses it, or the server does; neither guesses.
+    // Either the client's serialiser or the server rejects it.
     assert.ok(
       [status.INVALID_ARGUMENT, status.INTERNAL].includes(thrown.code),
       String(thrown.code),

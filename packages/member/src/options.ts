@@ -45,9 +45,12 @@ export interface MemberSettings {
   readonly listen: { readonly host: string; readonly port: number };
   /** The address that others dial. Default: the host of `listen` with the port that was opened. */
   readonly advertise?: Address;
-  /** Members to join by, tried for as long as this member runs. This member itself may be among them. */
+  /**
+   * Members to join through, which are tried for as long as this member runs. This member itself
+   * may be among them.
+   */
   readonly seeds: readonly Address[];
-  /** Zone, build and metadata, which all other members are told. */
+  /** Zone, build and metadata. All other members receive them. */
   readonly facts?: Partial<MemberLabels>;
   /** Options of the gRPC server that differ from `channelOptions.server`. */
   readonly server?: ServerOptions;

@@ -27,7 +27,7 @@ class Scene implements Disposable {
   answered = 0;
   readonly refusals: ServiceError[] = [];
   readonly warnings: string[] = [];
-  /** What waits for the end of the turn. */
+  /** Callbacks that wait for the end of the turn. */
   readonly callbacks: (() => void)[] = [];
   readonly #clients: NodeClient[] = [];
   readonly #server: Server;
@@ -91,7 +91,7 @@ class Scene implements Disposable {
     await eventually('the questions', () => this.#arrived === expected);
   }
 
-  /** Uses up what a turn answers at once. */
+  /** Uses up the requests that one turn answers without queueing. */
   async fillTurn(): Promise<void> {
     await this.ask(1, perTurn);
     await this.outcomes(perTurn);
@@ -194,7 +194,7 @@ test('P13.5: new watches wait too, and lists of members and operators do not', a
   await eventually('the watch', () => watched === 1);
 });
 
-test('questions that are cancelled while they wait harm no others', async () => {
+test('questions that are cancelled while they wait do not affect the others', async () => {
   using scene = await Scene.open();
   await scene.fillTurn();
   for (const call of await scene.ask(20)) call.cancel();

@@ -1,11 +1,14 @@
 /**
- * Keeps a crowd of clients from making the event loop late, which the lease and the user's service share with them.
+ * Keeps a crowd of clients from delaying the event loop, which is shared with the lease and the
+ * user's service.
  *
- * Node serves all sockets that are ready in one turn, however long that takes. So only a few questions are answered at
- * once, and the others wait for later turns. That costs them nothing while turns are short. If they wait long, the
- * member cannot keep up, and refuses them. A refusal costs most of what an answer does: the gain is its push-back.
+ * Node serves all ready sockets in one turn, however long that takes. So only a few requests are
+ * answered at once, and the others wait for later turns, which adds little delay while turns are
+ * short. If requests wait for long, the member cannot keep up and refuses them. A refusal costs
+ * almost as much as an answer, so its benefit is that it tells the client to back off.
  *
- * Lists of members never wait. A client asks for one only after an answer, and needs it to leave for a node.
+ * Requests for the member list never wait. A client sends one only after an answer, and needs the
+ * list to move to a node.
  */
 import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
@@ -17,13 +20,19 @@ import { unchanged } from './unchanged-call.ts';
 export const questionLimits = {
   /** Questions that one turn may always serve: some 6 ms of CPU. */
   perTurn: 16,
-  /** Or this share of those that wait. It bounds the queue to the questions of four turns. */
+  /**
+   * A turn serves this share of the waiting questions if that is more than `perTurn`. This bounds
+   * the queue to the questions of four turns.
+   */
   sharePerTurn: 1 / 4,
   /** A question that has waited longer is refused. Clients give up after 1 s by default, and the refusal must be sooner. */
   waitMsMax: 200,
-  /** Nothing is refused unless more connections than this wait. A few callers are not what makes a member late. */
+  /**
+   * Nothing is refused unless more than this many connections wait, because a few callers cannot be
+   * the cause of an overload.
+   */
   handful: 16,
-  /** One in so many questions is answered however long it has waited, so that a crowd drains. */
+  /** One in this many questions is answered however long it has waited, so that a crowd drains. */
   answerEvery: 8,
   /** How long a refused client is asked to stay away. Its calls wait for 5 s by default, so it can ask again in time. */
   pushbackMs: 2_000,

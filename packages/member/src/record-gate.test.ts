@@ -1,4 +1,4 @@
-/** P7 on links: what a tier of members does with records that no trusted key has signed. */
+/** P7 on links: how members handle records that no trusted key has signed. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -54,10 +54,10 @@ function shard(index: number, epoch = 5): LeaderRecord {
   return { ...leaderRecord(epoch), election: parseElectionName(`shard-${index}`) };
 }
 
-/** A process that greets as a member does, and then pushes whatever it is told to. */
+/** A peer that greets like a member, and then pushes whatever the test gives it. */
 class Liar implements Disposable {
   readonly frames: ReceivedMessage[] = [];
-  /** What the stream ended with. */
+  /** The reason for which the stream ended. */
   ended: string | undefined;
   readonly #client: GossipClient;
   readonly #stream;
@@ -99,7 +99,7 @@ class Liar implements Disposable {
 
 const signed = encodeRecord(leaderRecord(99), signerOf(oldKey));
 
-/** Each is about an epoch that would win, were it believed. */
+/** Each has an epoch that would win if it were accepted. */
 const forgeries: readonly (readonly [RecordObjection, string, SealedRecord])[] = [
   ['unsigned', 'nobody has signed', encodeRecord(leaderRecord(99))],
   [
@@ -152,7 +152,8 @@ describe('P7: records on links', () => {
       await eventually('the end of its link', () => liar.ended !== undefined);
       assert.match(liar.ended ?? '', new RegExp(`ABORTED: record refused: ${objection}$`));
       assert.equal(b.stats().recordsRefused[objection], 1);
-      // The next true record goes to both: nothing came between, and the liar's link was the only one to end.
+      // The next genuine record reaches both members, so no forgery was applied and only the liar's
+      // link ended.
       a.publish(leaderRecord(6));
       await eventually('the next true record', () => epochOf(b) === 6n);
       assert.equal(a.stats().recordsRefused[objection], 0);
@@ -175,7 +176,7 @@ describe('P7: records on links', () => {
     assert.equal(liar.ended, undefined);
   });
 
-  it('are never refused while keys are rotated in order, and afterwards the old key is worthless', async () => {
+  it('are never refused during an orderly key rotation, and the old key is rejected afterwards', async () => {
     const sets = [trusting(oldKey), trusting(oldKey), trusting(oldKey)] as const;
     const signer = signerOf(oldKey);
     await using a = await startMember('a', { trust: sets[0], signer });
@@ -268,14 +269,14 @@ describe('P7: records on links', () => {
 });
 
 describe('P7.8: batches on links', () => {
-  /** How many records each message had that this peer has received, and whether it was signed. */
+  /** For each message that this peer received: the number of records, and whether it was signed. */
   const messagesAt = ({ frames }: Liar): string[] =>
     frames.flatMap((each) => {
       if (each.kind !== 'pushes') return each.kind === 'push' ? '1' : [];
       return `${each.pushes.length}${each.signature === undefined ? '' : ' signed'}`;
     });
 
-  it('hold what an elector issues in turns that follow each other; a single record goes alone', async () => {
+  it('collect the records that an elector issues in consecutive turns, and a single record is sent alone', async () => {
     await using a = await startMember('a', { trust: trusting(oldKey), signer: signerOf(oldKey) });
     using peer = new Liar(a.address);
     await eventually('welcome', () => peer.isWelcome);

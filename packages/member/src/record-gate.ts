@@ -58,7 +58,9 @@ export class RecordGate {
     return objection === undefined ? pass : this.#refuse(objection, sealed, link);
   }
 
-  /** Comes before `judge` for each record of the message, which then has nothing left to verify. */
+  /**
+   * Must be called before `judge`, which then has nothing left to verify for the message's records.
+   */
   judgeBatch(message: PushesFrame, link: LinkId): GateVerdict {
     const [first] = message.pushes;
     if (first === undefined || this.#options.batches.verify(message)) return pass;

@@ -1,7 +1,8 @@
 /**
- * Members to join by that were configured as host names. One name can stand for several members, like that of a
- * headless service, so all its addresses are tried, except the member's own. Names are looked up again, so that a
- * member finds those that it has missed, and drops addresses that have moved.
+ * Resolves seeds that were configured as host names. One name can stand for several members, like
+ * that of a headless service, so all its addresses are tried except the member's own. Names are
+ * looked up periodically, so that a member finds those that it has missed and drops outdated
+ * addresses.
  */
 import { ADDRCONFIG } from 'node:dns';
 import { lookup } from 'node:dns/promises';
@@ -37,8 +38,8 @@ interface ResolvedName {
   /** All addresses of the name, including the member's own. */
   readonly hosts: string;
   /**
-   * The addresses to dial. If the name stands for one other member, it is dialled by name, so that gRPC tries every
-   * way to it.
+   * The addresses to dial. If the name stands for one other member, it is dialled by name, so that
+   * gRPC tries each of its addresses.
    */
   readonly seeds: readonly Address[];
 }

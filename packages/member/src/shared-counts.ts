@@ -8,7 +8,10 @@ import { MemberError } from './errors.ts';
 
 const sharedForMs = 1000;
 
-/** Counts that run or are shared. Callers can invent names of elections, and members pass on ten questions a second. */
+/**
+ * The limit on counts that are running or shared. Callers can invent election names, and members
+ * forward only ten requests a second.
+ */
 const countsMax = 8;
 
 interface SharedCount {

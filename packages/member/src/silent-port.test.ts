@@ -7,7 +7,7 @@ import { eventually } from '@herald/testbed';
 import { quickTuning, startMember } from './testing.ts';
 
 test('P6: dialling a frozen member leaves no connection open', async () => {
-  // The system accepts connections for a frozen process, and nobody ever answers.
+  // The kernel accepts connections for a frozen process, which never answers.
   const open = new Set<Socket>();
   let accepted = 0;
   const frozen = createServer((socket) => {

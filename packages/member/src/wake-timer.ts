@@ -1,6 +1,6 @@
 /**
- * Wakes the engine when it is due, but first lets it read what has already arrived. Otherwise a process that was
- * paused would treat news that waits in its sockets as news that never came.
+ * Wakes the engine when it is due, but first lets it read what has already arrived. Otherwise a
+ * process that was paused would treat frames that wait in its sockets as lost.
  */
 import type { Engine } from '@herald/core/engine';
 import { nowMs } from './clock.ts';

@@ -14,7 +14,7 @@ export interface WatchOptions {
 
 /** Controls a watch from the reader's side. */
 export interface Watch {
-  /** Asks for one answer: first the present one, then the next. */
+  /** Requests one answer: the current one at first, and then the next one. */
   readonly ready: () => void;
   readonly cancel: () => void;
 }

@@ -1,4 +1,4 @@
-/** Whose turn it is to shake hands, over real sockets. */
+/** The order in which handshakes begin, over real sockets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -9,13 +9,16 @@ import { eventually, patienceMs } from '@herald/testbed';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { GiveUpReason, HandshakeQueueOptions } from './handshake-queue.ts';
 
-/** Somebody whose turn came: what it said, and what ends its handshake. */
+/**
+ * A connection whose handshake began: the bytes that it sent, and the function that ends its
+ * handshake.
+ */
 interface Turn {
   readonly hello: string;
   readonly done: () => void;
 }
 
-/** A listener whose connections go through a queue, and what came of each, in order. */
+/** A listener whose connections pass through a queue. It records the outcome of each, in order. */
 class Door implements AsyncDisposable {
   readonly turns: Turn[] = [];
   readonly givenUp: GiveUpReason[] = [];
@@ -46,7 +49,7 @@ class Door implements AsyncDisposable {
     return door;
   }
 
-  /** Somebody who dials and says `text`. */
+  /** Opens a connection and sends `text`. */
   async knock(text: string): Promise<Socket> {
     const { port } = this.#server.address() as AddressInfo;
     const socket = connect(port, '127.0.0.1');
@@ -57,7 +60,7 @@ class Door implements AsyncDisposable {
     return socket;
   }
 
-  /** Who had their turn, in order. */
+  /** The connections whose handshakes began, in order. */
   get order(): string {
     return this.turns.map(({ hello }) => hello).join(' ');
   }
@@ -72,7 +75,7 @@ class Door implements AsyncDisposable {
 const until = (condition: () => boolean): Promise<boolean> =>
   eventually(String(condition), condition);
 
-/** Also where it was reset, which `once` would raise. */
+/** Resolves when the socket closes, even after a reset, for which `once` would throw. */
 function closed(socket: Socket): Promise<unknown> {
   return new Promise((resolve) => socket.once('close', resolve));
 }
@@ -141,7 +144,7 @@ describe('handshakes', () => {
     await door.knock('a');
     await door.knock('b');
     await until(() => door.turns.length === 2);
-    door.turns[0]?.done(); // it is over at last, and gives back no place that is another's
+    door.turns[0]?.done(); // it finally ends, and must not free another handshake's slot
     door.turns[0]?.done();
     await until(() => door.queue.inProgress === 0);
   });

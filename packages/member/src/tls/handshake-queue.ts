@@ -25,7 +25,7 @@ export interface HandshakeQueueOptions {
   readonly timeoutMs: number;
 }
 
-/** Why a handshake never began, for people. */
+/** Why a handshake never began, as human-readable text. */
 export type GiveUpReason =
   'ended before TLS began' | 'was silent, or waited, too long' | 'crowded out';
 
@@ -109,7 +109,8 @@ export class HandshakeQueue {
     const timer = setTimeout(() => {
       waiting.giveUp('was silent, or waited, too long');
     }, this.#options.timeoutMs).unref();
-    // This listener stays. Whoever uses the socket later notices a broken connection by its end.
+    // This listener is never removed. Later users of the socket notice a broken connection when it
+    // closes.
     socket.on('error', () => undefined);
     socket.on('data', onData).on('end', onEnd).on('close', onEnd);
   }

@@ -1,4 +1,4 @@
-/** Connections with certificates, and which role may call which method. */
+/** TLS connections, and which role may call which method. */
 export { checkOwnIdentity, Gatekeeper, noGateRefusals } from './gatekeeper.ts';
 export type { GateRefusals } from './gatekeeper.ts';
 export { secured } from './handshakes.ts';
