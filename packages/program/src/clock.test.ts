@@ -15,7 +15,7 @@ test('all processes of a machine have the same clock', () => {
   assert.ok(beforeMs < childMs && childMs < afterMs, `${beforeMs} < ${childMs} < ${afterMs}`);
 });
 
-test('a time limit fires although garbage is collected while only a combined signal refers to it', async (t) => {
+test('a time limit fires even if garbage is collected while only a combined signal refers to it', async (t) => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const combined = AbortSignal.any([timeLimit(50, new AbortController().signal).signal]);

@@ -91,7 +91,7 @@ function accept(argv: readonly string[], env: Environment = {}): ParsedOptions<t
   return outcome.options;
 }
 
-/** The problems as the operator reads them. */
+/** Returns the problems as the operator reads them. */
 function refuse(argv: readonly string[], env: Environment = {}): string[] {
   const outcome = parse(argv, env);
   assert.ok(outcome.kind === 'refused', 'should have been refused');

@@ -98,7 +98,7 @@ function splitArguments(argv: readonly string[], table: OptionTable): SplitArgum
       add('--help', 'true');
     } else {
       problems.push(describeUnknownFlag(flag, byFlag));
-      // A word behind an unknown flag is its value.
+      // A word that follows an unknown flag is taken as its value.
       if (value === undefined && next !== undefined && !next.startsWith('-')) index++;
     }
   }
@@ -185,8 +185,9 @@ function readVariable(option: CommandOption, text: string): readonly string[] | 
 }
 
 /**
- * Removes what the file of a variable has left around its value: spaces, the line ends and byte order marks of
- * Windows, and a pair of quotes. A shell removes the quotes of `NAME="a b"`, but `docker run --env-file` does not.
+ * Removes what an environment file may leave around a value: spaces, Windows line endings, byte
+ * order marks and a pair of quotes. A shell removes the quotes of `NAME="a b"`, but
+ * `docker run --env-file` does not.
  */
 function trimVariable(text: string): string {
   const value = text.trim();

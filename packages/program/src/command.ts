@@ -60,7 +60,7 @@ export type ParsedOptions<Table extends OptionTable> = {
     | (Table[Name] extends { readonly optional: true } ? undefined : never);
 };
 
-/** A mistake of the user. */
+/** A mistake in the user's options. */
 export interface OptionProblem {
   /** As the user wrote it: `--ttl` or `HERALD_TTL`. */
   readonly field: string;
@@ -100,8 +100,8 @@ export interface Command<Table extends OptionTable = OptionTable> {
   /** Rules between options. Called only if each option is valid by itself. */
   check?(options: ParsedOptions<Table>): readonly OptionProblem[];
   /**
-   * For a command that runs until it is stopped: where it logs, and from which level on. To be stopped is its normal
-   * end, whereas a command that answers a question has then failed.
+   * Set for a command that runs until it is stopped: where it logs, and its default log level. A
+   * stop signal is the normal end of such a command, whereas any other command has then failed.
    */
   readonly service?: { readonly log: 'stdout' | 'stderr'; readonly level: LogLevel };
   /** Time from the request to stop until the last resource is closed. `processLimits` has the default. */
@@ -131,7 +131,7 @@ export interface CommandContext<Table extends OptionTable> {
   readonly own: <Owned extends Resource>(name: string, resource: Owned) => Owned;
   /** A service calls this once its ports are open and SIGHUP no longer ends it. */
   readonly ready: () => void;
-  /** Sets what is done before a second signal ends the process. It has a second at most. */
+  /** Sets an action to run before a second signal ends the process. It gets one second at most. */
   readonly onSecondSignal: (act: () => Promise<void>) => void;
 }
 

@@ -1,5 +1,6 @@
 /**
- * The parts of this package for libraries. They load neither the options of commands nor the packages that these need.
+ * The parts of this package that libraries use. They load neither the command-line code nor its
+ * dependencies.
  */
 export { takeEndpoint } from './endpoint.ts';
 export { processLimits } from './limits.ts';

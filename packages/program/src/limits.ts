@@ -38,7 +38,10 @@ export const processLimits = {
   httpRequestTimeoutMs: 5_000,
   /** Requests on one connection. Pipelined requests are kept in memory. */
   httpRequestsPerConnectionMax: 100,
-  /** Idle time between two requests on one connection. Scrapes come every 10 to 60 s, and can reconnect. */
+  /**
+   * Idle time between two requests on one connection. Scrapers come every 10 to 60 s, and can
+   * reconnect.
+   */
   httpKeepAliveTimeoutMs: 5_000,
   /**
    * Open connections of probes, scrapers, callers of `/v1` and watchers. Each takes some 15 kB, so all of them take

@@ -28,7 +28,7 @@ function refusal(schema: z.ZodType<unknown, string>, given: string): string {
   return answer;
 }
 
-test('durations', () => {
+test('durations are parsed with their units', () => {
   const schema = durationMs({});
   assert.equal(read(schema, '500ms'), 500);
   assert.equal(read(schema, '3s'), 3_000);
@@ -42,7 +42,7 @@ test('durations', () => {
   }
 });
 
-test('bounds of durations, in the unit that fits', () => {
+test('the limits of a duration are stated in a fitting unit', () => {
   const schema = durationMs({ minMs: 1_500, maxMs: 120_000 });
   assert.equal(read(schema, '1500ms'), 1_500);
   assert.equal(read(schema, '0'), '! must be at least 1500ms');
@@ -57,7 +57,7 @@ test('bounds of durations, in the unit that fits', () => {
   ]);
 });
 
-test('whole numbers and ports', () => {
+test('whole numbers and ports are parsed within their range', () => {
   assert.equal(read(wholeNumber(), '25'), 25);
   assert.equal(read(wholeNumber({ min: 0 }), '0'), 0);
   assert.equal(read(wholeNumber(), '0'), '! must be a whole number of 1 or more, got "0"');
@@ -69,7 +69,7 @@ test('whole numbers and ports', () => {
   assert.equal(read(port(), '65536'), '! must be a whole number from 1 to 65535, got "65536"');
 });
 
-test('listen addresses', () => {
+test('listen addresses are parsed into host and port', () => {
   const schema = listenAddress();
   assert.deepEqual(read(schema, '127.0.0.1:0'), { host: '127.0.0.1', port: 0 });
   assert.deepEqual(read(schema, 'localhost:7000'), { host: 'localhost', port: 7_000 });
@@ -81,12 +81,12 @@ test('listen addresses', () => {
   }
 });
 
-test('addresses of others, by the rule of the core', () => {
+test('addresses of other members follow the rule of the core', () => {
   assert.equal(read(parsedBy(parseAddress), 'node-1:7000'), 'node-1:7000');
   assert.match(refusal(parsedBy(parseAddress), 'node-1:0'), /^! must end in a port/);
 });
 
-test('HTTP endpoints', () => {
+test('HTTP endpoints are validated and normalised', () => {
   assert.equal(read(httpEndpoint(), 'http://127.0.0.1:2379/'), 'http://127.0.0.1:2379');
   assert.equal(read(httpEndpoint(), 'https://[::1]:2379'), 'https://[::1]:2379');
   for (const given of ['127.0.0.1:2379', 'localhost:2379', 'ftp://a', 'http:a', 'http://', '']) {
@@ -96,7 +96,7 @@ test('HTTP endpoints', () => {
   assert.match(refusal(httpEndpoint(), 'http://a/v3'), /^! must end after the port/);
 });
 
-test('words, switches, text', () => {
+test('keywords, switches and text are validated', () => {
   const schema = oneOf(['elected', 'crash']);
   assert.equal(read(schema, 'crash'), 'crash');
   assert.equal(read(schema, 'Crash'), '! must be one of elected, crash, got "Crash"');

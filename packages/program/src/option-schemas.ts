@@ -1,6 +1,7 @@
 /**
- * How values of options are written. Every schema reads the text of the user, and every message completes "--flag: …"
- * and says what would be right. The rules of `@herald/core` apply to values that programs can also pass.
+ * The schemas of option values. Each parses the text that the user wrote. Each error message
+ * follows "--flag: " and states what is expected. Values that programs can also pass are validated
+ * by the rules of `@herald/core`.
  */
 import {
   InvalidValueError,

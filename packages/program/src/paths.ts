@@ -1,4 +1,7 @@
-/** Checks of paths that a user names. They run at the start, so that a mistake does not show only when the path is needed. */
+/**
+ * Checks of paths that a user gives. They run at the start, so that a mistake shows before the path
+ * is needed.
+ */
 import { accessSync, constants, lstatSync, readFileSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '@herald/core';
@@ -7,9 +10,9 @@ import { messageOf } from '@herald/core';
 const ownBytesMax = 16 * 2 ** 20;
 
 /**
- * Why no file can be made in the folder; undefined if one can.
+ * Why no file can be created in the folder; undefined if one can.
  *
- * @param isMade Whether the caller makes a missing folder.
+ * @param isMade Whether the caller creates the folder if it is missing.
  */
 export function whyNotWritable(folder: string, isMade = false): string | undefined {
   const path = resolve(folder);

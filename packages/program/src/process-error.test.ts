@@ -29,7 +29,7 @@ test('a circular chain of causes ends', () => {
   assert.equal(describeError(error), 'round');
 });
 
-test('the error of a port says what to do, also if grpc-js kept only its text', () => {
+test('a listen error names the remedy, even if grpc-js kept only its text', () => {
   const error = listenError(
     'gossip server (--listen)',
     '127.0.0.1:7000',

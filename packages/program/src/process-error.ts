@@ -11,13 +11,15 @@ export const exitCodes = {
   ok: 0,
   /** The command failed, or did not stop in time. */
   failed: 1,
-  /** The options are wrong, and nothing was done. A repetition will not help. */
+  /** The options are wrong, and nothing was done. Retrying will not help. */
   badConfiguration: 2,
-  /** Something that the command needs cannot be reached: etcd, a port, a node. A repetition may help. */
+  /**
+   * Something that the command needs cannot be reached: etcd, a port or a node. Retrying may help.
+   */
   unavailable: 3,
   /** Nobody leads, or the elector that was asked does not lead. */
   noLeader: 4,
-  /** Something is wrong in the cluster or on this machine, and the output says what. */
+  /** Something is wrong in the cluster or on this machine, and the output describes it. */
   unwell: 5,
   /**
    * Another machine leads, and the command was told not to wait. The number is `EX_TEMPFAIL` of sysexits, which

@@ -1,6 +1,7 @@
 /**
- * Ends a process in order. The main function runs until it returns or is asked to stop. Then its resources are
- * closed, newest first. All of this has one deadline, whose error names what did not end.
+ * Shuts a process down gracefully. The main function runs until it returns or is asked to stop.
+ * Then its resources are closed, newest first. The whole shutdown has one deadline, whose error
+ * names what did not end.
  */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';

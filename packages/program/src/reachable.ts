@@ -1,4 +1,4 @@
-/** The addresses that others are told for a member and for the service beside it. */
+/** The addresses that are advertised for a member and for the service beside it. */
 import {
   hostKind,
   hostOf,
@@ -32,8 +32,8 @@ export function takeServiceAddress(
 }
 
 /**
- * The address of the member itself. A host alone gets the port on which it listens. Undefined if the address where it
- * listens will do.
+ * The advertised address of the member itself. A host without a port gets the listening port.
+ * Returns undefined if the listen address can be advertised.
  *
  * @throws InvalidValueError also if the address has to be given and is not.
  */

@@ -16,7 +16,7 @@ import { ProgramHere } from './testing.ts';
 interface RunOptions {
   readonly env?: Environment;
   readonly shutdownTimeoutMs?: number;
-  /** The event after which it is told to stop, as by a first signal. */
+  /** The event after which the sample is stopped, as if by a first signal. */
   readonly stopAfter?: string;
 }
 
@@ -37,7 +37,9 @@ function startSample(...argv: readonly string[]): Program {
   return startProgram([process.execPath, script, ...argv], { env: {} });
 }
 
-/** The sample with pipes that the test may stop to read; resolves when it waits. */
+/**
+ * Starts the sample with pipes that the test can stop reading. Resolves once the sample is waiting.
+ */
 async function startPiped(...argv: readonly string[]) {
   const child = spawn(process.execPath, [script, ...argv], { env: {} });
   const read: string[] = [];
@@ -52,7 +54,7 @@ async function runSample(...argv: readonly string[]): Promise<Program> {
   return sample;
 }
 
-/** Waits until it says so; resolves with what follows the event's name. */
+/** Waits until the sample prints this event. Resolves with the text after the event's name. */
 function event(sample: Output, name: string): Promise<string> {
   const pattern = new RegExp(`^event ${name} ?(.*)$`, 'm');
   return eventually(`event ${name}`, () => pattern.exec(sample.stdout)?.[1]);
@@ -72,7 +74,7 @@ function findLine(stdout: string, msg: string): Line {
 }
 
 describe('before it runs', () => {
-  test('bad flags and variables end with 2, nothing started and nothing on stdout', async () => {
+  test('bad flags and variables end with 2, before anything starts or is written to stdout', async () => {
     const { exit, stdout, stderr } = await run(['--ttl', '0s', '--tll'], {
       env: { HERALD_MODE: 'x' },
     });
@@ -231,7 +233,8 @@ describe('when it is stopped', () => {
       await using child = startSample('--mode', 'hang');
       await event(child, 'started');
       child.signal(signal);
-      // Signals close behind the first are the same request, so it is sent until it counts.
+      // A signal that closely follows the first counts as the same request, so it is repeated until
+      // it counts.
       const repeat = setInterval(() => {
         child.signal(signal);
       }, 100);
@@ -254,7 +257,7 @@ describe('when it is stopped', () => {
     assert.ok(!read.join('').includes('"msg":"ended"'), 'the reader was not stuck');
   });
 
-  test('a closed standard output ends the process in order', async () => {
+  test('a closed standard output ends the process gracefully', async () => {
     const { child } = await startPiped();
     const complaints = text(child.stderr);
     child.stdout.destroy();
@@ -263,7 +266,7 @@ describe('when it is stopped', () => {
     assert.equal(await complaints, '');
   });
 
-  test('the same signal twice at once, as npm forwards Ctrl-C, counts once', async () => {
+  test('the same signal twice at once counts once, as when npm forwards Ctrl-C', async () => {
     await using child = startSample();
     await event(child, 'waiting');
     child.signal('SIGINT');

@@ -47,7 +47,7 @@ export interface ProgramIo {
   /** Writes why the command failed. Default: `note`. */
   readonly noteError?: (text: string) => void;
   readonly unit?: Unit | undefined;
-  /** Aborted when the command has to end. The reason is a text that says why. */
+  /** Aborted when the command has to end. The abort reason is a text. */
   readonly signal: AbortSignal;
   /** Resolves with the first uncaught error. The state of the process can no longer be trusted then. */
   readonly uncaught?: Promise<unknown>;
@@ -273,7 +273,7 @@ function describeProblems(name: string, problems: readonly OptionProblem[]): str
 
 interface SecondSignal {
   act?: () => Promise<void>;
-  /** Set when it has come. */
+  /** Set once the second signal has arrived. */
   exitCode?: number;
 }
 

@@ -1,4 +1,7 @@
-/** Options for keys and certificates. Plain text needs `--insecure`, so that nobody uses it by forgetting a flag. */
+/**
+ * Options for keys and certificates. Plain text needs `--insecure`, so that a forgotten flag cannot
+ * turn security off.
+ */
 import { existsSync } from 'node:fs';
 import { keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
 import type { EtcdPaths, FileReport, KeyFile, KeyPaths } from '@herald/wire';
@@ -98,7 +101,7 @@ export const etcdTlsOptions = {
   etcdKey: file('--etcd-key', 'HERALD_ETCD_KEY', 'Private key of that certificate (PEM)', 'etcd'),
 } as const;
 
-/** The files that have options of their own, and the others from the folder `--keys`. */
+/** The paths of the key files. A file's own option overrides the file in the `--keys` folder. */
 export function keyPathsOf(options: KeyOptions): KeyPaths {
   const named = Object.entries(namedFiles(options)).filter(([, path]) => path !== undefined);
   const inFolder = options.keys === undefined ? {} : keyPathsIn(options.keys);

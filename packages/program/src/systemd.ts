@@ -1,6 +1,7 @@
 /**
- * What a service tells systemd in the units of `deploy/systemd`. They ask for it with `HERALD_SYSTEMD=true`, so nothing
- * changes in other units, where the command of `herald run` may be the one that notifies systemd.
+ * Notifies systemd in the units of `deploy/systemd`, which turn this on with `HERALD_SYSTEMD=true`.
+ * Other units are unaffected, because there the command of `herald run` may be the one that
+ * notifies systemd.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -15,13 +16,16 @@ export interface Unit {
   /** Postpones systemd's SIGKILL if the options allow a longer shutdown than `TimeoutStopSec`. */
   stopsWithin(timeoutMs: number): Promise<void>;
   /**
-   * The unit is not restarted after exit code 2, which means bad options. A service that was ready had good ones, so its
-   * 2 comes from the command of `herald run`.
+   * The unit is not restarted after exit code 2, which means bad options. A service that was ready
+   * had valid options, so its 2 comes from the command of `herald run`, and is reported as 1.
    */
   exitCodeFor(exitCode: number): number;
 }
 
-/** The unit of this process, if it is one of Herald's. Changes `env`, so that no child process speaks for the unit. */
+/**
+ * The unit of this process, if it is one of Herald's. Changes `env`, so that no child process can
+ * notify systemd for the unit.
+ */
 export function claimUnit(env: NodeJS.ProcessEnv): Unit | undefined {
   if (env['HERALD_SYSTEMD'] !== 'true') return undefined;
   const socket = env['NOTIFY_SOCKET'];

@@ -5,7 +5,7 @@ import type { Command, Environment } from './command.ts';
 import { runCommandLine } from './run-program.ts';
 import type { ProgramDefinition } from './run-program.ts';
 
-/** A running program. It offers what programs of the testbed offer. */
+/** A program that runs inside this process, with the same interface as the testbed's programs. */
 export class ProgramHere extends Output implements AsyncDisposable {
   readonly #stopping = new AbortController();
   readonly #ended: Promise<ProgramExit>;

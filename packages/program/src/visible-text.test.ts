@@ -5,7 +5,7 @@ import { createLogger } from './log/logger.ts';
 import { describeError } from './process-error.ts';
 import { visibleJson, visibleText } from './visible-text.ts';
 
-/** What a terminal obeys, or what moves text to another line or place. */
+/** Characters that a terminal interprets, or that move text to another line or position. */
 const obeyed = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/u;
 const nasty = fc.string({
   unit: fc.constantFrom(
@@ -23,7 +23,7 @@ const nasty = fc.string({
   ),
 });
 
-test('text from others becomes one line without control characters', () => {
+test('untrusted text becomes one line without control characters', () => {
   assert.equal(visibleText('one\n\x1b[2J\x9b31m\u202egp'), 'one\\n\\u001b[2J\\u009b31m\\u202egp');
   assert.equal(visibleText('C:\\näh 😀'), 'C:\\näh 😀');
   fc.assert(
@@ -34,7 +34,7 @@ test('text from others becomes one line without control characters', () => {
   );
 });
 
-test('JSON and log lines become visible without losing anything', () => {
+test('JSON and log lines have their invisible characters escaped, and lose nothing', () => {
   fc.assert(
     fc.property(nasty, (text) => {
       const json = visibleJson(JSON.stringify({ text }));

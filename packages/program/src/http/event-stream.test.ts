@@ -30,7 +30,7 @@ function start(streams: EventStreams, source: Source) {
   });
 }
 
-/** Opens the stream; nothing of it is read until somebody asks. */
+/** Opens the stream without reading from it. */
 async function open(url: string): Promise<{ asked: ClientRequest; response: IncomingMessage }> {
   const asked = request(`${url}/events`);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
@@ -76,7 +76,7 @@ describe('event streams', () => {
     asked.destroy();
   });
 
-  test('ask for the next event only when the previous one has left', async () => {
+  test('request the next event only after the previous one was sent', async () => {
     const waiting: number[] = [];
     const sent: number[] = [];
     const large = 'x'.repeat(4_194_304);
@@ -91,7 +91,8 @@ describe('event streams', () => {
       }
     });
     const { asked, response } = await open(server.url);
-    // Nobody reads: what the sockets take is sent, then one event waits and no other is asked for.
+    // The reader is idle. The socket buffers fill, then one event waits and no further one is
+    // requested.
     await readUntil(response, /id: 0\n/);
     response.pause();
     let [before, quiet] = [-1, 0];
@@ -139,7 +140,7 @@ describe('event streams', () => {
     await eventually('the place to be free again', () => !streams.isFull);
   });
 
-  test('end in order, without a reset, when the server closes', async () => {
+  test('end gracefully, without a reset, when the server closes', async () => {
     const streams = new EventStreams();
     const server = await start(streams, async function* (signal) {
       yield { data: 1 };

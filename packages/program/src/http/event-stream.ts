@@ -1,6 +1,7 @@
 /**
- * Server-sent events. The number of streams is bounded, a slow reader holds one event at most, a stalled reader is
- * disconnected, and all streams end in order before their connections are closed.
+ * Server-sent events. The number of streams is bounded, a slow reader holds one event at most, a
+ * stalled reader is disconnected, and all streams end gracefully before their connections are
+ * closed.
  */
 import type { ServerResponse } from 'node:http';
 import type { FastifyReply } from 'fastify';
@@ -35,8 +36,9 @@ export class EventStreams {
   }
 
   /**
-   * Sends the events of `source`, each after the previous one has left, until the reader disconnects, the source ends
-   * or `close` is called. The source's signal then ends its wait for an event.
+   * Sends the events of `source`, each after the previous one was written, until the reader
+   * disconnects, the source ends or `close` is called. The source's signal then ends its wait for
+   * an event.
    */
   serve(reply: FastifyReply, source: (signal: AbortSignal) => AsyncIterable<ServerEvent>): void {
     reply.hijack();
@@ -75,12 +77,13 @@ export class EventStreams {
     }, this.#bounds.heartbeatMs);
     try {
       for await (const event of source(signal)) {
-        // The abort follows later than `destroyed`. A source that always has an event would not let it through.
+        // The abort comes after `destroyed` is set, and a source that always has an event would
+        // keep it from being delivered.
         if (signal.aborted || raw.destroyed) break;
         await sent(raw, textOf(event), signal, this.#bounds.stallTimeoutMs);
       }
     } catch {
-      // The reader reconnects after the end of its stream. To repeat what failed here would fail again.
+      // The reader reconnects when its stream ends. Retrying here would only fail again.
       raw.destroy();
     } finally {
       clearInterval(heartbeat);

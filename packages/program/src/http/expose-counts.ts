@@ -1,4 +1,7 @@
-/** A counter with one label for what a component counts itself. Its values are copied at each scrape. */
+/**
+ * Exposes counts that a component keeps itself as a counter with one label. The values are copied
+ * at each scrape.
+ */
 import { Counter } from 'prom-client';
 import type { Registry } from 'prom-client';
 

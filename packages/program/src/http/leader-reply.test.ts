@@ -80,7 +80,7 @@ describe('P9: a leader record over HTTP', () => {
     );
   });
 
-  test('has a version that is parsed as it is written, and nothing else is accepted', () => {
+  test('has a version that survives formatting and parsing, and no other form is accepted', () => {
     fc.assert(
       fc.property(version, (each) => {
         assert.deepEqual(parseVersion(formatVersion(each)), each);

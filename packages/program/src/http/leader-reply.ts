@@ -24,7 +24,7 @@ export const leaderReplySchema = z
     election: z.string(),
     status: z
       .enum(['current', 'expired', 'vacant'])
-      .describe('expired: the best address known, no longer to be believed; vacant: nobody leads'),
+      .describe('expired: the last known leader, which may no longer lead; vacant: nobody leads'),
     version: versionSchema,
     leader: z
       .object({
@@ -76,8 +76,8 @@ export function leaderReply(known: KnownLeader): LeaderReply {
 }
 
 /**
- * A cache may keep an answer for as long as it can be true: the validity that the issuer stated, less the age. The
- * tag names the version. It is a weak one, because age and validity differ with each answer.
+ * A cache may keep an answer for the validity that the issuer stated, minus its age. The ETag is
+ * the version. It is a weak tag, because age and validity differ with each answer.
  */
 export function cacheHeaders({ record, ageMs }: KnownLeader): Record<string, string> {
   const validityMs = record.kind === 'leader' ? record.validityMs : 0;

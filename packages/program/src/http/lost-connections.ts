@@ -1,20 +1,24 @@
 /**
- * Ends connections whose peer has vanished, for example because its machine lost power or a balancer forgot the
- * connection.
+ * Ends connections whose peer has vanished, for example because its machine lost power or a
+ * balancer forgot the connection.
  *
- * A caller that only listens proves only by TCP's acknowledgements that it is there. Node does not show them, and
- * Linux waits for them for a quarter of an hour. So this module reads Linux's own table of connections
- * (`/proc/net/tcp` in proc(5); the columns are those of `get_tcp4_sock` in `net/ipv4/tcp_ipv4.c`). On other systems
- * only TCP's keep-alive probes are left, which are sent on idle connections only.
+ * If a caller only listens, TCP acknowledgements are the only sign that it is still there. Node
+ * does not expose them, and Linux waits for them for a quarter of an hour. So this module reads
+ * Linux's own table of connections (`/proc/net/tcp` in proc(5); the columns are those of
+ * `get_tcp4_sock` in `net/ipv4/tcp_ipv4.c`). On other systems only TCP's keep-alive probes are
+ * left, which are sent on idle connections only.
  */
 import { readFile, readlink } from 'node:fs/promises';
 import type { Server, Socket } from 'node:net';
 
-/** How often the table is read, and the idle time before TCP sends its probes: ten, one a second. */
+/**
+ * How often the table is read. Also the idle time before TCP sends its ten keep-alive probes, one
+ * per second.
+ */
 const intervalMs = 5_000;
 /**
- * How often the same bytes were sent without an acknowledgement. Linux doubles the pause each time, so this takes
- * some 13 s on a local network.
+ * How often the same bytes may be sent without an acknowledgement. Linux doubles the pause each
+ * time, so this takes about 13 s on a local network.
  */
 const triesMax = 6;
 

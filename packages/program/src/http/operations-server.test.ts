@@ -151,7 +151,7 @@ describe('operations server', () => {
     }
   });
 
-  test('another method than those of a route is 405, with the methods that are possible', async () => {
+  test('an unsupported method gets 405, with the allowed methods', async () => {
     await using server = await start();
     for (const path of ['/livez', '/openapi.json']) {
       for (const init of [{ method: 'DELETE' }, { method: 'POST', body: 'x' }, { method: 'PUT' }]) {

@@ -146,12 +146,12 @@ function addHealth(app: FastifyInstance, options: OperationsServerOptions): void
   });
   addApiRoute(app, {
     path: '/readyz',
-    summary: 'Whether this process does what it is for, check by check',
+    summary: 'Whether this process is ready, with the result of each check',
     params: noParameters,
     query: noParameters,
     answers: {
-      200: { description: 'Every check is content', schema: readinessSchema },
-      503: { description: 'At least one is not', schema: readinessSchema },
+      200: { description: 'All checks pass', schema: readinessSchema },
+      503: { description: 'At least one check fails', schema: readinessSchema },
     },
     handle: (_asked, reply) => {
       const checks: Record<string, Readiness> = {};
@@ -197,7 +197,7 @@ async function addMetrics(
     summary: 'Counters and gauges in the text format of Prometheus',
     params: noParameters,
     query: noParameters,
-    answers: { 200: { description: 'All of them', schema: z.string(), contentType: 'text/plain' } },
+    answers: { 200: { description: 'All metrics', schema: z.string(), contentType: 'text/plain' } },
     handle: async (_asked, reply) =>
       reply.type(registry.contentType).send(await registry.metrics()),
   });

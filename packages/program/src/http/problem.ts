@@ -79,7 +79,7 @@ export function refuseUnreadable(error: NodeJS.ErrnoException, socket: Socket): 
     socket.destroy();
     return;
   }
-  const [status, detail] = unreadable[error.code ?? ''] ?? [400, 'this is no request of HTTP'];
+  const [status, detail] = unreadable[error.code ?? ''] ?? [400, 'this is not an HTTP request'];
   const body = formatProblem(status, undefined, detail);
   const head = [
     `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`,

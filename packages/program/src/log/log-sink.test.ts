@@ -17,7 +17,7 @@ import { processLimits } from '../limits.ts';
 import { openLogDestination } from './log-sink.ts';
 import type { LogDestination } from './log-sink.ts';
 
-/** What a log holds after `use` wrote to it and it was flushed. */
+/** The lines of a log after `use` wrote to it and it was flushed. */
 async function logged(use: (log: LogDestination) => void | Promise<void>): Promise<string[]> {
   const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
   const path = join(directory, 'log');

@@ -1,8 +1,9 @@
 /**
- * Writes log lines to a file descriptor, in order and without blocking the event loop. Lines wait for a slow reader
- * up to a bound, beyond which they are dropped and counted. Lines whose write fails are dropped and counted too.
- * No failure ends the log, because a full disk can get room again, and a named pipe another reader.
- * Pino's own destination is not used, because its exit hook writes to a broken or full pipe for ever.
+ * Writes log lines to a file descriptor, in order and without blocking the event loop. Lines wait
+ * for a slow reader up to a bound, beyond which they are dropped and counted. Lines whose write
+ * fails are dropped and counted too. No failure ends the log, because a full disk can be freed, and
+ * a named pipe can get another reader. Pino's own destination is not used, because its exit hook
+ * writes to a broken or full pipe for ever.
  */
 import { write, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';

@@ -105,7 +105,7 @@ test('fencing tokens and flags are not hidden', () => {
   );
 });
 
-test('bytes, circles, depth, breadth and length are bounded', () => {
+test('bytes, cycles, depth, breadth and length are bounded', () => {
   const circle: Line = {};
   circle['self'] = circle;
   const line = logged({
