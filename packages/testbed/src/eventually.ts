@@ -1,10 +1,10 @@
-/** How everything waits here: for a condition, under a deadline that names what did not happen. */
+/** Waits for a condition, with a deadline whose error names what did not happen. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { TestbedError } from './testbed-error.ts';
 
 /**
- * For what takes a moment on an idle machine: one that shares its processors with builds needs more than ten seconds to
- * start three processes. What goes well does not wait for it.
+ * The default timeout. It is long, because a machine that is busy with builds can need more than
+ * ten seconds to start three processes. A passing test never waits for it.
  */
 export const patienceMs = 60_000;
 const firstPollMs = 10;
@@ -13,7 +13,10 @@ const lastPollMs = 100;
 export interface WaitLimits {
   /** Default: a minute. */
   readonly timeoutMs?: number;
-  /** Default: 10 ms at first, then longer, up to 100 ms, since a probe costs time that the awaited needs. */
+  /**
+   * Default: 10 ms at first, growing to 100 ms, because each probe takes CPU from the work that is
+   * awaited.
+   */
   readonly pollMs?: number;
   readonly signal?: AbortSignal | undefined;
 }

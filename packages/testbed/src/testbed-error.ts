@@ -1,7 +1,7 @@
 /** The one error class of this package. */
 
 export type TestbedErrorCode =
-  /** A value that a person gave cannot be used. */
+  /** A value that the user gave cannot be used. */
   | 'bad-input'
   /** This machine lacks something; the message says how to get it. */
   | 'unavailable'

@@ -1,4 +1,7 @@
-/** The testbed imports nothing of Herald, so it has its own short form of `timeLimit` in packages/program, which says why. */
+/**
+ * A short copy of `timeLimit` from packages/program, which explains why it is needed. The testbed
+ * imports nothing from Herald.
+ */
 export function timeLimit(
   delayMs: number,
   signal?: AbortSignal,

@@ -1,4 +1,4 @@
-/** What is asked of an etcd over its HTTP gateway: nothing but Node is needed for it. */
+/** Requests to etcd over its HTTP gateway, which need nothing but Node. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { request as requestHttp } from 'node:http';
@@ -7,14 +7,14 @@ import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { timeLimit } from '../time-limit.ts';
 
-/** One that is well answers within milliseconds, if the machine lets it. */
+/** A healthy etcd answers within milliseconds, unless the machine is overloaded. */
 const answerTimeoutMs = 20_000;
-/** Where no answer is one, and the question is asked again. */
+/** For status requests, where a timeout is itself an answer and the caller polls again. */
 const stateTimeoutMs = 2_000;
-/** Keys that one question may bring. */
+/** The most keys that one request returns. */
 const keysMax = 1_000;
 
-/** Where the files of one party lie, PEM. */
+/** The paths of one party's PEM files. */
 export interface TlsFiles {
   readonly ca: string;
   readonly cert: string;
@@ -26,7 +26,7 @@ export interface EtcdUser {
   readonly password: string;
 }
 
-/** Who asks. */
+/** The credentials of a caller. */
 export interface EtcdCredentials {
   readonly tls?: TlsFiles | undefined;
   readonly user?: EtcdUser | undefined;
@@ -49,7 +49,10 @@ interface KeyInJson {
   readonly create_revision: string;
 }
 
-/** The oldest first. Answered only while the member serves clients and follows a leader with a quorum. */
+/**
+ * Reads the keys with this prefix, oldest first. Succeeds only while the member serves clients and
+ * follows a leader with a quorum.
+ */
 export async function readKeys(
   endpoint: string,
   prefix: string,
@@ -80,13 +83,14 @@ export async function touchKey(
 
 /** Whether the member serves clients, and follows a leader with a quorum. */
 export async function isHealthy(endpoint: string, { tls }: EtcdCredentials = {}): Promise<boolean> {
-  // etcd's gateway takes no questions of users who show a certificate with a common name. This needs no user.
+  // etcd's gateway rejects a user whose certificate has a common name, and this route needs no
+  // user.
   const asked = ask(endpoint, '/health', undefined, { tls }, stateTimeoutMs);
   const { health } = (await asked) as { health: string };
   return health === 'true';
 }
 
-/** What a member says of itself. */
+/** Reads the status that a member reports. */
 export async function readStatus(endpoint: string, access?: EtcdCredentials): Promise<EtcdStatus> {
   const { header, version, leader } = (await ask(
     ...([endpoint, '/v3/maintenance/status', {}, access, stateTimeoutMs] as const),
@@ -98,7 +102,7 @@ export async function readStatus(endpoint: string, access?: EtcdCredentials): Pr
   return { version, isRaftLeader: header.member_id === leader };
 }
 
-/** All keys that begin so, as etcd wants to be told. */
+/** The key range for a prefix, in etcd's format. */
 function rangeOf(prefix: string): { readonly key: string; readonly range_end: string } {
   if (prefix === '') return { key: toBase64('\0'), range_end: toBase64('\0') };
   const end = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
@@ -106,8 +110,8 @@ function rangeOf(prefix: string): { readonly key: string; readonly range_end: st
 }
 
 /**
- * @param body undefined: a question without one
- * @param access as whom; a user is given a new token for each question
+ * @param body undefined for a GET request
+ * @param access the credentials; a user gets a new token for each request
  */
 export async function ask(
   endpoint: string,

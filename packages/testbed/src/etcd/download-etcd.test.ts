@@ -62,7 +62,10 @@ async function freshMachine(t: TestContext) {
   const find = (signal?: AbortSignal) => findEtcd(env, { releaseUrl, signal });
   const cached = (version: string) => ({ kind: 'binary', path: join(cache, 'etcd'), version });
 
-  /** An apt whose package lists are missing until they are updated, and can be written only where it is told. */
+  /**
+   * Installs a fake apt that has no package lists until they are updated, and can write them only
+   * where it is told to.
+   */
   const putApt = async (version: string): Promise<void> => {
     await putPrograms(join(root, 'package/usr/bin'), version);
     await putScript(join(bin, 'dpkg'), `[ "$1" = -x ] && /bin/cp -R '${root}/package' "$3"`);

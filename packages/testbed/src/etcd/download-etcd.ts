@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { run } from '../program/run.ts';
 import { timeLimit } from '../time-limit.ts';
 
-/** For a package, an archive or an image on a slow line. */
+/** Enough for a package, an archive or an image on a slow connection. */
 export const downloadTimeoutMs = 10 * 60_000;
 
-/** The first of its series without the faults that docs/ETCD.md lists. */
+/** The first release of its series without the bugs that docs/ETCD.md lists. */
 const release = 'v3.6.9';
 const officialReleaseUrl = `https://github.com/etcd-io/etcd/releases/download/${release}`;
 
@@ -23,7 +23,10 @@ export interface DownloadOptions {
 /** Resolves with the folder in `scratch` that has the programs. */
 export type Download = (scratch: string, options: DownloadOptions) => Promise<string>;
 
-/** The system's hooks would update its other caches. Only a file can clear a list of apt's settings. */
+/**
+ * Disables the system's apt hooks, which would update its other caches. This needs a file, because
+ * a list setting cannot be cleared on the command line.
+ */
 const aptSettings = `
 #clear APT::Update::Pre-Invoke;
 #clear APT::Update::Post-Invoke;

@@ -1,6 +1,7 @@
 /**
- * The last step of the set-up: `node ensure-main.js [--etcd-programs]` makes sure that there is an etcd, or with the
- * flag the programs that tests need. It prints nothing where there is. Exit codes are those of `herald`.
+ * The last step of the set-up. `node ensure-main.js` makes sure that an etcd is available, and with
+ * `--etcd-programs` that the programs for the tests are. It prints nothing if they already are.
+ * Exit codes are those of `herald`.
  */
 import { TestbedError } from '../testbed-error.ts';
 import { findEtcd } from './find-etcd.ts';

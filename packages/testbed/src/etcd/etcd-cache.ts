@@ -3,10 +3,13 @@ import { mkdir, readdir, rename } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { temporaryFolder } from '../program/temporary-folder.ts';
 
-/** `etcd` comes last, so that a cache with it is complete. Older versions have no `etcdutl`. */
+/** `etcd` comes last, so that a cache that has it is complete. Older versions have no `etcdutl`. */
 const programs = ['etcdutl', 'etcdctl', 'etcd'];
 
-/** Undefined for a user without a home. Its name has the platform, because machines may share a home. */
+/**
+ * Undefined for a user without a home folder. The name includes the platform, because machines may
+ * share a home folder.
+ */
 export function cacheFolder(env: NodeJS.ProcessEnv): string | undefined {
   const { XDG_CACHE_HOME: named = '', HOME: home = '' } = env;
   const caches = [named, join(home, '.cache')].find((path) => isAbsolute(path));

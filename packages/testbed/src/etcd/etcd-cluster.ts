@@ -1,4 +1,4 @@
-/** An etcd that answers: one of our own, one in a container, or somebody else's. */
+/** A running etcd: one that we started, one in a container, or an external one. */
 import { countConnections } from '../program/processes.ts';
 import { readKeys, readStatus, touchKey } from './ask-etcd.ts';
 import type { EtcdCredentials, EtcdKey } from './ask-etcd.ts';
@@ -10,7 +10,7 @@ export interface EtcdParts {
   readonly endpoints: readonly string[];
   readonly version: string;
   readonly members?: readonly EtcdMember[];
-  /** Leaves nothing behind. */
+  /** Stops it and removes its data. */
   readonly end?: () => Promise<void>;
 }
 
@@ -19,7 +19,9 @@ export class EtcdCluster implements AsyncDisposable {
   /** URLs for clients, one for each member. */
   readonly endpoints: readonly string[];
   readonly version: string;
-  /** Those that can be stopped and started: none in a container, and none of somebody else's etcd. */
+  /**
+   * The members that can be stopped and started. Empty for a container and for an external etcd.
+   */
   readonly members: readonly EtcdMember[];
   readonly #end: () => Promise<void>;
   #ending: Promise<void> | undefined;
@@ -32,17 +34,17 @@ export class EtcdCluster implements AsyncDisposable {
     this.#end = end ?? (() => Promise.resolve());
   }
 
-  /** As whom it is asked. */
+  /** The credentials for requests to it. */
   protected get access(): EtcdCredentials {
     return {};
   }
 
-  /** All keys that begin so, in the order of their creation. */
+  /** All keys with this prefix, in the order of their creation. */
   keys(prefix: string): Promise<readonly EtcdKey[]> {
     return anyOf(this.endpoints, (endpoint) => readKeys(endpoint, prefix, this.access));
   }
 
-  /** Raises its revision by `count`, with writes to a key of no election. */
+  /** Raises etcd's revision by `count`, by writing to a key outside all elections. */
   async advance(count: number): Promise<void> {
     const [endpoint = ''] = this.endpoints;
     for (let index = 0; index < count; index++) {
@@ -73,13 +75,13 @@ export class EtcdCluster implements AsyncDisposable {
     return total;
   }
 
-  /** Ends all members and removes their data. Somebody else's etcd stays as it is. */
+  /** Ends all members and removes their data. An external etcd is left untouched. */
   [Symbol.asyncDispose](): Promise<void> {
     return (this.#ending ??= this.#end());
   }
 }
 
-/** The first answer; one member that answers is enough. */
+/** Asks all endpoints, and resolves with the first answer. */
 export async function anyOf<Answer>(
   endpoints: readonly string[],
   question: (endpoint: string) => Promise<Answer>,

@@ -7,17 +7,17 @@ import { TestbedError } from '../testbed-error.ts';
 import { isHealthy } from './ask-etcd.ts';
 import type { EtcdCredentials } from './ask-etcd.ts';
 
-/** Its log is read when it fails to start. */
+/** Log lines that are kept for the error message if the member fails to start. */
 const keptLinesMax = 100;
 
 export interface MemberPlan {
   readonly name: string;
-  /** Where its clients find it. */
+  /** The URL for its clients. */
   readonly clientEndpoint: string;
-  /** The program and its flags, as they are when it starts. */
+  /** Returns the program and its flags. Called at each start. */
   readonly words: () => readonly string[];
   readonly env: NodeJS.ProcessEnv;
-  /** As whom it is asked whether it answers. */
+  /** Returns the credentials for health checks. */
   readonly access: () => EtcdCredentials;
 }
 
@@ -38,7 +38,7 @@ export class EtcdMember {
     return this.#program?.exit === undefined ? this.#program?.pid : undefined;
   }
 
-  /** Resolves when it answers, for which a quorum must run. */
+  /** Resolves when the member answers, which requires a running quorum. */
   async start(limits?: WaitLimits): Promise<void> {
     const { name, words, env, access } = this.#plan;
     if (this.#program === undefined || this.pid === undefined) {
@@ -52,7 +52,7 @@ export class EtcdMember {
     await this.#program?.stop({ signal });
   }
 
-  /** Its connections stay open, and nothing is answered. */
+  /** Freezes the process. Its connections stay open, but it answers nothing. */
   pause(): void {
     this.#program?.pause();
   }

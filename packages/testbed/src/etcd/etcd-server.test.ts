@@ -10,7 +10,7 @@ import { startEtcd } from './etcd-server.ts';
 import { openEtcd } from './open-etcd.ts';
 
 describe('an etcd', () => {
-  /** The temporary folder of these tests alone. */
+  /** A temporary folder that only these tests use. */
   let temporary: string;
   const previous = process.env['TMPDIR'];
   before(async () => {
@@ -23,7 +23,7 @@ describe('an etcd', () => {
     await rm(temporary, { recursive: true });
   });
 
-  it('keeps its data when it is stopped or killed, and leaves nothing in the end', async () => {
+  it('keeps its data when it is stopped or killed, and leaves nothing behind when it is disposed of', async () => {
     const etcd = await startEtcd();
     await etcd.ctl('put', 'herald/a', '1');
     await etcd.stop('SIGKILL');
@@ -34,12 +34,12 @@ describe('an etcd', () => {
     assert.deepEqual(await etcd.keys('herald/'), [
       { key: 'herald/a', value: '1', createRevision: 2n },
     ]);
-    etcd.pause(); // and is ended while it is paused
+    etcd.pause(); // it is disposed of while paused
     await Promise.all([etcd[Symbol.asyncDispose](), etcd[Symbol.asyncDispose]()]);
     assert.deepEqual(await readdir(temporary), []);
   });
 
-  it('tells its clients’ connections, without those of the testbed', async () => {
+  it('counts the connections of its clients, excluding those of the testbed', async () => {
     await using etcd = await startEtcd();
     if (process.platform !== 'linux') return;
     assert.equal(await etcd.countConnections(), 0);
@@ -49,7 +49,7 @@ describe('an etcd', () => {
     for (const socket of sockets) socket.destroy();
   });
 
-  it('of three members serves without the one that led', async () => {
+  it('with three members keeps serving without its Raft leader', async () => {
     await using etcd = await startEtcd({ members: 3 });
     const leader = await eventually('a Raft leader', () => etcd.raftLeader());
     await leader.stop('SIGKILL');
@@ -58,7 +58,7 @@ describe('an etcd', () => {
     await leader.start();
   });
 
-  it('gets a member back by way of a learner', async () => {
+  it('replaces a lost member through a learner', async () => {
     await using etcd = await startEtcd({ members: 3 });
     await etcd.ctl('put', 'a', '1');
     const lost = await eventually('a Raft leader', () => etcd.raftLeader());
@@ -70,14 +70,14 @@ describe('an etcd', () => {
     assert.ok(await isLearner());
     await etcd.promote(lost);
     assert.equal(await isLearner(), false);
-    // It counts for the quorum.
+    // The promoted member counts towards the quorum.
     await etcd.members.find((member) => member !== lost)?.stop('SIGKILL');
     await eventually('the key at the new member', async () => {
       return (await readKeys(lost.clientEndpoint, 'a').catch(() => [])).length === 1;
     });
   });
 
-  it('says why it did not come up, and can be given up', async () => {
+  it('reports why it did not start, and its start can be aborted', async () => {
     // Node refuses etcd's flags.
     const source = { kind: 'binary', path: process.execPath, version: '3.4.0' } as const;
     await assert.rejects(startEtcd({ source }), {
@@ -90,8 +90,8 @@ describe('an etcd', () => {
     assert.deepEqual(await readdir(temporary), []);
   });
 
-  it('runs in a container where there is no program', async () => {
-    // Stands for the engine: it runs what follows the image, here.
+  it('runs in a container if no etcd program is installed', async () => {
+    // A fake docker that runs the command after the image name directly on this machine.
     const docker = `#!/bin/sh
       [ "$1" = run ] || exit 0
       while [ "$1" != an-image ]; do shift; done

@@ -1,6 +1,6 @@
 /**
- * A real etcd that a test may do anything to: stop it, kill it, pause it, throw its data away, restore a backup, ask its
- * clients who they are. It has one member or three, and leaves nothing behind.
+ * A real etcd that a test can stop, kill, pause, wipe, restore from a backup, or make require
+ * authentication. It has one member or three, and leaves nothing behind.
  */
 import { randomUUID } from 'node:crypto';
 import { cp, rm } from 'node:fs/promises';
@@ -21,15 +21,15 @@ import { findEtcd } from './find-etcd.ts';
 import type { EtcdSource } from './find-etcd.ts';
 
 const loopback = '127.0.0.1';
-/** Somebody may take a port between the moment when it was found free and etcd's start. */
+/** Another process may take a free port before etcd starts. */
 const attemptsMax = 5;
-/** The least: etcd's own choice keeps a core busy for a tenth of a second at each authentication. */
+/** The lowest cost. With etcd's default, each authentication takes a tenth of a second of CPU. */
 const bcryptCost = 4;
 
-/** What etcd makes its cluster id from, until it is told another one. */
+/** The initial cluster token, from which etcd derives its cluster id. */
 const firstToken = 'first';
 
-/** etcd wants one of that name, who may do everything. */
+/** etcd requires a user with this name, who has all permissions. */
 const root: EtcdUser = { username: 'root', password: 'not-a-secret' };
 
 type BinarySource = Extract<EtcdSource, { kind: 'binary' }>;
@@ -42,20 +42,23 @@ export interface StartEtcdOptions {
    * what is on the PATH or in the cache.
    */
   readonly programs?: string | undefined;
-  /** Where it listens; default: 127.0.0.1. Machines of a test's own network reach that network's `address`. */
+  /**
+   * The host to listen on; default: 127.0.0.1. Machines in a test's own network can reach that
+   * network's `address`.
+   */
   readonly host?: string;
-  /** Where clients find the first member; default: a free one. */
+  /** The client port of the first member; default: a free one. */
   readonly port?: number;
   /** More flags for each member, such as `--election-timeout=5000`. */
   readonly flags?: readonly string[];
-  /** With them it speaks TLS, and only to clients with a certificate of the same authority. */
+  /** Turns on TLS, and accepts only clients with a certificate from the same CA. */
   readonly tls?: { readonly server: TlsFiles; readonly client: TlsFiles };
-  /** Default: what is found. */
+  /** Default: the programs that `findEtcd` finds. */
   readonly source?: BinarySource;
   readonly env?: NodeJS.ProcessEnv;
-  /** Told before something is done that takes long. */
+  /** Called before each slow step. */
   readonly log?: ((line: string) => void) | undefined;
-  /** Ends the start. */
+  /** Aborts the start. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -64,7 +67,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<EtcdSer
   const { signal, log, env: given = process.env, programs = given['ETCD_PROGRAMS'] } = options;
   const searched = etcdEnvironment(given, programs);
   const source = options.source ?? (await findPrograms(searched, programs, { signal, log }));
-  // The tools beside it come first: those on the PATH may be of an etcd that is too old.
+  // The tools next to this etcd take precedence, because those on the PATH may be too old.
   const env = etcdEnvironment(given, dirname(source.path));
   for (let attempt = 1; ; attempt++) {
     const server = await EtcdServer.prepare(source, env, options);
@@ -79,7 +82,7 @@ export async function startEtcd(options: StartEtcdOptions = {}): Promise<EtcdSer
   }
 }
 
-/** By the PATH that they are on. Looking for them starts three processes, and tests start many an etcd. */
+/** A cache, keyed by PATH. Each search starts three processes, and tests start many etcds. */
 const foundPrograms = new Map<string | undefined, EtcdSource>();
 
 async function findPrograms(
@@ -103,20 +106,23 @@ interface MemberLayout {
   readonly dataFolder: string;
 }
 
-/** What stays the same for as long as it is there. */
+/** The parts of an etcd that last for its whole life. */
 interface Layout {
   readonly env: NodeJS.ProcessEnv;
   readonly folder: string;
   readonly places: readonly MemberLayout[];
-  /** Changed when it becomes another cluster, or asks who calls. */
+  /** Changes when it becomes another cluster, or starts to require authentication. */
   readonly state: { token: string; access: EtcdCredentials };
-  /** Members that came to a cluster that was there: etcd wants to be told so at their first start. */
+  /** Members that joined an existing cluster, which etcd must be told at their first start. */
   readonly joined: Set<string>;
 }
 
 export class EtcdServer extends EtcdCluster {
   readonly #layout: Layout;
-  /** Files, with who had to be named when they were written: users are in the data, too. */
+  /**
+   * Snapshot files, each with the credentials that were valid when it was taken, because users are
+   * part of the data.
+   */
   readonly #snapshots = new Map<string, EtcdCredentials>();
 
   private constructor(parts: EtcdParts, layout: Layout) {
@@ -124,7 +130,7 @@ export class EtcdServer extends EtcdCluster {
     this.#layout = layout;
   }
 
-  /** All but the start. */
+  /** Prepares the server without starting it. */
   static async prepare(
     source: BinarySource,
     env: NodeJS.ProcessEnv,
@@ -162,7 +168,7 @@ export class EtcdServer extends EtcdCluster {
         }),
     );
     const end = async (): Promise<void> => {
-      // Not asked politely: what they would save and hand over is thrown away.
+      // A graceful stop is pointless, because their data is deleted.
       await Promise.all(members.map((member) => member.stop('SIGKILL')));
       await folder[Symbol.asyncDispose]();
     };
@@ -175,7 +181,7 @@ export class EtcdServer extends EtcdCluster {
     return this.#layout.state.access;
   }
 
-  /** Where clients find the first member. */
+  /** The client URL of the first member. */
   get endpoint(): string {
     return this.endpoints[0] ?? '';
   }
@@ -184,43 +190,48 @@ export class EtcdServer extends EtcdCluster {
     return Number(new URL(this.endpoint).port);
   }
 
-  /** All members, with their data kept. SIGTERM lets them hand over, SIGKILL is a crash. */
+  /**
+   * Stops all members and keeps their data. SIGTERM lets them hand over, and SIGKILL is a crash.
+   */
   async stop(signal?: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     await Promise.all(this.members.map((member) => member.stop(signal)));
   }
 
-  /** All members: their connections stay open, and nothing is answered. */
+  /** Freezes all members. Their connections stay open, but they answer nothing. */
   pause(): void {
     for (const member of this.members) member.pause();
   }
 
-  /** All members go on, whether they were paused, stopped or killed. Resolves when they answer. */
+  /**
+   * Resumes or restarts all members, whether they were paused, stopped or killed. Resolves when
+   * they answer.
+   */
   async resume(limits?: WaitLimits): Promise<void> {
     for (const member of this.members) member.resume();
     await Promise.all(this.members.map((member) => member.start(limits)));
   }
 
   /**
-   * Throws its data away and starts again at the same address. With the same token etcd gives itself the same cluster id
-   * as before; with another one it is another cluster.
+   * Deletes its data and restarts it at the same address. With the same token it keeps its cluster
+   * id, and with another one it becomes another cluster.
    */
   async wipe(token = this.#layout.state.token): Promise<void> {
     const { tls } = this.access;
     await this.#replaceData({ token, access: { tls } }, () => Promise.resolve());
   }
 
-  /** Saves what it holds, as an operator's backup does. The file goes with this etcd. */
+  /** Takes a snapshot, like an operator's backup. The file is deleted with this etcd. */
   async snapshot(): Promise<string> {
     const file = `${this.#layout.folder}/${this.#snapshots.size + 1}.snapshot`;
-    // etcd wants one member to be named for it.
+    // etcd requires a single endpoint for a snapshot.
     await this.#ctl(this.endpoint, ['snapshot', 'save', file]);
     this.#snapshots.set(file, this.access);
     return file;
   }
 
   /**
-   * Starts again at the same address on what the snapshot holds. etcd makes its cluster id from the token, so that it is
-   * another one; with `first`, the token of the beginning, it is the same.
+   * Restarts at the same address from a snapshot. etcd derives its cluster id from the token, so by
+   * default the id changes. It stays the same with the initial token, `first`.
    */
   async restore(snapshot: string, token = 'restored'): Promise<void> {
     const { env, places } = this.#layout;
@@ -233,7 +244,9 @@ export class EtcdServer extends EtcdCluster {
     });
   }
 
-  /** A copy of its disks, as snapshots of its machines hold them. It goes with this etcd. */
+  /**
+   * Copies its data folders, like snapshots of its machines. The copy is deleted with this etcd.
+   */
   async copyDisks(): Promise<string> {
     const copy = `${this.#layout.folder}/${randomUUID()}`;
     await this.stop('SIGKILL');
@@ -244,7 +257,7 @@ export class EtcdServer extends EtcdCluster {
     return copy;
   }
 
-  /** Starts again on its disks as they were then. */
+  /** Restarts from a copy that `copyDisks` made. */
   async setBackDisks(copy: string): Promise<void> {
     await this.#replaceData(this.#layout.state, ({ name, dataFolder }) =>
       cp(`${copy}/${name}`, dataFolder, { recursive: true }),
@@ -252,8 +265,8 @@ export class EtcdServer extends EtcdCluster {
   }
 
   /**
-   * Puts an empty member in the place of that one, as after the loss of a disk. It is a learner, which follows and refuses
-   * clients, until it is promoted.
+   * Replaces a member with an empty one, as after the loss of a disk. Until it is promoted, the new
+   * member is a learner, which replicates but refuses clients.
    */
   async replaceByLearner(member: EtcdMember): Promise<void> {
     const { dataFolder, name, peerUrl } = this.#placeOf(member);
@@ -273,7 +286,7 @@ export class EtcdServer extends EtcdCluster {
     await member.start();
   }
 
-  /** Makes a learner a member like the others, as soon as it has caught up. */
+  /** Promotes a learner to a voting member, as soon as it has caught up. */
   promote(member: EtcdMember): Promise<void> {
     return this.#changeMember(
       member,
@@ -282,13 +295,14 @@ export class EtcdServer extends EtcdCluster {
     );
   }
 
-  /** Runs etcdctl to its end, as somebody who may do everything; resolves with what it printed. */
+  /** Runs etcdctl with full permissions, and resolves with its output. */
   ctl(...words: readonly string[]): Promise<string> {
     return this.#ctl(this.endpoints.join(','), words);
   }
 
   /**
-   * From here on it answers nobody but users: this one, who may use the keys that begin so. Two calls let two users in.
+   * Turns on authentication, and adds a user who may use the keys with this prefix. Each call adds
+   * one user.
    */
   async admitOnly(user: EtcdUser, prefix = ''): Promise<void> {
     const { username: name, password } = user;
@@ -304,7 +318,10 @@ export class EtcdServer extends EtcdCluster {
     await this.ctl('user', 'grant-role', name, name);
   }
 
-  /** Makes all tokens of that user void as well, even if it is the password of before. */
+  /**
+   * Sets a user's password. This invalidates all tokens of that user, even if the password is
+   * unchanged.
+   */
   async setPassword({ username: name, password }: EtcdUser): Promise<void> {
     await ask(this.endpoint, '/v3/auth/user/changepw', { name, password }, this.access);
   }
@@ -316,15 +333,17 @@ export class EtcdServer extends EtcdCluster {
 
   #placeOf({ name }: EtcdMember): MemberLayout {
     const place = this.#layout.places.find((each) => each.name === name);
-    if (place === undefined) throw new TestbedError('bad-input', `${name} is no member`);
+    if (place === undefined) throw new TestbedError('bad-input', `${name} is not a member`);
     return place;
   }
 
   /**
-   * Asks again until it is done: etcd refuses a change while its members are finding each other.
+   * Retries a membership change until it is done, because etcd refuses one while its members are
+   * still connecting.
    *
-   * @param words from the member's id
-   * @param isDone from what etcdctl lists of it: the id first, and last whether it is a learner
+   * @param words builds etcdctl's arguments from the member's id
+   * @param isDone gets the member's row of `member list`, which starts with the id and ends with
+   * whether it is a learner
    */
   async #changeMember(
     member: EtcdMember,
@@ -367,7 +386,7 @@ export class EtcdServer extends EtcdCluster {
   }
 }
 
-/** What makes it the same member of the same cluster each time. */
+/** The flags that identify a member and its cluster across restarts. */
 function memberFlags(
   { name, peerUrl }: MemberLayout,
   places: readonly MemberLayout[],

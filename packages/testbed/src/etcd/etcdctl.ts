@@ -1,13 +1,14 @@
-/** Runs etcd's own programs, with no settings but ours. */
+/** Runs etcd's own programs, ignoring any etcd settings in the environment. */
 import { delimiter, resolve } from 'node:path';
 import { run } from '../program/run.ts';
 import { cacheFolder } from './etcd-cache.ts';
 
-/** For a backup, on a busy machine. */
+/** Enough for a backup on a busy machine. */
 const timeoutMs = 60_000;
 
 /**
- * The environment of etcd and its tools. They take any flag from there, and ours shall be the only ones.
+ * The environment of etcd and its tools. Their variables are removed, because they would override
+ * or add to our flags.
  *
  * @param programs The folder of another version; default: what ETCD_PROGRAMS names.
  */
@@ -22,7 +23,7 @@ export function etcdEnvironment(
   return { ...Object.fromEntries(others), PATH: path };
 }
 
-/** Runs one of them to its end; resolves with what it printed. */
+/** Runs an etcd tool, and resolves with its output. */
 export function runEtcdTool(
   env: NodeJS.ProcessEnv,
   tool: 'etcdctl' | 'etcdutl',
@@ -31,7 +32,7 @@ export function runEtcdTool(
   return run({ env, timeoutMs }, tool, ...words);
 }
 
-/** etcd's own command line, as a second opinion on what is in an etcd. */
+/** Runs etcdctl, to check an etcd's content independently of Herald. */
 export function etcdctl(endpoint: string, ...words: readonly string[]): Promise<string> {
   return runEtcdTool(etcdEnvironment(), 'etcdctl', ['--endpoints', endpoint, ...words]);
 }

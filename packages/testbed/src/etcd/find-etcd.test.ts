@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { findEtcd } from './find-etcd.ts';
 import { startEtcd } from './etcd-server.ts';
 
-/** All of the PATH, so that the machine looks as the test says. */
+/** The only folder on the PATH, so that the test decides which programs exist. */
 let folder: string;
 let env: NodeJS.ProcessEnv;
 
@@ -25,8 +25,8 @@ function putEtcd(version: string): Promise<void> {
   return putCommand('etcd', `echo "etcd Version: ${version}"`);
 }
 
-describe('where etcd comes from', () => {
-  it('is the one that is named, and no other if it cannot be used', async () => {
+describe('the etcd that is found', () => {
+  it('is the one that HERALD_ETCD names, with no fallback if that cannot be used', async () => {
     await putEtcd('3.5.0');
     const named = { ...env, HERALD_ETCD: 'http://127.0.0.1:2' };
     await assert.rejects(findEtcd(named), {
@@ -44,14 +44,14 @@ describe('where etcd comes from', () => {
     });
   });
 
-  it('is the program on the PATH before all that has to be fetched', async () => {
+  it('is the program on the PATH, in preference to any download', async () => {
     await putEtcd('3.5.21');
     await putCommand('docker', 'exit 0');
     const path = join(folder, 'etcd');
     assert.deepEqual(await findEtcd(env), { kind: 'binary', path, version: '3.5.21' });
   });
 
-  it('is a Docker image where the etcd is too old and nothing can be downloaded', async () => {
+  it('is a Docker image if the installed etcd is too old and nothing can be downloaded', async () => {
     const log: string[] = [];
     await putEtcd('3.3.25');
     await putCommand('docker', 'exit 0');
@@ -61,7 +61,7 @@ describe('where etcd comes from', () => {
     assert.match(log.join('\n'), /fetching the Docker image example\/etcd:1/);
   });
 
-  it('is programs alone for tests: no container, and etcdctl too', async () => {
+  it('is never a container for tests, which also need etcdctl', async () => {
     await putEtcd('3.5.21');
     await putCommand('docker', 'exit 0');
     const programs = { programs: true };
@@ -70,7 +70,7 @@ describe('where etcd comes from', () => {
     assert.equal((await findEtcd(env, programs)).kind, 'binary');
   });
 
-  it('is explained where there is none: every reason, and how to get one', async () => {
+  it('is an error with every reason and installation advice if there is none', async () => {
     await assert.rejects(findEtcd(env), (error: Error & { code?: string }) => {
       assert.equal(error.code, 'unavailable');
       for (const text of [

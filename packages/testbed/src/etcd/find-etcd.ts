@@ -1,6 +1,7 @@
 /**
- * Finds a real etcd, and brings one where there is none. It takes the first that can be had: the one that
- * HERALD_ETCD names, the program on the PATH, the one in the cache, a download into the cache, a Docker image.
+ * Finds a real etcd, and downloads one if there is none. It uses the first of these that works: the
+ * etcd that HERALD_ETCD names, the program on the PATH, the one in the cache, a download into the
+ * cache, a Docker image.
  */
 import { delimiter, dirname, join } from 'node:path';
 import { run } from '../program/run.ts';
@@ -13,25 +14,30 @@ import { cacheFolder, fillCache } from './etcd-cache.ts';
 const defaultImage = 'gcr.io/etcd-development/etcd:v3.6.6';
 
 export type EtcdSource =
-  /** Somebody else runs it. It is used, and never stopped. */
+  /** An etcd that is run by others. It is used, but never stopped. */
   | { readonly kind: 'external'; readonly endpoints: readonly string[]; readonly version: string }
   | { readonly kind: 'binary'; readonly path: string; readonly version: string }
   | { readonly kind: 'docker'; readonly image: string };
 
 export interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
-  /** Only the programs `etcd` and `etcdctl` will do: tests stop, kill and damage the etcd that they use. */
+  /**
+   * Accept only the programs `etcd` and `etcdctl`, because tests stop, kill and damage the etcd
+   * that they use.
+   */
   readonly programs?: boolean;
-  /** Told before something is done that takes long. */
+  /** Called before each slow step. */
   readonly log?: ((line: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 type FinderOptions = FindEtcdOptions & { readonly env: NodeJS.ProcessEnv };
 
-/** Resolves with an etcd, or with why there is none. */
+/** Resolves with an etcd, or with the reason why there is none. */
 type EtcdFinder = (search: FinderOptions) => Promise<EtcdSource | string>;
 
-/** @throws TestbedError `unavailable` that says what was tried and how to get an etcd; `bad-input`. */
+/**
+ * @throws TestbedError `unavailable`, with what was tried and how to get an etcd, or `bad-input`.
+ */
 export async function findEtcd(
   env: NodeJS.ProcessEnv = process.env,
   options: FindEtcdOptions = {},
@@ -83,7 +89,7 @@ async function useEndpoints({ env }: FinderOptions): Promise<EtcdSource> {
     throw new TestbedError('bad-input', message);
   }
   try {
-    // One that answers is enough: a cluster with a member down still works.
+    // One answer is enough, because a cluster with a member down still works.
     await Promise.any(endpoints.map((endpoint) => readKeys(endpoint, 'herald/')));
     const { version } = await Promise.any(endpoints.map((endpoint) => readStatus(endpoint)));
     if (isSupported(version)) return { kind: 'external', endpoints, version };
@@ -112,7 +118,9 @@ const downloads: Readonly<Record<string, Download>> = {
   "etcd's release": downloadRelease,
 };
 
-/** Fills a cache that is empty, or whose programs do not run. */
+/**
+ * Uses the cached programs. Downloads them first if the cache is empty, or its programs do not run.
+ */
 async function findInCache(given: FinderOptions): Promise<EtcdSource | string> {
   const cache = cacheFolder(given.env);
   if (cache === undefined) return 'no folder to download it to: set HOME or XDG_CACHE_HOME';
@@ -144,9 +152,9 @@ async function findInCache(given: FinderOptions): Promise<EtcdSource | string> {
 }
 
 /**
- * Resolves with their version, if they run and are recent enough.
+ * Resolves with the version of etcd's programs, if they run and are recent enough.
  *
- * @param folder default: where the PATH leads
+ * @param folder default: search the PATH
  */
 async function checkPrograms(search: FinderOptions, folder = ''): Promise<string> {
   const printed = await run(search, join(folder, 'etcd'), '--version');

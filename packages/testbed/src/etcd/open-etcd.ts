@@ -1,4 +1,7 @@
-/** The etcd that there is, for trials: the one that somebody named, one that is started, or one in a container. */
+/**
+ * Opens an etcd for trials: the one that the user named, a newly started one, or one in a
+ * container.
+ */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -35,7 +38,7 @@ export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdClust
   }
 }
 
-/** Another etcd on that port would answer in place of ours, and be taken for it. */
+/** Another etcd on that port would answer instead of ours, and be mistaken for it. */
 async function assertFree(port: number): Promise<void> {
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening').catch((cause: unknown) => {

@@ -1,9 +1,13 @@
-/** A machine that passes connections on as a load balancer or a NAT gateway does, and loses its memory when it is told to. */
+/**
+ * A machine that forwards connections like a load balancer or NAT gateway, and that can be told to
+ * forget them.
+ */
 import type { Machine } from './machine.ts';
 
 /**
- * It forwards between callers and targets that are on the same network, so it must not tell them of a shorter way.
- * A connection bears the number of the memory that it began with.
+ * The balancer's nftables rules. Callers and targets are on the same network, so it must not send
+ * them redirects. Each connection is marked with the `memory` number that was current when it
+ * began.
  */
 const rules = (port: number, targets: readonly string[], memory: number): string => `
 flush ruleset
@@ -42,7 +46,7 @@ export class Balancer {
     this.#rules = (memory) => rules(port, targets, memory);
   }
 
-  /** Connections that stand fall silent: neither end is told. New ones are passed on. */
+  /** Makes existing connections go silent, without notifying either end. New ones are forwarded. */
   async forgetFlows(): Promise<void> {
     const script = `${prepareScript}\nnft "$0"`;
     await this.machine.run('sh', '-c', script, this.#rules(++this.#memory));

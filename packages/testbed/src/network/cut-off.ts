@@ -1,6 +1,7 @@
 /**
- * Cuts this process off from the network and lets it back: its connections are reset, and so is each new one, in either
- * direction. Done inside of the process, where it needs neither privileges nor a proxy that all traffic passes.
+ * Cuts this process off from the network, and reconnects it. While it is cut off, existing and new
+ * connections in both directions are reset. This is done inside the process, so it needs neither
+ * privileges nor a proxy.
  */
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
@@ -12,7 +13,7 @@ function watch(message: unknown): void {
   const { socket } = message as { readonly socket: Socket };
   sockets.add(socket);
   socket.once('close', () => sockets.delete(socket));
-  // Not before `connect` was called, which would open it again.
+  // Waits until `connect` was called, which would otherwise reopen the socket.
   if (isCutOff) process.nextTick(() => socket.destroy());
 }
 

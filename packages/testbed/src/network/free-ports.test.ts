@@ -19,7 +19,7 @@ describe('free ports', () => {
     }
   });
 
-  it('are given to no other process, also while nobody listens there', async () => {
+  it('are not given to another process, even while they are unused', async () => {
     if (process.platform !== 'linux') return;
     const [port = 0] = await takeFreePorts(1);
     const module = JSON.stringify(new URL('./free-ports.js', import.meta.url).href);

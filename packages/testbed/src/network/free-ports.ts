@@ -10,17 +10,17 @@ import { TestbedError } from '../testbed-error.ts';
 const portMin = 10_240;
 /** Linux gives out ports from 32768 on, others from 49152. */
 const portMax = 32_767;
-/** Processes that run at the same time have different ids, and so begin to look at different ports. */
+/** Concurrent processes have different ids, so they start their search at different ports. */
 const portsPerProcess = 100;
 
 let nextPort =
   portMin + ((process.pid * portsPerProcess) % (portMax + 1 - portMin - portsPerProcess));
 
 /**
- * `count` different ports that are free on `host`. On Linux nobody else is given them while this process runs, so that what
- * is stopped there can be started again.
+ * Finds `count` different ports that are free on `host`. On Linux they stay reserved while this
+ * process runs, so that a stopped server can be restarted on its port.
  *
- * @param from the first that is looked at; default: where this process left off
+ * @param from the first port to try; default: where the last search ended
  */
 export async function takeFreePorts(
   count: number,
@@ -38,7 +38,10 @@ export async function takeFreePorts(
   return ports;
 }
 
-/** An abstract socket is no file, ends with its process, and belongs to one network, as the port does. */
+/**
+ * Reserves a port with an abstract socket, which needs no file, ends with its process, and belongs
+ * to one network namespace like the port.
+ */
 async function reserve(port: number): Promise<boolean> {
   if (process.platform !== 'linux') return true;
   const reservation = await listen({ path: `\0herald-testbed-port-${port}` });
@@ -54,7 +57,7 @@ async function isFree(place: ListenOptions): Promise<boolean> {
   return true;
 }
 
-/** Undefined if somebody else listens there. */
+/** Undefined if the address is in use. */
 async function listen(place: ListenOptions): Promise<Server | undefined> {
   const server = createServer().listen({ exclusive: true, ...place });
   try {

@@ -1,11 +1,11 @@
-/** A machine of a test's own network: a namespace with one way to the others. */
+/** A machine in a test's own network: a namespace with one interface to the others. */
 import { run } from '../program/run.ts';
 
 export class Machine {
   readonly name: string;
-  /** The end of its line at the switch. */
+  /** The name of its interface at the bridge. */
   readonly port: string;
-  /** `startProgram(words, { on: machine })` runs these words first. */
+  /** The command prefix that enters this machine, for `startProgram(words, { on: machine })`. */
   readonly enter: readonly string[];
   #address = '';
 
@@ -19,7 +19,7 @@ export class Machine {
     return this.#address;
   }
 
-  /** It has another address from now on. Its name still stands for the one of before. */
+  /** Gives it another address. Its name still resolves to the old one. */
   async move(address: string): Promise<void> {
     const place = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
     await this.ip('addr', 'flush', 'dev', 'eth0', 'scope', 'global');
@@ -27,7 +27,7 @@ export class Machine {
     this.#address = address;
   }
 
-  /** Runs a program on it to its end; resolves with what it printed. */
+  /** Runs a program on this machine, and resolves with its output. */
   run(...words: readonly string[]): Promise<string> {
     const [command = '', ...args] = [...this.enter, ...words];
     return run({}, command, ...args);

@@ -1,7 +1,10 @@
-/** Loaded before a program that knows nothing of this (`--import`): who started it says whether it is cut off. */
+/**
+ * Loaded with `--import` into an unmodified program, so that its parent process can cut it off from
+ * the network.
+ */
 import { setCutOff, watchConnections } from './cut-off.ts';
 
-/** What is sent over the channel that Node gives to a child. */
+/** The message that the parent sends over Node's IPC channel. */
 export interface CutOffOrder {
   readonly isCutOff: boolean;
 }
@@ -10,5 +13,5 @@ watchConnections();
 process.on('message', (order) => {
   setCutOff((order as CutOffOrder).isCutOff);
 });
-// The program ends when it likes.
+// The channel must not keep the program alive.
 process.channel?.unref();

@@ -1,4 +1,4 @@
-/** The network must do what tests of Herald rely on. */
+/** Checks the properties of the test network that Herald's tests rely on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -11,7 +11,7 @@ import { ownNetwork } from './own-network.ts';
 
 const network = ownNetwork();
 
-/** Greets each caller with the address that it sees of it. */
+/** The server greets each caller with the address that it sees for that caller. */
 const callers: Socket[] = [];
 const server = createServer((socket) => {
   callers.push(socket.unref().on('error', () => undefined));
@@ -20,12 +20,12 @@ const server = createServer((socket) => {
 await once(server.unref(), 'listening');
 const { port } = server.address() as AddressInfo;
 
-/** To all who ever called, in that order. */
+/** Sends a word to every caller so far, in order. */
 function tellAll(word: string): void {
   for (const socket of callers) socket.write(`${word}\n`);
 }
 
-/** Prints what it is told, and how it ends. */
+/** A client that prints what it receives, and how its connection ends. */
 const callScript = `
   const socket = require('node:net').connect(process.argv[2], process.argv[1]).on('data', (data) => process.stdout.write(data));
   socket.on('error', ({ code }) => console.log(code)).on('close', () => console.log('closed'));`;
@@ -35,20 +35,20 @@ function call(on: Machine, address: string, to = port): Program {
   return startProgram(words, { on, name: `the caller on ${on.name}` });
 }
 
-/** What a program on that machine finds by that name. */
+/** Resolves a name on that machine. */
 async function lookup(on: Machine, name: string): Promise<string> {
   const script = `require('node:dns').lookup(process.argv[1], { all: true }, (error, all) =>
     console.log(error?.code ?? all.map(({ address }) => address).join(' ')));`;
   return (await on.run(process.execPath, '--eval', script, name)).trim();
 }
 
-test('no way leads out of it', async () => {
+test('the network has no route to the outside', async () => {
   const machine = await network.machine('closed');
   assert.equal(await machine.run('ip', 'route', 'show', 'default'), '');
   assert.equal(await machine.run('ip', 'route', 'get', network.address).then(Boolean), true);
 });
 
-test('a name stands for several machines, for others later, and for none', async () => {
+test('a name can resolve to several machines, later to others, and to none', async () => {
   const [one, other] = [await network.machine('one'), await network.machine('other')];
   assert.equal(await lookup(one, 'other'), other.address);
   network.name('all.test', one.address, other.address);
@@ -59,7 +59,7 @@ test('a name stands for several machines, for others later, and for none', async
   assert.equal(await lookup(other, 'all.test'), 'EAI_AGAIN');
 });
 
-test('a machine that is cut off is not told, and its connections go on later', async () => {
+test('a machine that is cut off is not notified, and its connections continue afterwards', async () => {
   const [near, far] = [await network.machine('near'), await network.machine('far')];
   await using farCaller = call(far, network.address);
   await farCaller.logged(`hello ${far.address}`);
@@ -80,7 +80,7 @@ test('a machine gets another address', async () => {
   await caller.logged('hello 10.77.0.99');
 });
 
-test('a machine knows IPv6 alone', async () => {
+test('a machine can have IPv6 only', async () => {
   const machine = await network.machine('six', 6);
   await using caller = call(machine, network.address6);
   await caller.logged(`hello ${machine.address}`);
@@ -90,7 +90,7 @@ test('a machine knows IPv6 alone', async () => {
   }
 });
 
-test('a balancer forgets the connections that stand, and tells neither end', async () => {
+test('a balancer forgets existing connections without notifying either end', async () => {
   const machine = await network.machine('caller');
   const balancer = await network.balancer('balancer', 80, [`${network.address}:${port}`]);
   const hello = `hello ${balancer.machine.address}`;

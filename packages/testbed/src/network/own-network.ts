@@ -1,9 +1,11 @@
 /**
- * A network of machines for one test file: they have addresses and names that can change, are cut off without being told, and
- * may know IPv6 alone. It is made of Linux network namespaces, and no way leads out of it.
+ * A network of machines for one test file. Their addresses and names can change, they can be cut
+ * off silently, and they can have IPv6 only. It is made of Linux network namespaces, and has no
+ * route to the outside.
  *
- * The test itself runs inside, so that it reaches all machines, and they reach what it starts. That needs root, or a system
- * whose users may make namespaces; `ip`, and `nft` for a balancer.
+ * The test itself runs inside, so that it reaches all machines and they reach the servers that it
+ * starts. This needs root or unprivileged user namespaces, the program `ip`, and `nft` for a
+ * balancer.
  */
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,12 +17,16 @@ import { ip, Machine } from './machine.ts';
 const [bridge, farBridge] = ['testbed', 'testbed-far'];
 const networks = { 4: '10.77.0.', 6: 'fd77::' } as const;
 const hostsFile = '/run/testbed-hosts';
-/** So long that one write replaces all of it, and one read finds it whole. */
+/**
+ * The file is padded to this size, so that one write replaces all of it and a read never sees a
+ * mix.
+ */
 const hostsFileBytes = 4_096;
 
 /**
- * Sets up a network that has nobody yet, and becomes the program that it is given. Names are looked up in a file of ours,
- * and then in a DNS that does not answer. Mounts are seen by nobody else, and end with the last process inside.
+ * Sets up an empty network, then executes the given program. Names are looked up in our own hosts
+ * file, and then in a DNS that does not answer. The mounts are private, and end with the last
+ * process inside.
  */
 const enterScript = `
 set -e
@@ -42,8 +48,8 @@ ip addr add ${networks[6]}1/64 dev ${bridge} nodad
 exec setpriv --pdeathsig TERM "$@"`;
 
 /**
- * To be called before anything else: this program starts itself again inside of a new network, and ends as that one ends.
- * There it returns.
+ * Must be called first. It restarts this program inside a new network, and exits with that copy's
+ * exit code. It returns only in the copy.
  */
 export function ownNetwork(): OwnNetwork {
   if (!isInside()) {
@@ -57,7 +63,7 @@ export function ownNetwork(): OwnNetwork {
 
 function isInside(): boolean {
   if (process.platform !== 'linux') {
-    throw new TestbedError('unavailable', 'a network of its own can be had on Linux only');
+    throw new TestbedError('unavailable', 'a test network is available only on Linux');
   }
   return readFileSync('/proc/self/net/dev', 'utf8').includes(`${farBridge}:`);
 }
@@ -72,13 +78,17 @@ function runInside(program: readonly string[]): number {
 }
 
 export class OwnNetwork {
-  /** Where machines reach the test. */
+  /** The address at which the machines reach the test. */
   readonly address = `${networks[4]}1`;
   readonly address6 = `${networks[6]}1`;
   readonly #names = new Map<string, readonly string[]>();
   readonly #machines: Machine[] = [];
 
-  /** One more machine, found by its name. @param family Of its only address; one of version 6 has no 127.0.0.1 either. */
+  /**
+   * Adds a machine that can be looked up by its name.
+   *
+   * @param family The family of its only address. An IPv6 machine does not even have 127.0.0.1.
+   */
   async machine(name: string, family: 4 | 6 = 4): Promise<Machine> {
     const number = this.#machines.length + 2;
     const machine = new Machine(name, `testbed-${number}`);
@@ -94,14 +104,17 @@ export class OwnNetwork {
     return machine;
   }
 
-  /** What a name stands for from now on; without an address it cannot be looked up. */
+  /** Sets the addresses of a name. Without any, its look-up fails. */
   name(name: string, ...addresses: readonly string[]): void {
     this.#names.set(name, addresses);
     const lines = [...this.#names].flatMap(([each, all]) => all.map((to) => `${to} ${each}\n`));
     writeFileSync(hostsFile, lines.join('').padEnd(hostsFileBytes, '\n'), { flag: 'r+' });
   }
 
-  /** These machines reach one another and nobody else, and nobody is told. All others are together. */
+  /**
+   * Silently cuts these machines off, so that they reach only each other. All other machines stay
+   * connected.
+   */
   async cutOff(...machines: readonly Machine[]): Promise<void> {
     for (const machine of this.#machines) {
       const side = machines.includes(machine) ? farBridge : bridge;
@@ -110,8 +123,8 @@ export class OwnNetwork {
   }
 
   /**
-   * A machine that passes connections to its port on to these addresses in turn, each as `host:port`, of IPv4. They see
-   * its address and not the caller's.
+   * Adds a machine that forwards connections on `port` to the IPv4 `host:port` targets in turn. The
+   * targets see its address instead of the caller's.
    */
   async balancer(name: string, port: number, targets: readonly string[]): Promise<Balancer> {
     if (spawnSync('nft', ['--version']).error) {

@@ -1,15 +1,15 @@
 /**
- * One connection through a proxy, and what a misbehaving network does to it. Decides what becomes of the
- * bytes and of the end of the connection in each condition.
+ * One connection through a proxy. The network condition decides what happens to its bytes and to
+ * its end.
  *
- * - `clear`: all is passed on.
- * - `black-hole`: all is swallowed, both ways, and so are the ends of connections: neither side can
- *   tell that the other is gone. A connection that lost something is broken when this is over.
- * - `hold`: nothing is passed on, and nothing is lost: it all arrives late, as after a route flap.
- * - `cut`: connections are reset, and new ones too.
- * - `delay`: all arrives later by so much, in order. With `jitterMs` by so much more or less, and with
- *   `lossShare` that share of what is sent is lost and sent again, as TCP does it: what comes
- *   after waits for it.
+ * - `clear`: everything is forwarded.
+ * - `black-hole`: everything is dropped in both directions, including the end of the connection, so
+ *   neither side can tell that the other is gone. A connection that lost data is reset when the
+ *   condition ends.
+ * - `hold`: nothing is forwarded, but nothing is lost. It all arrives late, as after a route flap.
+ * - `cut`: existing and new connections are reset.
+ * - `delay`: everything arrives `delayMs` late, in order. `jitterMs` varies the delay. With
+ *   `lossShare`, that share of the data is lost and resent as in TCP, and later data waits for it.
  */
 import type { Socket } from 'node:net';
 
@@ -26,7 +26,7 @@ export type NetworkCondition =
       readonly lossShare?: number;
     };
 
-/** The least after which Linux sends a segment again that was not acknowledged, on top of the round trip. */
+/** The minimum time, beyond the round trip, after which Linux resends an unacknowledged segment. */
 const resendMsMin = 200;
 
 /** Both halves of one connection through a proxy. */
@@ -47,7 +47,7 @@ export class ProxiedConnection {
 
   set(condition: NetworkCondition): void {
     this.#condition = condition;
-    // A stream with a hole in it cannot go on.
+    // A stream that has lost data cannot continue.
     if (condition.kind === 'cut' || (condition.kind !== 'black-hole' && this.#hasLost)) {
       this.destroy();
       return;
@@ -89,12 +89,14 @@ interface LaneOwner {
 interface Parcel {
   readonly chunk: Buffer | undefined;
   readonly arrivedMs: number;
-  /** Drawn once for each parcel, from -1 to 1 and from 0 to 1. */
+  /**
+   * Random numbers that are drawn once per parcel: `jitter` from -1 to 1, and `luck` from 0 to 1.
+   */
   readonly jitter: number;
   readonly luck: number;
 }
 
-/** One direction of one connection. Everything goes through its queue, so that nothing overtakes. */
+/** One direction of one connection. All data goes through its queue, so that the order is kept. */
 class Lane {
   readonly #from: Socket;
   readonly #to: Socket;
@@ -109,7 +111,7 @@ class Lane {
     from.on('data', (chunk) => {
       this.#take(chunk);
     });
-    // Ended in order or with an error: for the other side it is the end.
+    // A graceful close and an error both end the stream for the other side.
     from.on('error', () => undefined);
     from.on('close', () => {
       this.#take(undefined);
@@ -117,7 +119,7 @@ class Lane {
     to.on('drain', () => from.resume());
   }
 
-  /** Another condition: what waits is looked at again. */
+  /** Re-examines the queue after the condition has changed. */
   changed(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;

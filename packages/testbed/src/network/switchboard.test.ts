@@ -1,4 +1,7 @@
-/** The switchboard knows who calls whom, and parts whom it is told to, and nobody else. */
+/**
+ * The switchboard knows both ends of each connection, and separates only the processes that it is
+ * told to.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -18,7 +21,7 @@ class Caller {
     this.socket.on('data', (bytes: Buffer) => (this.heard += bytes.toString()));
     this.socket.on('error', () => undefined);
     this.socket.on('close', () => (this.isCut = true));
-    // The first words may come along with the line's first line.
+    // The first data may arrive together with the line that names the target.
     this.socket.write(`127.0.0.1:${targetPort}\nhello`);
   }
 }
@@ -43,13 +46,13 @@ describe('Switchboard', () => {
     echo.close();
   });
 
-  it('connects whoever dials, from the first byte on', async () => {
+  it('connects a caller to its target without losing the first bytes', async () => {
     const caller = new Caller(await network.line('a'), port);
     await eventually('the echo', () => caller.heard === 'hello');
     caller.socket.destroy();
   });
 
-  it('parts two sides, and leaves those of one side alone', async () => {
+  it('separates two sides, and keeps the connections within a side', async () => {
     const near = new Caller(await network.line('near'), port);
     const far = new Caller(await network.line('far'), port);
     await eventually('both to be connected', () => near.heard !== '' && far.heard !== '');
@@ -67,7 +70,7 @@ describe('Switchboard', () => {
     late.socket.destroy();
   });
 
-  it('judges each pair by itself', async () => {
+  it('applies its rule to each pair separately', async () => {
     network.set((dialer, dialed) =>
       dialer === 'a' && dialed === 'server' ? { kind: 'cut' } : { kind: 'clear' },
     );

@@ -1,9 +1,9 @@
 /**
- * The network between processes that are shown faults. Each process dials through a line of its own
- * (`dial-through.ts`), so that the switchboard knows who calls whom, and decides for each pair what
- * becomes of what they send each other: a partition of the tier, a slow etcd, a bad line for one.
+ * The network between processes, for injecting faults. Each process dials through its own port,
+ * called its line (`dial-through.ts`). So the switchboard knows both ends of each connection, and
+ * can set a condition per pair: a partition, a slow etcd, or a bad link for one process.
  *
- * What it cannot show: a dial of a process that is gone ends in a reset rather than a refusal.
+ * It has one limitation: a dial to a dead process ends in a reset instead of a refusal.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -11,12 +11,12 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { NetworkCondition } from './proxied-connection.ts';
 
-/** Where lines are, and whoever is dialled, unless it is said. */
+/** The host of the lines, and the default host of the processes. */
 const host = '127.0.0.1';
-/** `host:port` and the end of the line. */
+/** Enough for `host:port` and a newline. */
 const firstLineBytesMax = 64;
 
-/** What the line between two is like, whoever of them dialed. */
+/** The condition of the network between two processes. */
 export type NetworkRule = (dialer: string, dialed: string) => NetworkCondition;
 
 const clear: NetworkRule = () => ({ kind: 'clear' });
@@ -32,11 +32,11 @@ export class Switchboard implements AsyncDisposable {
   readonly #owners = new Map<string, string>();
   readonly #calls = new Set<SwitchedConnection>();
   readonly #detours = new Map<number, number>();
-  /** Who ever dialed whom, as `dialer > dialed`. */
+  /** Every pair that was ever dialled, as `dialer > dialed`. */
   readonly dialed = new Set<string>();
   #rule: NetworkRule = clear;
 
-  /** The port that the process of that name dials through; a process that comes back has it again. */
+  /** The port through which the named process dials. A restarted process gets the same one. */
   async line(name: string): Promise<number> {
     let line = this.#lines.get(name);
     if (line === undefined) {
@@ -50,12 +50,16 @@ export class Switchboard implements AsyncDisposable {
     return (line.address() as AddressInfo).port;
   }
 
-  /** Says who listens at a port. @param at Its IP address; default: 127.0.0.1. */
+  /**
+   * Registers the process that listens on a port.
+   *
+   * @param at Its IP address; default: 127.0.0.1.
+   */
   assign(port: number, name: string, at = host): void {
     this.#owners.set(`${at}:${port}`, name);
   }
 
-  /** Whoever dials that port reaches the other one from now on; connections of before are cut. */
+  /** Redirects future dials of `port` to `otherPort`, and cuts the existing connections. */
   detour(port: number, otherPort: number): void {
     this.#detours.set(port, otherPort);
     const dialed = this.#owners.get(`${host}:${port}`);
@@ -63,7 +67,7 @@ export class Switchboard implements AsyncDisposable {
       if (call.dialed === dialed) call.connection.set({ kind: 'cut' });
   }
 
-  /** Takes effect at once, for connections that stand and for those to come. */
+  /** Takes effect at once, for existing and future connections. */
   set(rule: NetworkRule): void {
     this.#rule = rule;
     for (const { dialer, dialed, connection } of [...this.#calls]) {
@@ -75,12 +79,15 @@ export class Switchboard implements AsyncDisposable {
     this.set(clear);
   }
 
-  /** As a balancer that lost its memory: connections that stand fall silent, neither end is told, and new ones are passed on. */
+  /**
+   * Acts like a balancer that lost its state: existing connections go silent without notice, and
+   * new ones are forwarded.
+   */
   forgetFlows(): void {
     for (const { connection } of this.#calls) connection.set({ kind: 'black-hole' });
   }
 
-  /** Neither side hears of the other, nor learns that it does not. */
+  /** Silently drops all traffic between the two sides. */
   separate(isOnOtherSide: (name: string) => boolean): void {
     this.set((dialer, dialed) =>
       isOnOtherSide(dialer) === isOnOtherSide(dialed) ? { kind: 'clear' } : { kind: 'black-hole' },
@@ -101,7 +108,7 @@ export class Switchboard implements AsyncDisposable {
     near.on('error', () => undefined);
     near.once('data', (bytes: Buffer) => {
       const end = bytes.subarray(0, firstLineBytesMax).indexOf('\n');
-      if (end < 0) throw new Error(`${dialer} dialed without saying whom`);
+      if (end < 0) throw new Error(`${dialer} dialed without naming a target`);
       near.pause();
       near.unshift(bytes.subarray(end + 1));
       this.#connect(dialer, bytes.subarray(0, end).toString(), near);

@@ -1,4 +1,4 @@
-/** The proxy must do what the faults of the other tests rely on. */
+/** Checks the faults of the proxy that other tests rely on. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -36,7 +36,7 @@ describe('TcpProxy', () => {
     await closed;
   });
 
-  it('passes on what it is given, and the end of it', async () => {
+  it('forwards data and the end of the stream', async () => {
     assert.equal(proxy.connections, 1);
     client.socket.end();
     await eventually('the end to reach the other side', () => accepted[0]?.destroyed);
@@ -86,7 +86,7 @@ describe('TcpProxy', () => {
     await eventually('the rest in order', () => client.received === 'abcdefgh');
   });
 
-  it('delays unevenly and loses some, as TCP lets it show: later, and still in order', async () => {
+  it('shows jitter and loss as TCP does, by delivering late but in order', async () => {
     proxy.set({ kind: 'delay', delayMs: 20, jitterMs: 20, lossShare: 1 });
     const startMs = performance.now();
     for (const letter of 'bcdef') client.socket.write(letter);
@@ -109,7 +109,7 @@ class TestClient {
   }
 }
 
-/** That something does *not* happen can only be watched for a while. */
+/** The absence of an event can only be checked by watching for a while. */
 async function neverWithin(durationMs: number, condition: () => boolean): Promise<void> {
   const endMs = performance.now() + durationMs;
   await eventually('the time to pass', () => {

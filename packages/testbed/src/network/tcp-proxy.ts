@@ -1,6 +1,6 @@
 /**
- * A TCP proxy on loopback that stands between two processes and can be told to misbehave as networks
- * do. Decides nothing but where a connection leads: `proxied-connection.ts` has what becomes of it.
+ * A TCP proxy on loopback between two processes, which can be told to misbehave like a network. It
+ * only chooses the target of a connection. `proxied-connection.ts` applies the faults.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -31,8 +31,8 @@ export class TcpProxy implements AsyncDisposable {
   }
 
   /**
-   * @param endpoint What it stands before, as `http://host:port`.
-   * @param openingMs How long each connection takes until anything passes.
+   * @param endpoint The target, as `http://host:port`.
+   * @param openingMs How long each new connection waits before anything is forwarded.
    */
   static async start(endpoint: string, { openingMs = 0 } = {}): Promise<TcpProxy> {
     const server = createServer();
@@ -41,7 +41,7 @@ export class TcpProxy implements AsyncDisposable {
     return new TcpProxy(server, new URL(endpoint), openingMs);
   }
 
-  /** Connections that somebody holds to it now. */
+  /** The number of open connections to the proxy. */
   get connections(): number {
     return this.#connections.size;
   }

@@ -1,6 +1,7 @@
 /**
- * A cgroup with a CPU quota, as a container has it. It lies below the cgroup of this process, whose own settings stay
- * as they are. Source: the kernel's Documentation/scheduler/sched-bwc.rst and admin-guide/cgroup-v2.rst.
+ * A cgroup with a CPU quota, like that of a container. It is created below the cgroup of this
+ * process, whose own settings are not changed. Source: the kernel's
+ * Documentation/scheduler/sched-bwc.rst and admin-guide/cgroup-v2.rst.
  */
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, rmdir, writeFile } from 'node:fs/promises';
@@ -19,7 +20,10 @@ export interface CpuQuota {
   readonly periodMs: number;
 }
 
-/** How the kernel refuses a user without the right, a read-only mount, and a controller that is not enabled. */
+/**
+ * The errors for a user without permission, a read-only mount, and a controller that is not
+ * enabled.
+ */
 const refusals = new Set(['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTSUP', 'EBUSY', 'EINVAL']);
 
 /** The cgroup that governs the CPU of a process, from the texts of its `cgroup` and `mountinfo` in /proc. */

@@ -12,7 +12,7 @@ const busy = ['sh', '-c', 'while :; do :; done'];
 const quota = { runMs: 10, periodMs: 100 };
 const notAllowed = 'this user may not create a cgroup with a CPU quota';
 
-/** The share of a core that a process gets while it uses its next tenth of a second. */
+/** The share of a core that a process gets, measured over its next 0.1 s of CPU time. */
 async function coresOf(pid: number): Promise<number> {
   const used = async (): Promise<number> => (await totalUsage([pid]))?.cpuSeconds ?? NaN;
   const [startMs, before] = [performance.now(), await used()];
@@ -22,7 +22,7 @@ async function coresOf(pid: number): Promise<number> {
 
 describe('a CPU limit', { skip: process.platform !== 'linux' }, () => {
   for (const limit of [limitCpu, stopInTurns]) {
-    it(`by ${limit.name} slows a busy program down, which goes on after the limit`, async () => {
+    it(`by ${limit.name} slows a busy program down, and lets it continue when the limit ends`, async () => {
       await using program = startProgram(busy);
       {
         await using limited = await limit(program, 0.05);
@@ -76,7 +76,7 @@ describe('a cgroup', () => {
     });
   }
 
-  it('is found in either version, also where a container sees only its own', () => {
+  it('is found under v1 and v2, even in a container that sees only its own', () => {
     const unified = '30 24 0:26 / /sys/fs/cgroup rw shared:4 - cgroup2 cgroup2 rw,nsdelegate';
     const split = [
       '31 24 0:27 /docker/a /sys/fs/cgroup/cpuset ro - cgroup cgroup rw,cpuset',

@@ -1,15 +1,15 @@
-/** Gives a program only a share of one core, as a small container has it. */
+/** Limits a program to a share of one core, as in a small container. */
 import { TestbedError } from '../testbed-error.ts';
 import { confine } from './cgroup.ts';
 import type { CpuQuota } from './cgroup.ts';
 import type { Program } from './program.ts';
 
-/** The default of Linux, and so of Docker and Kubernetes. */
+/** The default CPU period of Linux, and therefore of Docker and Kubernetes. */
 const periodMs = 100;
 /** Linux accepts no quota below a millisecond. */
 const coresMin = 1 / periodMs;
 
-/** The limit ends when it is disposed of. The program goes on. */
+/** The limit ends when it is disposed of, and the program keeps running. */
 export interface CpuLimit extends AsyncDisposable {
   readonly method: 'cgroup v1' | 'cgroup v2' | 'stopping in turns';
 }

@@ -1,4 +1,7 @@
-/** Starts `herald`, as its users do. It is a program like any other here: nothing of it is imported. */
+/**
+ * Starts `herald` as its users do. It is treated like any other program, and none of its code is
+ * imported.
+ */
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,7 +13,10 @@ import type { EndedProgram, ProgramOptions } from './program.ts';
 import { watchOver } from './watchdog.ts';
 import type { DutyHandle } from './watchdog.ts';
 
-/** Variables beside those of any program; none of our own that configure Herald, etcd or Node are passed on. */
+/**
+ * Extra environment variables. The test's own variables for Herald, etcd and Node are not passed
+ * on.
+ */
 type Variables = Readonly<Record<string, string>>;
 
 export interface HeraldOptions extends Omit<ProgramOptions, 'env'> {
@@ -23,7 +29,7 @@ export function heraldProgram(): string {
   return process.env['HERALD_TEST_PROGRAM'] ?? fileURLToPath(import.meta.resolve('herald/program'));
 }
 
-/** It begins in an empty folder of its own, which is also where its temporary files go. */
+/** Runs in its own empty folder, which also receives its temporary files. */
 class HeraldProgram extends Program {
   readonly #folder: string;
   readonly #watch: DutyHandle;
@@ -84,20 +90,20 @@ function plainEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !isSetting.test(name)));
 }
 
-/** Whether a process has this in its environment, which children inherit, whoever their parent is by now. */
+/** Whether any process has this variable. Descendants inherit it, so this also finds orphans. */
 function isSomewhere(variable: string): boolean {
-  // Elsewhere than on Linux, files are looked at alone.
+  // On other systems, only the files are checked.
   if (process.platform !== 'linux') return false;
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return pids.some((pid) => environmentOf(pid).includes(variable));
 }
 
-/** Synchronous, because a promise for each of hundreds of processes costs more than the reading. */
+/** Synchronous, because hundreds of promises would cost more than the reads. */
 function environmentOf(pid: string): readonly string[] {
   try {
     return readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
   } catch {
-    // It has ended meanwhile, or is somebody else's.
+    // The process has ended, or belongs to another user.
     return [];
   }
 }

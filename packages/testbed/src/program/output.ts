@@ -1,16 +1,16 @@
-/** What a program prints, as tests read it: texts, and lines of its log. */
+/** The output of a program, as text and as parsed log lines. */
 import { eventually } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
 
 /** More than any test reads, and some megabytes at most. */
 const keptLinesMaxDefault = 10_000;
-/** In error messages: enough for a stack trace. */
+/** The lines of output that an error message quotes, enough for a stack trace. */
 const quotedLinesMax = 12;
 
 /** The exit code, or the signal that ended it. */
 export type ProgramExit = number | NodeJS.Signals;
 
-/** A line of JSON, as logs are written. Plain text is its own message. */
+/** A JSON log line. A plain text line becomes a log line with that text as its `msg`. */
 export interface LogLine {
   readonly msg?: string;
   readonly monotonicMs?: number;
@@ -49,7 +49,7 @@ export class Output {
     return line;
   }
 
-  /** Without the end of its last line, as `$(…)` has it in a shell. */
+  /** The standard output without its final newline, like `$(…)` in a shell. */
   get stdout(): string {
     return this.#textOf('stdout');
   }
@@ -79,7 +79,7 @@ export class Output {
     });
   }
 
-  /** How it ended, and its last words; for error messages. */
+  /** How the program ended and its last lines of output, for error messages. */
   describeEnd(): string {
     const how = typeof this.exit === 'number' ? `exit code ${this.exit}` : this.exit;
     const texts = this.#printed.map(({ text }) => text);
@@ -96,11 +96,11 @@ export class Output {
 
 function keep<Item>(items: Item[], item: Item, max: number): void {
   items.push(item);
-  // Many at a time: each removal moves all the others.
+  // Removes many items at once, because each removal moves all the others.
   if (items.length >= 2 * max) items.splice(0, max);
 }
 
-/** Undefined when it is no JSON, or was cut short by the death of its writer. */
+/** Undefined if the line is not JSON, or was cut off when its writer died. */
 function parseLine(text: string): LogLine | undefined {
   if (!text.startsWith('{')) return undefined;
   try {

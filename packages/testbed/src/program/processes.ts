@@ -1,9 +1,11 @@
-/** What Linux's /proc tells of processes. Elsewhere nothing is known, and the answer is undefined. */
+/**
+ * Reads information about processes from Linux's /proc. On other systems the answers are undefined.
+ */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 
-/** Of CPU time in /proc: the same on every architecture that Node runs on. */
+/** The unit of CPU time in /proc, which is the same on every architecture that Node supports. */
 const ticksPerSecond = 100;
-/** Of an established connection in /proc/net/tcp. */
+/** The state of an established connection in /proc/net/tcp. */
 const established = '01';
 
 export interface ProcessUsage {
@@ -36,11 +38,17 @@ export async function bytesWritten(): Promise<number | undefined> {
 interface TcpConnection {
   readonly localPort: number;
   readonly remotePort: number;
-  /** Whether the process holds it; others are seen, too, that are on the same network. */
+  /**
+   * Whether this process owns the connection. The table also lists others in the same network
+   * namespace.
+   */
   readonly isOwn: boolean;
 }
 
-/** Connections that others hold to `port` of a server; not those that it holds to itself, as etcd does. */
+/**
+ * Counts the connections to a server's `port`, except those that the server opens to itself, as
+ * etcd does.
+ */
 export async function countConnections(pid: number, port: number): Promise<number | undefined> {
   const connections = await readConnections(pid);
   const toItself = new Set(
@@ -59,7 +67,7 @@ export async function countConnectionsFrom(pid: number, port: number): Promise<n
   return connections?.filter(({ remotePort, isOwn }) => remotePort === port && isOwn).length;
 }
 
-/** All that are established on the network of this process. */
+/** All established connections in the network namespace of this process. */
 async function readConnections(pid: number): Promise<readonly TcpConnection[] | undefined> {
   const tables = await Promise.all(['tcp', 'tcp6'].map((name) => read(`/proc/${pid}/net/${name}`)));
   const sockets = await socketsOf(pid);
@@ -86,7 +94,7 @@ function portOf(endpoint = ''): number {
 async function socketsOf(pid: number): Promise<ReadonlySet<string> | undefined> {
   const folder = `/proc/${pid}/fd`;
   const names = await readdir(folder).catch(() => undefined);
-  // A descriptor may be closed between the listing and the look at it.
+  // A descriptor may be closed between the listing and the readlink.
   const links = names?.map((name) => readlink(`${folder}/${name}`).catch(() => ''));
   return links && new Set(await Promise.all(links));
 }
@@ -96,7 +104,7 @@ function read(path: string): Promise<string | undefined> {
   return readFile(path, 'utf8').catch(() => undefined);
 }
 
-/** Whether a process runs. One that has ended and that nobody has asked for its exit code does not. */
+/** Whether a process is running. A zombie is not. */
 export async function processRuns(pid: number): Promise<boolean> {
   try {
     process.kill(pid, 0);
@@ -109,11 +117,11 @@ export async function processRuns(pid: number): Promise<boolean> {
 
 export interface ChildProcess {
   readonly pid: number;
-  /** Its words, with spaces between them. */
+  /** Its command line, joined with spaces. */
   readonly command: string;
 }
 
-/** The processes that a process has started, and that run. */
+/** The running children of a process. */
 export async function childrenOf(parentPid: number): Promise<readonly ChildProcess[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
   const found = pids.map(async (pid) => {

@@ -7,7 +7,7 @@ import { childrenOf } from './processes.ts';
 import { gateScript, startProgram } from './program.ts';
 
 describe('a program', () => {
-  it('is the command itself: id, words, output and exit code are its own', async () => {
+  it('has the pid, arguments, output and exit code of the command itself', async () => {
     const script = 'echo $$ "$1"; echo problem >&2; exit 7';
     const program = startProgram(['sh', '-c', script, 'sh', 'two  words']);
     assert.equal(await program.ended(), 7);
@@ -29,7 +29,7 @@ describe('a program', () => {
     assert.notEqual(gate.exitCode, 0);
   });
 
-  it('is waited for by what it logs; a line that was cut short is no message', async () => {
+  it('can be awaited by a log message, and a truncated line does not count as one', async () => {
     const log = `echo '{"msg":"ready","port":1}' >&2; echo '{"msg":"ready","port":2}'; echo '{"msg'; echo over`;
     await using program = startProgram(['sh', '-c', log]);
     assert.deepEqual(await program.logged('ready', ({ port }) => port === 2), {
@@ -40,7 +40,7 @@ describe('a program', () => {
     await assert.rejects(program.logged('more'), { code: 'failed', message: /exit code 0\nover/ });
   });
 
-  it('is killed when it ignores the signal, after the grace it was given', async () => {
+  it('is killed after the grace period if it ignores the signal', async () => {
     const script = 'trap "" TERM; echo ready; while :; do sleep 0.1; done';
     await using stubborn = startProgram(['sh', '-c', script]);
     await stubborn.logged('ready');
@@ -53,7 +53,7 @@ describe('a program', () => {
     assert.equal(await paused.stop(), 'SIGTERM');
   });
 
-  it('receives a signal alone, and is ended with all that it started', async () => {
+  it('receives a signal without its children, but is killed together with them', async () => {
     if (process.platform !== 'linux') return;
     const script = 'trap "echo asked" TERM; sleep 1000 & echo ready; while :; do wait; done';
     await using parent = startProgram(['sh', '-c', script]);
@@ -62,7 +62,7 @@ describe('a program', () => {
     parent.signal('SIGTERM');
     await parent.logged('asked');
     assert.deepEqual(await childrenOf(parent.pid), [child]);
-    // The child holds its output: it would not be read to the end before that has ended, too.
+    // The child shares the output pipe, which closes only when the child has ended too.
     assert.equal(await parent.kill(), 'SIGKILL');
   });
 

@@ -1,9 +1,9 @@
 /**
  * Starts programs that never outlive this process.
  *
- * Each begins as an `sh` that waits for a line before it becomes the program. We tell its id to the watchdog
- * first and send the line second: if we die in between, nothing was started. It leads a process group of its
- * own, so that Ctrl-C reaches us alone, who end it in order.
+ * Each starts as an `sh` that waits for a line of input before it executes the program. We register
+ * its pid with the watchdog before we send that line, so nothing is started if we die in between.
+ * It has its own process group, so that Ctrl-C reaches only us, and we can stop it gracefully.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -13,15 +13,15 @@ import { Output } from './output.ts';
 import type { LogLine, ProgramExit, OutputName } from './output.ts';
 import { watchOver } from './watchdog.ts';
 
-/** Becomes the program once it reads its line; at end of file it just ends. */
+/** Executes the program once it has read its line, and exits at end of file. */
 export const gateScript = 'read -r go && [ "$go" = go ] && exec "$@" </dev/null';
-/** From the signal that asks a program to end to the one that makes it. */
+/** The time from the stop signal to SIGKILL. */
 const stopGraceMs = 20_000;
 
 export interface ProgramOptions {
   /** What error messages call it; default: the command. */
   readonly name?: string;
-  /** All of the environment; default: our own. */
+  /** The whole environment; default: our own. */
   readonly env?: NodeJS.ProcessEnv | undefined;
   readonly cwd?: string | undefined;
   /** The machine that it runs on, in a network of the test's own; default: that of the test. */
@@ -53,13 +53,13 @@ export class Program extends Output implements AsyncDisposable {
       env,
       cwd,
     });
-    // Without an id the spawn itself failed.
+    // Without a pid, the spawn itself failed.
     child.once('error', () => undefined);
     if (child.pid === undefined) throw new TestbedError('failed', `${name}: cannot start sh`);
     this.pid = child.pid;
     this.#child = child;
     const watch = watchOver({ kind: 'process', pid: child.pid });
-    child.stdin?.on('error', () => undefined); // it has ended already, and 'close' says so
+    child.stdin?.on('error', () => undefined); // it has already ended, which 'close' reports
     child.stdin?.end('go\n');
     for (const stream of ['stdout', 'stderr'] as const) {
       const input = child[stream];
@@ -94,15 +94,15 @@ export class Program extends Output implements AsyncDisposable {
   }
 
   send(message: object): void {
-    this.#child.send(message, () => undefined); // 'close' tells that it has ended
+    this.#child.send(message, () => undefined); // 'close' reports that it has ended
   }
 
-  /** To the program alone, as `kill PID` does it. False if it has ended. */
+  /** Signals only the program itself, like `kill PID`. Returns false if it has ended. */
   signal(signal: NodeJS.Signals): boolean {
     return this.exit === undefined && this.#child.kill(signal);
   }
 
-  /** Its connections stay open, and nothing is answered. */
+  /** Freezes the program. Its connections stay open, but it answers nothing. */
   pause(): void {
     this.#isPaused = true;
     this.signal('SIGSTOP');
@@ -113,13 +113,16 @@ export class Program extends Output implements AsyncDisposable {
     this.signal('SIGCONT');
   }
 
-  /** Ends it, with all that it started: SIGTERM or `signal`, and SIGKILL after `graceMs`. */
+  /**
+   * Stops the program and its children with `signal` (default: SIGTERM), and with SIGKILL after
+   * `graceMs`.
+   */
   async stop({
     signal = 'SIGTERM',
     graceMs = stopGraceMs,
   }: { signal?: NodeJS.Signals; graceMs?: number } = {}): Promise<ProgramExit> {
     this.#signalAll(signal);
-    // A paused process receives no signal but SIGKILL until it goes on.
+    // A paused process handles no signal except SIGKILL until it is resumed.
     this.#signalAll('SIGCONT');
     const killer = setTimeout(() => this.#signalAll('SIGKILL'), graceMs);
     try {
@@ -129,7 +132,7 @@ export class Program extends Output implements AsyncDisposable {
     }
   }
 
-  /** SIGKILL, also to all that it started. */
+  /** Sends SIGKILL to the program and its children. */
   kill(): Promise<ProgramExit> {
     return this.stop({ signal: 'SIGKILL' });
   }

@@ -2,7 +2,10 @@
 import { parseArgs } from 'node:util';
 import type { ParseArgsConfig } from 'node:util';
 
-/** As `parseArgs`. It prints the usage and ends the process for `--help`, and with 1 for a mistake. */
+/**
+ * Like `parseArgs`, but prints the usage and exits: with 0 for `--help`, and with 1 after a
+ * mistake.
+ */
 export function readFlags<Config extends ParseArgsConfig>(
   usage: string,
   config: Config,

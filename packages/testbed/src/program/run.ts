@@ -1,9 +1,9 @@
-/** Runs a small program to its end, for what it prints. */
+/** Runs a small program and returns its output. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 const execute = promisify(execFile);
-/** For a question that a program answers at once, on a busy machine. */
+/** Enough for a quick command on a busy machine. */
 const timeoutMsDefault = 30_000;
 
 export interface ExecOptions {
@@ -13,7 +13,10 @@ export interface ExecOptions {
   readonly timeoutMs?: number;
 }
 
-/** What the command printed. Throws an error with the last line that it printed when it fails. */
+/**
+ * Resolves with the command's output. If the command fails, the error has the last line that it
+ * printed.
+ */
 export async function run(
   { env, cwd, signal, timeoutMs = timeoutMsDefault }: ExecOptions,
   command: string,

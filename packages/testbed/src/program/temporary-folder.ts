@@ -8,7 +8,10 @@ export interface TemporaryFolder extends AsyncDisposable {
   readonly path: string;
 }
 
-/** A folder that only this user can enter. It goes when it is disposed of, or when this process ends. */
+/**
+ * A folder that only this user can enter. It is removed when it is disposed of, or when this
+ * process ends.
+ */
 export async function temporaryFolder(name: string, parent = tmpdir()): Promise<TemporaryFolder> {
   const path = join(parent, `${name}-${randomBytes(6).toString('hex')}`);
   const watch = watchOver({ kind: 'directory', path });

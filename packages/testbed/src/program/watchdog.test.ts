@@ -12,8 +12,8 @@ import { processRuns } from './processes.ts';
 import { watchOver } from './watchdog.ts';
 
 /**
- * A process that owns a folder, a released folder, and a child with a child of its own (one group). It
- * prints what it started, again whenever its watchdog is another one.
+ * A process that owns a folder, a released folder, and a child with its own child in one process
+ * group. It prints what it started, and prints it again whenever its watchdog is replaced.
  */
 const OWNER = `
   const { startProgram } = await import(${moduleUrl('./program.js')});
@@ -82,7 +82,7 @@ async function nextOwned(told: AsyncIterator<string>): Promise<Owned> {
 
 describe('the watchdog', () => {
   for (const end of ['SIGKILL', 'SIGTERM', 'SIGINT'] as const) {
-    it(`leaves nothing of what a process owned that ends with ${end}`, async () => {
+    it(`removes everything that a process owned when that process ends with ${end}`, async () => {
       await withOwner(async (owner, told, folder) => {
         const owned = await nextOwned(told);
         assert.ok(await allRun(owned.pid, owned.grandchild, owned.watchdog));
@@ -113,7 +113,7 @@ describe('the watchdog', () => {
     });
   });
 
-  it('refuses a duty that its lines cannot hold', () => {
+  it('rejects a duty that contains a separator of its line format', () => {
     assert.throws(() => watchOver({ kind: 'directory', path: '/tmp/a\tb' }), TypeError);
   });
 });

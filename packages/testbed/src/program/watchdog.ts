@@ -1,9 +1,10 @@
 /**
- * Makes sure that nothing is left of what this process started when it has ended, even by SIGKILL.
+ * Cleans up everything that this process started when it ends, even by SIGKILL.
  *
- * The watchdog is a small `sh` that reads a pipe which only we write to. When we end, for whatever reason,
- * it reads end of file and does its last list of duties: kill processes, remove containers, folders and cgroups.
- * Each line holds all duties, so that a line cut short by our death changes nothing.
+ * The watchdog is a small `sh` that reads a pipe to which only we write. When we end for any
+ * reason, it reads end of file and carries out its latest list of duties: it kills processes and
+ * removes containers, folders and cgroups. Each line holds all duties, so a line that our death
+ * cuts short changes nothing.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -17,7 +18,7 @@ export type Duty =
   | { readonly kind: 'container'; readonly name: string };
 
 export interface DutyHandle {
-  /** Call it once what the duty is about is gone. */
+  /** Cancels the duty. Call it once the process, folder, cgroup or container is gone. */
   release(): void;
 }
 
@@ -96,7 +97,7 @@ function startWatchdog(): NonNullable<typeof watchdog> {
   const started = { process: child, pipe };
   child.on('exit', () => {
     if (watchdog !== started) return;
-    // Somebody killed it: start another one.
+    // The watchdog was killed, so start another one.
     watchdog = undefined;
     if (duties.size > 0) sendDuties();
   });

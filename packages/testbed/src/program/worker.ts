@@ -1,6 +1,6 @@
 /**
- * Node processes that serve functions, and how they are called: by messages over the channel that Node gives to a child.
- * Arguments and results are copied, as by `structuredClone`.
+ * Node processes that serve functions, which are called by messages over Node's IPC channel.
+ * Arguments and results are copied as by `structuredClone`.
  */
 import { EventEmitter, once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -10,12 +10,12 @@ import { timeLimit } from '../time-limit.ts';
 import { Program } from './program.ts';
 import type { ProgramOptions } from './program.ts';
 
-/** Of what it prints, for the message that says why it ended. */
+/** Output lines that are kept for the error message if the worker ends. */
 const keptLinesMax = 200;
 
 /**
- * Collecting garbage stops a whole process, which may stand for hundreds of machines. With a nursery of twice Node's own
- * size it happens half as often, for some 25 MiB in each worker.
+ * Garbage collection stops a whole process, which may represent hundreds of machines. A nursery of
+ * twice Node's default size halves the number of collections, and costs about 25 MiB per worker.
  */
 const nodeFlags = ['--max-semi-space-size=32'];
 
@@ -32,7 +32,7 @@ type WorkerResponse =
   | { readonly id: number; readonly error: unknown };
 
 export interface WorkerOptions extends ProgramOptions {
-  /** Words before Node's own, such as those of a shell that sets limits. */
+  /** A command prefix before Node, such as a shell that sets limits. */
   readonly before?: readonly string[];
   readonly nodeFlags?: readonly string[];
 }
@@ -88,7 +88,7 @@ export class Worker<Offered extends Functions<Offered>> extends Program {
   }
 }
 
-/** The worker's end: answers calls until whoever started it is gone, or asks it to end. */
+/** Runs in the worker. Answers calls until the parent process is gone or asks it to end. */
 export function serveWorker<Offered extends Functions<Offered>>(
   functions: Offered,
   close: () => Promise<void> = () => Promise.resolve(),
@@ -113,6 +113,6 @@ export function serveWorker<Offered extends Functions<Offered>>(
         },
       );
   });
-  // It may have gone before we listened.
+  // The parent may have gone before we started listening.
   if (!process.connected) process.exit(0);
 }

@@ -19,7 +19,8 @@ const surrogates = 0x800;
  */
 export const anyCharacter = fc.integer({ min: 0, max: 0x10ffff - surrogates }).map(
   (index) => String.fromCodePoint(index < firstSurrogate ? index : index + surrogates),
-  // With the way back, fast-check also tries its list of dangerous strings, such as `__proto__`.
+  // With this inverse mapping, fast-check also tries its list of dangerous strings, such as
+  // `__proto__`.
   (text) => {
     const [character, ...more] = typeof text === 'string' ? text : [];
     const code = character?.codePointAt(0);
