@@ -1,13 +1,19 @@
-/** The electors of a lab, each a process of its own, and what their logs tell of the election. */
+/**
+ * The electors of a lab, each in its own process. The state of the election is read from their
+ * logs.
+ */
 import { EventEmitter } from 'node:events';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually, heraldProgram, startProgram, TestbedError } from '@herald/testbed';
 import type { CutOffOrder, LogLine, Program, ProgramExit } from '@herald/testbed';
 import { Leaderships } from './leaderships.ts';
 
-/** Of an elector's log, for the message that says why it ended. */
+/** Log lines that are kept for the error message if an elector ends. */
 const keptLinesMax = 200;
-/** A lab may stay up for days, and measures a change within seconds. */
+/**
+ * The number of changes that are kept. A lab may stay up for days, but measures a change within
+ * seconds.
+ */
 const changesKeptMax = 256;
 
 /** A change of leader, as the electors published it. */
@@ -110,7 +116,7 @@ interface ElectorListener {
   readonly onEnd: (exit: ProgramExit) => void;
 }
 
-/** It keeps its id and address when it is started again. */
+/** An elector's process. It keeps its id and address when it is restarted. */
 export class ElectorProcess {
   readonly id: string;
   readonly address: string;
@@ -144,7 +150,7 @@ export class ElectorProcess {
     ];
     const started = startProgram(words, {
       name: this.id,
-      // It says nothing over the channel, and takes orders.
+      // Opens the IPC channel, which is used only to send it orders.
       onMessage: () => undefined,
       env: withoutHeraldSettings(process.env),
       keptLinesMax,
@@ -164,12 +170,12 @@ export class ElectorProcess {
 
   async kill(): Promise<void> {
     const ended = this.#program?.kill();
-    // It leads no more. By the time that we hear of its end, a successor may lead.
+    // Its leadership ends now. A successor may already lead by the time that its exit is reported.
     this.#listener.onKill();
     await ended;
   }
 
-  /** Its connections stay open, and nothing is answered. */
+  /** Freezes the process. Its connections stay open, but it answers nothing. */
   pause(): void {
     this.#program?.pause();
   }
@@ -178,18 +184,21 @@ export class ElectorProcess {
     this.#program?.resume();
   }
 
-  /** Whether its connections are reset, and each new one too. */
+  /**
+   * Cuts the process off or reconnects it. While it is cut off, existing and new connections are
+   * reset.
+   */
   cutOff(isCutOff: boolean): void {
     this.#program?.send({ isCutOff } satisfies CutOffOrder);
   }
 
-  /** It steps down and gives back its lease. */
+  /** Stops the elector gracefully, so that it steps down and gives back its lease. */
   async stop(): Promise<void> {
     await this.#program?.stop();
   }
 }
 
-/** The flags say everything. */
+/** Removes Herald's variables, so that only the flags configure an elector. */
 function withoutHeraldSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith('HERALD_')));
 }

@@ -1,4 +1,4 @@
-/** A real Herald cluster on one machine, and what tests and benchmarks use of it. */
+/** A real Herald cluster on one machine, and the parts of it that tests and benchmarks use. */
 export { labDefaults, startLab } from './lab.ts';
 export type { Lab, LabOptions } from './lab.ts';
 export { labNames } from './names.ts';

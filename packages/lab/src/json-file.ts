@@ -1,9 +1,12 @@
-/** `herald dev --json FILE`. */
+/** Writes the report of `herald dev --json FILE`. */
 import { rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { whyNotOwn, whyNotWritable } from '@herald/program';
 
-/** Asked before anything starts. Undefined when the file can be written, and replaces nothing but an earlier report. */
+/**
+ * Why the report cannot be written to this file; undefined if it can, and would replace at most an
+ * earlier report. Checked before anything starts.
+ */
 export function whyNoReportIn(file: string): string | undefined {
   return (
     whyNotWritable(dirname(file)) ??
@@ -16,7 +19,7 @@ function isReport(text: string): boolean {
   return ['nodes', 'electors', 'changes'].every((field) => text.includes(`\n  "${field}": `));
 }
 
-/** Whole or not at all: nobody reads half a report. */
+/** Writes the file atomically, so that no reader sees half a report. */
 export async function writeJsonFile(file: string, value: unknown): Promise<void> {
   await writeFile(`${file}.part`, `${JSON.stringify(value, undefined, 2)}\n`);
   await rename(`${file}.part`, file);

@@ -53,7 +53,7 @@ const press = (action: ActionName, target?: string) => ask('/lab/actions', { act
 const targetOf = async (id: string) =>
   ((await ask('/lab/targets')) as readonly Target[]).find((each) => each.id === id);
 
-/** What the page's own member makes of another. */
+/** Waits until the page's own member sees this member as healthy or not. */
 function untilStands(id: string, isWell: boolean): Promise<unknown> {
   return eventually(`${id} to be ${isWell ? 'there' : 'gone'}`, async () => {
     const { members } = (await ask('/v1/members')) as {
@@ -67,7 +67,7 @@ function untilStands(id: string, isWell: boolean): Promise<unknown> {
   });
 }
 
-it('has a leader that every node knows, and etcd and clients name the same', async () => {
+it('has a leader that all nodes, etcd and clients agree on', async () => {
   assert.equal(lab.elected.reached, nodes);
   const { electorId, epoch } = leadership();
   assert.equal((await lab.candidates())[0]?.createRevision, epoch);
@@ -86,7 +86,7 @@ it('counts every member as a holder of the change, its page included', async () 
   assert.equal(new Set(entries.map(({ nodeId }) => nodeId)).size, members);
 });
 
-it('shows commands with keys that are there and an address that answers', async () => {
+it('shows commands whose keys exist and whose address answers', async () => {
   const commands = pasteableCommands(lab);
   const folders = commands.flatMap((line) => /--keys (\S+)/.exec(line)?.[1] ?? []);
   assert.equal(folders.length, 7);
@@ -95,7 +95,7 @@ it('shows commands with keys that are there and an address that answers', async 
   assert.match(await (await fetch(url)).text(), new RegExp(leadership().electorId));
 });
 
-it('is measured', async () => {
+it('measures its idle usage', async () => {
   const connections = await lab.countEtcdConnections();
   const idle = await lab.measureIdle(1);
   assert.ok(idle.framesPerNodePerSecond > 0);
@@ -105,7 +105,7 @@ it('is measured', async () => {
   assert.ok(idle.rssMiB !== undefined && idle.rssMiB > 100);
 });
 
-it('shares its etcd with another lab, which ends without harm to it', async () => {
+it('shares its etcd with another lab, and is unharmed when that one ends', async () => {
   const { etcd } = lab;
   const other = await startLab({ etcd, nodes: 1, electors: 1, insecure: true });
   assert.equal((await other.candidates())[0]?.createRevision, other.elected.epoch);
@@ -125,7 +125,7 @@ it('has no buttons before they are enabled', async () => {
   assert.deepEqual(states.at(-1)?.members, ['node-3', 'node-4']);
 });
 
-it('has a button that kills the leader, which is replaced, and one that starts it where it was', async () => {
+it('has a button that kills the leader, which is replaced, and one that restarts it at its address', async () => {
   const { electorId, epoch } = leadership();
   await press('kill', electorId);
   const change = await lab.awaitChange(epoch, limits);
@@ -140,10 +140,10 @@ for (const [action, undo] of [
   ['stop', 'continue'],
   ['cut-off', 'heal'],
 ] as const) {
-  it(`has buttons that ${action} leader and nodes, and bring them back with ${undo}`, async () => {
+  it(`has buttons that ${action} the leader and nodes, and bring them back with ${undo}`, async () => {
     const { electorId, epoch } = leadership();
     await Promise.all([press(action, electorId), press(action, 'worker-2')]);
-    // The news cannot reach all nodes, so nobody waits for that.
+    // The news cannot reach all nodes, so the test does not wait for that.
     await eventually('a successor', () => lab.electors.newestAfter(epoch));
     assert.notEqual(leadership().electorId, electorId);
     await Promise.all([untilStands(electorId, false), untilStands('node-3', false)]);
@@ -152,7 +152,7 @@ for (const [action, undo] of [
   });
 }
 
-it('goes on without the nodes of a killed process, and takes them back', async () => {
+it('continues without the nodes of a killed process, and takes them back', async () => {
   const group = lab.nodes.groups[0]!;
   await group.worker.kill();
   const { epoch } = leadership();

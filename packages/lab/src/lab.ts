@@ -26,11 +26,14 @@ import type { KeysFolder } from './security.ts';
 import { spreadOf } from './statistics.ts';
 import type { Spread } from './statistics.ts';
 
-/** Workers are not asked about a change while it may still be on its way: that would disturb it. */
+/**
+ * Workers are not asked about a change while it may still be spreading, because that would disturb
+ * the measurement.
+ */
 const quietMs = 300;
 /** Nodes that have not heard of a change by then count as not reached. */
 const spreadTimeoutMs = 30_000;
-/** Nodes that electors and clients are given to begin with. */
+/** The number of nodes that electors and clients get as seeds. */
 const seedsMax = 3;
 const keysLifetimeMs = 30 * 24 * 3_600_000;
 
@@ -41,44 +44,47 @@ export interface LabOptions {
   readonly electors?: number;
   /** An etcd that runs already and is left running; default: one is started. */
   readonly etcd?: EtcdCluster;
-  /** Where the electors reach it; default: at all of its members. */
+  /** The endpoints that the electors use; default: all members of the etcd. */
   readonly etcdEndpoints?: readonly string[];
-  /** Where an etcd is looked for; default: that of this process. */
+  /** The environment in which to look for an etcd; default: that of this process. */
   readonly env?: NodeJS.ProcessEnv;
-  /** Of the electors' leases, in whole seconds. */
+  /** The lease time of the electors, in whole seconds. */
   readonly ttlSeconds?: number;
-  /** Whether an elector that is killed is succeeded at once, and not when its lease has run out. Default: false. */
+  /**
+   * Whether a killed elector is replaced at once, instead of when its lease runs out. Default:
+   * false.
+   */
   readonly lastWill?: boolean;
-  /** Some 60 MiB for each process, before its first node. */
+  /** Each process takes about 60 MiB before its first node. */
   readonly nodesPerProcess?: number;
   /** Plain text and unsigned records. */
   readonly insecure?: boolean;
-  /** Of the nodes. */
+  /** The log level of the nodes. */
   readonly logLevel?: LogLevel;
   /** Starts a member that belongs to the caller, before all others. It ends with the lab. */
   readonly startGuest?: (place: MemberPlace) => Promise<AsyncDisposable>;
-  /** Ends the start. */
+  /** Aborts the start. */
   readonly signal?: AbortSignal;
-  /** Told how the start goes on: the last call about each part has `isDone`. */
+  /** Reports the progress of the start. The last call for each part has `isDone` set. */
   readonly progress?: (part: string, text: string, isDone: boolean) => void;
-  /** Told each line that the nodes log. */
+  /** Called with each line that the nodes log. */
   readonly onLine?: (line: string) => void;
 }
 
 /** What one more member needs to take part. */
 export interface MemberPlace {
   readonly keys: KeysFolder;
-  /** Where the first node is going to be. */
+  /** The address that the first node will have. */
   readonly seeds: readonly string[];
 }
 
 /** A change of leader as the nodes heard of it. Times run from the first elector's publishing. */
 export interface Change extends PublishedChange {
-  /** Nodes that run. */
+  /** The number of running nodes. */
   readonly nodes: number;
-  /** Nodes that know. */
+  /** The number of nodes that know of the change. */
   readonly reached: number;
-  /** Undefined when nobody was reached. */
+  /** Undefined if no node was reached. */
   readonly spread: Spread | undefined;
   readonly maxHops: number;
   /** Eager pushes of the change that all nodes together sent, per node. */
@@ -90,7 +96,10 @@ export interface Limits {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What everything together uses while nothing changes; undefined where it cannot be read. */
+/**
+ * The total usage of all processes while nothing changes. A value is undefined if it cannot be
+ * read.
+ */
 export interface IdleUsage {
   readonly cpuCores: number | undefined;
   readonly rssMiB: number | undefined;
@@ -101,7 +110,7 @@ export interface IdleUsage {
 interface LabParts {
   readonly keys: KeysFolder;
   readonly etcd: EtcdCluster;
-  /** Under which the lab's keys lie in etcd. */
+  /** The prefix of the lab's keys in etcd. */
   readonly prefix: string;
   readonly nodes: Nodes;
   readonly electors: Electors;
@@ -135,7 +144,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   }
 }
 
-/** Newest first: electors give back their leases, for which etcd must still be there. */
+/** Closes the newest first, because electors need etcd to give back their leases. */
 async function disposeOf(owned: AsyncDisposable[]): Promise<void> {
   for (let last = owned.pop(); last !== undefined; last = owned.pop()) {
     await last[Symbol.asyncDispose]();
@@ -237,7 +246,7 @@ async function measureChange(
   for (;;) {
     await delay(quietMs, undefined, limits);
     const { arrivals, pushes } = await nodes.arrivals(id);
-    // Read only now: the elector that was first may have been the last whose log reached us.
+    // Read only now, because the log of the elector that published first may have reached us last.
     const published = electors.change(id);
     if (published === undefined) throw new TestbedError('failed', `change ${id} is forgotten`);
     const arrived = arrivals.filter((arrival) => arrival !== null);
@@ -289,12 +298,12 @@ export class Lab implements AsyncDisposable {
     this.#close = start.close;
   }
 
-  /** Under which its elections lie in etcd. */
+  /** The prefix of its elections in etcd. */
   get clusterPath(): string {
     return `${this.#prefix}/${labNames.cluster}`;
   }
 
-  /** Who stands for election by etcd itself. The first one leads, and its revision is the epoch. */
+  /** The candidates as etcd lists them. The first one leads, and its revision is the epoch. */
   candidates(): Promise<readonly EtcdKey[]> {
     return this.etcd.keys(`${this.clusterPath}/${labNames.election}/`);
   }
@@ -319,14 +328,17 @@ export class Lab implements AsyncDisposable {
     return { epoch: leader.epoch, requestedMs };
   }
 
-  /** A client of this lab's election. It starts with other nodes than the one that answers over HTTP. */
+  /**
+   * A client of this lab's election. Its seeds are the last nodes, to avoid the first one, which
+   * answers over HTTP.
+   */
   createClient(options: Partial<ClientOptions> = {}): Client {
     const seeds = this.nodes.live.slice(-seedsMax).map(({ address }) => address);
     const security = readKeys(this.keys, 'client') ?? { insecure: true };
     return createClient({ seeds, election: labNames.election, ...security, ...options });
   }
 
-  /** Waits until all nodes hold the newest change, and do so still a moment later. */
+  /** Waits until all nodes hold the newest change in two consecutive polls. */
   async settle(limits: Limits): Promise<void> {
     let wasSettled = false;
     await eventually(
@@ -368,7 +380,7 @@ export class Lab implements AsyncDisposable {
     );
   }
 
-  /** What everything together uses over some seconds, the lab's own process included. */
+  /** Measures the total usage of all processes, including the lab's own, over some seconds. */
   async measureIdle(seconds: number, signal?: AbortSignal): Promise<IdleUsage> {
     const read = async () => ({
       atMs: monotonicNowMs(),

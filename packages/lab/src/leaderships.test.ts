@@ -12,7 +12,7 @@ test('leaderships that follow each other do not overlap, in whatever order they 
   assert.equal(leaderships.current()?.electorId, 'b');
 });
 
-test('two that lead at once are found, also with another between them', () => {
+test('two overlapping leaderships are found, even with another between them', () => {
   const leaderships = new Leaderships();
   leaderships.started('a', 5n, 100);
   leaderships.started('b', 6n, 150);
@@ -23,7 +23,7 @@ test('two that lead at once are found, also with another between them', () => {
   assert.deepEqual(pairs, ['ab', 'ac']);
 });
 
-test('a killed leader led until it died, and under its own epoch', () => {
+test('a killed leader counts as leading until it died, under its own epoch', () => {
   const leaderships = new Leaderships();
   leaderships.started('a', 5n, 100);
   leaderships.ended('a', 300);
@@ -34,7 +34,7 @@ test('a killed leader led until it died, and under its own epoch', () => {
   assert.equal(leaderships.led('b', 5n, 250, 260), false);
 });
 
-test('a paused elector that logs its end late has led until its deadline only', () => {
+test('a paused elector that logs its end late counts as leading only until its deadline', () => {
   const leaderships = new Leaderships();
   const started = { msg: 'leadership started', epoch: '9007199254740993', monotonicMs: 100 };
   leaderships.read('a', started);

@@ -1,4 +1,7 @@
-/** Who led when, by the electors' logs: what "one leader at a time" and a client's answers are held against. */
+/**
+ * Which elector led when, according to the electors' logs. "One leader at a time" and the clients'
+ * answers are checked against this.
+ */
 import type { LogLine } from '@herald/testbed';
 
 /** One elector's time as leader, on the machine's monotonic clock. */
@@ -6,11 +9,11 @@ export interface ObservedLeadership {
   readonly electorId: string;
   readonly epoch: bigint;
   readonly startMs: number;
-  /** Undefined while it goes on. */
+  /** Undefined while it lasts. */
   readonly endMs: number | undefined;
 }
 
-/** A lab may stay up for days. */
+/** The number of leaderships that are kept, because a lab may stay up for days. */
 const keptMax = 512;
 
 export class Leaderships {
@@ -21,7 +24,7 @@ export class Leaderships {
     return this.#all;
   }
 
-  /** The one with the highest epoch, if it goes on. */
+  /** The leadership with the highest epoch, unless it has ended. */
   current(): ObservedLeadership | undefined {
     const newest = this.#all.reduce<ObservedLeadership | undefined>(
       (best, each) => (best === undefined || each.epoch > best.epoch ? each : best),
@@ -43,7 +46,10 @@ export class Leaderships {
     if (this.#all.length > keptMax) this.#all.shift();
   }
 
-  /** Without an epoch: whatever it leads, because its process has ended. */
+  /**
+   * Ends a leadership. Without an epoch it ends any leadership of that elector, because its process
+   * has ended.
+   */
   ended(electorId: string, endMs: number, epoch?: bigint): void {
     this.#all = this.#all.map((each) => {
       const isMeant = each.electorId === electorId && (epoch ?? each.epoch) === each.epoch;

@@ -1,4 +1,7 @@
-/** A process that hosts gossip nodes, each with a port and a server of its own, and notes what they hear. */
+/**
+ * A process that hosts gossip nodes, each with its own port and server, and records when changes
+ * reach them.
+ */
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import {
   formatVersion,
@@ -31,7 +34,7 @@ export interface NodePlan {
   readonly nodeId: string;
   /** 0 lets the system choose. */
   readonly port: number;
-  /** Where it also answers over HTTP; nowhere unless given. */
+  /** If given, the node also answers over HTTP on this port. */
   readonly httpPort?: number;
 }
 
@@ -39,7 +42,7 @@ export interface NodePlan {
 export interface TierPlan {
   readonly keys?: KeysFolder;
   readonly logLevel: LogLevel;
-  /** After which a lazy link pushes, see the core's tuning. */
+  /** The delay before a lazy link pushes. See the core's tuning. */
   readonly lazyDelayMs: number;
 }
 
@@ -49,24 +52,24 @@ export interface Arrival {
   readonly hops: number;
 }
 
-/** What a node makes of the members. */
+/** A node's count of the members. */
 export interface LiveAndGone {
   readonly live: number;
   /** Unreachable, or left. */
   readonly gone: number;
 }
 
-/** What clients ask of a node. */
+/** The load that clients put on a node. */
 export interface NodeLoad {
-  /** Names the node until its process ends. */
+  /** Identifies the node until its process ends. */
   readonly life: string;
-  /** Taken since it began; counted in plain text only. */
+  /** Calls since the node started. They are counted only in plain text. */
   readonly calls: number;
-  /** Open now. */
+  /** Watches that are open now. */
   readonly watches: number;
 }
 
-/** What nodes have done since their process began, which they hardly do at rest. */
+/** Counts of events since the process started that should hardly happen in an idle cluster. */
 export interface Unrest {
   /** TLS connections that they dialled. */
   readonly handshakes: number;
@@ -88,7 +91,7 @@ const handshakes = countHandshakes();
 let declaredDead = 0;
 let shared: { readonly logger: Logger; readonly keys: PartyKeys | undefined } | undefined;
 
-/** A change comes to hundreds of nodes as one and the same record: it is named once. */
+/** Caches the last name, because hundreds of nodes receive a change as the same record object. */
 let lastNamed: { readonly version: Version; readonly change: string } | undefined;
 
 /** `lineage.epoch.sequence`, without the renewal. */
@@ -121,7 +124,7 @@ async function startNode(
     tuning: { lazyDelayMs },
     // All members and clients of a lab have the same address, although they stand for many machines.
     connectionsPerAddressMax: limits.connectionsMax,
-    // Not over TLS, where the member has its own.
+    // This is ignored with TLS, where the member uses its own interceptors.
     server: { interceptors: [countCalls(calls)] },
     logger,
     ...(keys && { tls: keys.tls, trust: keys.trustedKeys }),
@@ -153,7 +156,10 @@ async function startNode(
   return node.address;
 }
 
-/** A call goes on as it is: wrapped, as the types want it, each of its messages would cost more. */
+/**
+ * Returns each call unwrapped, against the types, because a wrapper would add a cost to each
+ * message.
+ */
 function countCalls(calls: { count: number }): ServerInterceptor {
   const count = ({ path }: { path: string }, call: ServerInterceptingCallInterface) => {
     if (path !== gossipService.link.path) calls.count++;
@@ -188,7 +194,10 @@ const functions = {
         .reduce((sum, trace) => sum + (trace?.pushesSent.eager ?? 0), 0),
     };
   },
-  /** Whether all connections of these nodes are reset, those between them too. */
+  /**
+   * Cuts these nodes off or reconnects them. While they are cut off, even the connections between
+   * them are reset.
+   */
   cutOff: (isCutOff: boolean) => {
     setCutOff(isCutOff);
   },
@@ -204,12 +213,15 @@ const functions = {
       return { live, gone: unreachable + left };
     }),
   unrest: (): Unrest => ({ handshakes: handshakes(), declaredDead }),
-  /** Whether `live` members, and no others, answer one of these nodes that they hold the newest change. */
+  /**
+   * Whether a census from the first node finds exactly `live` members, all holding the newest
+   * change.
+   */
   hasConverged: async (live: number) => {
     const answer = await nodes[0]?.node.member.convergence(election);
     return [answer?.live, answer?.counted, answer?.applied].every((count) => count === live);
   },
-  /** Since this process began; bytes are null where they cannot be read. */
+  /** Traffic since this process started. `bytes` is null if it cannot be read. */
   traffic: async () => ({
     frames: nodes.reduce((sum, { node }) => sum + node.member.stats().framesSent, 0),
     bytes: (await bytesWritten()) ?? null,

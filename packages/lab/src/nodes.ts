@@ -14,13 +14,16 @@ import type {
 } from './node-worker.ts';
 import type { KeysFolder } from './security.ts';
 
-/** Nodes that are started together, and how many of those that run they are given to join by. */
+/** How many nodes are started together, and how many running nodes they get as seeds. */
 const nodesPerStart = 10;
 const seedsPerStart = 8;
 /** A link over TLS costs both ends some 15 ms of CPU, and each node has eight. */
 const linkTimeoutMs = 60_000;
 const linkTimeoutMsPerNode = 200;
-/** Links have settled when their number stays the same for this long, or after a while in any case. */
+/**
+ * Links have settled once their number is stable for `calmMs`, or at the latest after
+ * `calmTimeoutMs`.
+ */
 const calmMs = 400;
 const calmTimeoutMs = 15_000;
 
@@ -31,7 +34,7 @@ export interface NodesOptions {
   readonly first: { readonly port: number; readonly httpPort: number };
   readonly keys: KeysFolder;
   readonly logLevel: LogLevel;
-  /** Told each line that a worker prints: warnings of the nodes. */
+  /** Called with each line that a worker prints, such as a node's warning. */
   readonly onLine: (line: string) => void;
 }
 
@@ -40,7 +43,7 @@ export interface LabNode {
   readonly address: string;
 }
 
-/** A worker process with its nodes. Both are others after it was started again. */
+/** A worker process with its nodes. Both fields are replaced when it is restarted. */
 export interface NodeGroup {
   worker: Worker<NodeWorker>;
   nodes: readonly LabNode[];
@@ -66,7 +69,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     for (const group of this.groups) this.#watch(group);
   }
 
-  /** All whose process runs. */
+  /** The nodes whose process is running. */
   get live(): readonly LabNode[] {
     return this.#liveGroups.flatMap(({ nodes }) => nodes);
   }
@@ -79,13 +82,13 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     const { count } = this.#options;
     const [first] = this.groups;
     progress(`0 of ${count} started`, false);
-    // The others have somebody to join by.
+    // The first node starts alone, so that the others have a seed.
     if (first !== undefined) await this.#startNodes(first, this.#plansOf(0).slice(0, 1));
     const started = (): void => {
       progress(`${this.live.length} of ${count} started`, count === 1);
     };
     await Promise.all(this.groups.map((group) => this.#startGroup(group, { signal, started })));
-    // One alone has nobody to link to before the electors come.
+    // A single node has no peer to link to until the electors start.
     if (count === 1) return;
     await eventually(
       'all nodes to have a link',
@@ -111,8 +114,9 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
   }
 
   /**
-   * Starts a worker that has ended again, with the same nodes: new lives of the same ids. `keepsPorts`: their clients find
-   * them where they were. Somebody else may have taken one of hundreds of ports meanwhile.
+   * Restarts a worker that has ended, with the same node ids. With `keepsPorts` the nodes get their
+   * old ports, so that their clients find them. That can fail, because another process may have
+   * taken one of hundreds of ports meanwhile.
    */
   async restart(group: NodeGroup, signal?: AbortSignal, keepsPorts = false): Promise<void> {
     if (group.worker.isRunning) throw new TestbedError('failed', `${group.worker.name} still runs`);
@@ -164,17 +168,20 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     };
   }
 
-  /** Has one node count the members: whether `live` of them, and no others, hold the newest change. */
+  /**
+   * Lets one node run a census. Returns whether exactly `live` members answer, all holding the
+   * newest change.
+   */
   async haveConverged(live: number): Promise<boolean> {
     return (await this.#liveGroups[0]?.worker.call('hasConverged', live)) ?? false;
   }
 
-  /** What clients ask of each node. */
+  /** The load that clients put on each node. */
   async load(): Promise<readonly NodeLoad[]> {
     return (await this.#ask('load')).flat();
   }
 
-  /** Of all nodes together. */
+  /** The counts of all nodes together. */
   async unrest(): Promise<Unrest> {
     const replies = await this.#ask('unrest');
     return {
@@ -247,7 +254,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     group.nodes = [...group.nodes, ...started];
   }
 
-  /** The nodes of one process: as many as in each other, give or take one. */
+  /** Plans the nodes of one process. All processes get the same number, give or take one. */
   #plansOf(group: number): readonly NodePlan[] {
     const { count, first } = this.#options;
     const processes = this.groups.length;
@@ -256,7 +263,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
       .map((index) => ({ nodeId: `node-${index + 1}`, port: 0, ...(index === 0 && first) }));
   }
 
-  /** Asks every worker that can answer; one that ends meanwhile has no part in the answer. */
+  /** Asks every worker that can answer. A worker that ends meanwhile is left out of the result. */
   async #ask<Name extends keyof NodeWorker>(
     name: Name,
     ...args: Parameters<NodeWorker[Name]>
@@ -275,8 +282,8 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
 }
 
 /**
- * On one machine the nodes take turns, so that a change takes longer to pass hundreds of them than the core's
- * lazy delay. Lazy pushes that begin before it has passed would only be in its way.
+ * On one machine the nodes share the CPU, so a change takes longer than the core's lazy delay to
+ * reach hundreds of them. Lazy pushes that start before then would only slow it down.
  */
 function lazyDelayMsFor(nodes: number): number {
   return Math.max(defaultTuning.lazyDelayMs, 0.25 * nodes);

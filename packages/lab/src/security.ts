@@ -1,9 +1,9 @@
-/** What the parties of a lab prove themselves with: a folder of keys for each, or nothing. */
+/** The credentials of a lab's processes: a folder of keys for each, or none. */
 import { join } from 'node:path';
 import { openCredentials } from '@herald/wire';
 import type { RecordCheck, TlsKeeper } from '@herald/wire';
 
-/** The folder that `herald certs` would write; undefined where all is plain text. */
+/** The folder that `herald certs` would write; undefined in plain text. */
 export type KeysFolder = string | undefined;
 
 export interface PartyKeys {
@@ -11,13 +11,13 @@ export interface PartyKeys {
   readonly trustedKeys: RecordCheck;
 }
 
-/** Undefined where all is plain text. */
+/** Undefined in plain text. */
 export function readKeys(
   keys: KeysFolder,
   holder: 'node' | 'client' | 'operator',
 ): PartyKeys | undefined {
   if (keys === undefined) return undefined;
-  // They do not change while a lab runs.
+  // The files need no reloading, because they do not change while a lab runs.
   using files = openCredentials({ keys: join(keys, holder) }, { keys: ['tls', 'trustedKeys'] });
   const { tls, trust } = files;
   if (tls === undefined || trust === undefined) throw new Error(`no keys in ${keys}/${holder}`);

@@ -13,7 +13,7 @@ function write(isTTY: boolean): string {
   return String(output.read());
 }
 
-test('to a file go plain words, and of progress its end', () => {
+test('a file gets plain text, and only the last state of a progress row', () => {
   assert.equal(write(false), '   nodes                2 of 2\n   leader               elector-1\n');
 });
 

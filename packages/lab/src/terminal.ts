@@ -1,19 +1,22 @@
-/** How the lab and the bench write to people. Where nobody watches a terminal, progress comes as a few lines. */
+/**
+ * The terminal output of the lab and the benchmarks. If the output is not a terminal, progress is
+ * written as occasional lines.
+ */
 import { clearLine, cursorTo } from 'node:readline';
 import { styleText } from 'node:util';
 
 const indent = '   ';
 const labelColumns = 20;
-/** Between two lines of progress that go to a file or a pipe. */
+/** The minimum time between two lines of progress in a file or a pipe. */
 const progressEveryMs = 15_000;
 const styles = { bold: 'bold', dim: 'dim', good: 'green', bad: 'red' } as const;
 
 export class Terminal {
   readonly #output: NodeJS.WriteStream;
   readonly #isLive: boolean;
-  /** Whether progress stands on the screen, without a line end. */
+  /** Whether a progress row is on the screen, without a newline. */
   #hasProgress = false;
-  /** What progress was shown of last, and when. */
+  /** The label of the last progress row, and when it was shown. */
   #lastProgress = { label: '', atMs: 0 };
 
   constructor(output: NodeJS.WriteStream) {
@@ -42,7 +45,7 @@ export class Terminal {
     this.line(this.#row(label, text));
   }
 
-  /** A row that the next one with progress replaces, until `isDone`. */
+  /** Shows a row that the next call replaces, until `isDone`. */
   progress(label: string, text: string, isDone: boolean): void {
     const nowMs = performance.now();
     if (label !== this.#lastProgress.label) this.#lastProgress = { label, atMs: nowMs };

@@ -1,4 +1,4 @@
-/** The lab's page in a real browser, under the policy that the node sends with it. */
+/** The lab's page in a real browser, under the content security policy that the node sends. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Route } from 'playwright-core';
@@ -11,7 +11,7 @@ import { LabPage } from './page.ts';
 const timeout = 30_000;
 
 describe('the page in a browser', { timeout: 4 * timeout }, () => {
-  it('kills the leader by a button, shows the next one, and says when the connection is lost', async (t) => {
+  it('kills the leader with a button, shows the next leader, and reports a lost connection', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
       t.skip(`NOT RUN, since ${howToGetBrowser}`);

@@ -1,11 +1,11 @@
-/** A client that goes on asking who leads while leaders come and go. */
+/** A client that keeps asking for the leader while leaders change. */
 import { HeraldClientError } from '@herald/client';
 import type { Attempt, Client, LeaderResult } from '@herald/client';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Leaderships } from '../leaderships.ts';
 import type { LabReport } from './report.ts';
 
-/** Whether or not the calls before have been answered. */
+/** Calls start at this interval, whether or not earlier ones have been answered. */
 const callEveryMs = 100;
 
 export interface ProbeCall {
@@ -17,7 +17,7 @@ export interface ProbeCall {
   readonly retries: number;
 }
 
-/** Asks once, and the leader itself too. */
+/** Looks the leader up once, and verifies the answer with the leader itself. */
 export async function askLeader(
   client: Client,
   limits: { readonly timeoutMs: number; readonly signal: AbortSignal },
@@ -30,7 +30,7 @@ export async function askLeader(
   return { startMs, endMs: monotonicNowMs(), result, attempts, redirects, retries };
 }
 
-/** Asks again and again while `act` runs; returns all calls, once they have been answered. */
+/** Calls `ask` repeatedly while `act` runs. Returns all calls once they have been answered. */
 export async function askWhile(
   act: () => Promise<void>,
   ask: () => Promise<ProbeCall>,

@@ -1,11 +1,11 @@
-/** The command lines that the lab shows: each works as it stands, pasted into another terminal. */
+/** The command lines that the lab shows. Each can be pasted unchanged into another terminal. */
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { heraldProgram } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import { labNames } from '../names.ts';
 
-/** `watch` goes on until Ctrl-C; all others end by themselves. */
+/** `watch` runs until Ctrl-C, and all others end by themselves. */
 export function pasteableCommands(lab: Pick<Lab, 'keys' | 'nodes' | 'httpUrl'>): readonly string[] {
   const election = `--election ${labNames.election}`;
   const join_ = `--join ${lab.nodes.live[0]?.address ?? ''}`;
@@ -25,8 +25,9 @@ export function pasteableCommands(lab: Pick<Lab, 'keys' | 'nodes' | 'httpUrl'>):
 }
 
 /**
- * The program by its name if another terminal finds it so, and otherwise by its path. `npx herald` is not shown: in a
- * clone it builds the package first, and in any other folder it offers to download somebody else's.
+ * The program's name if another terminal would find it, and otherwise its path. `npx herald` is not
+ * shown, because in a clone it builds the package first, and in any other folder it offers to
+ * download an unrelated package.
  */
 function heraldOnCommandLine(): string {
   const program = heraldProgram();

@@ -1,6 +1,6 @@
 /**
- * What the page's buttons do to the lab's processes. Decides what can be done to each at the moment. Nodes live by the
- * hundred in a process, so that they are killed and cut off together.
+ * The actions behind the page's buttons, and which of them each process currently allows. Up to
+ * hundreds of nodes share a process, so they are killed and cut off together.
  */
 import { counted } from '@herald/core';
 import { TestbedError } from '@herald/testbed';
@@ -21,11 +21,11 @@ export type ActionName = (typeof actionNames)[number];
 export const conditions = ['running', 'stopped', 'cut-off', 'dead'] as const;
 type ProcessCondition = (typeof conditions)[number];
 
-/** As the page is shown it. */
+/** A process as the page shows it. */
 export interface Target {
   readonly id: string;
   readonly role: 'elector' | 'process';
-  /** For people. */
+  /** The display name. */
   readonly name: string;
   /** The nodes of a process. */
   readonly members?: readonly string[];
@@ -50,7 +50,10 @@ interface ControlledProcess extends Pick<Target, 'id' | 'role' | 'name' | 'membe
 
 export class Controls {
   readonly #lab: Lab;
-  /** What a button did to a process; the others run, or come back by themselves. */
+  /**
+   * The state into which a button put a process. Other processes are running, or restart by
+   * themselves.
+   */
   readonly #conditions = new Map<string, Exclude<ProcessCondition, 'running'>>();
 
   constructor(lab: Lab) {
@@ -63,7 +66,7 @@ export class Controls {
     });
   }
 
-  /** Whether a button killed it: then it stays so until another starts it. */
+  /** Whether a button killed this process. It then stays dead until a button starts it. */
   staysDead(id: string): boolean {
     return this.#conditions.get(id) === 'dead';
   }
@@ -73,8 +76,8 @@ export class Controls {
   }
 
   /**
-   * Returns what was done, for people. To step down needs no target.
-   * @throws TestbedError `bad-input` when that is not possible now.
+   * Performs an action, and returns a description of it. `step-down` needs no target.
+   * @throws TestbedError `bad-input` if the action is not possible now.
    */
   async act(action: ActionName, targetId?: string): Promise<string> {
     const id = targetId ?? (action === 'step-down' ? this.#lab.electors.leading?.id : undefined);

@@ -1,4 +1,7 @@
-/** Herald's main job, shown on a running lab: what is shown was measured, and is judged in the end. */
+/**
+ * Demonstrates Herald's main job on a running lab. Everything shown is measured, and is checked
+ * against Herald's promises at the end.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { counted } from '@herald/core';
@@ -13,16 +16,16 @@ import type { ProbeCall } from './client-probe.ts';
 import { judge, reportChange, roundedOrNull } from './report.ts';
 import type { ChangeReport, PromiseCheck, LabReport, MassFailureReport } from './report.ts';
 
-/** On top of the lease: for an election, on a busy machine. */
+/** The time that an election may take on a busy machine, in addition to the lease. */
 const successorMarginMs = 20_000;
 const callMarginMs = 5_000;
 /** A client asks for this long before and after something is done to the leader. */
 const askMarginMs = 500;
 const settleTimeoutMs = 20_000;
 const agreeTimeoutMs = 30_000;
-/** Hundreds come back on one machine. */
+/** Enough for hundreds of nodes to restart on one machine. */
 const slowTimeoutMs = 180_000;
-/** The figures at rest are averages over this. */
+/** The idle figures are averaged over this time. */
 const idleSeconds = 6;
 
 export interface DemonstrationOptions {
@@ -100,7 +103,8 @@ export async function demonstrate(
 async function showQuestion({ lab, terminal, signal }: DemonstrationOptions): Promise<ProbeCall> {
   await using client = lab.createClient();
   const call = await askLeader(client, { timeoutMs: callMarginMs, signal });
-  // It asks a second node if the first takes long; whose answer was not needed is left out.
+  // The client asks a second node if the first is slow. Attempts whose answer was not needed are
+  // left out.
   const answered = call.attempts.filter(({ outcome }) => outcome !== 'pending');
   for (const { endpoint, what, outcome, durationMs } of answered) {
     const question = what === 'lookup' ? 'who leads?' : 'do you lead?';
@@ -110,7 +114,7 @@ async function showQuestion({ lab, terminal, signal }: DemonstrationOptions): Pr
   return call;
 }
 
-/** The process gets no chance to say anything, but it has left a will. */
+/** Kills the leader. It cannot step down, but its last will gives the lease back. */
 async function showCrash(options: DemonstrationOptions): Promise<ChangeReport> {
   const { lab, terminal, signal } = options;
   const leader = lab.electors.leaderships.current();
@@ -119,7 +123,7 @@ async function showCrash(options: DemonstrationOptions): Promise<ChangeReport> {
     throw new TestbedError('failed', 'nobody leads');
   const killedMs = monotonicNowMs();
   await elector.kill();
-  // Where there is only one, nobody but itself can follow it.
+  // A single elector can only be succeeded by itself.
   if (lab.electors.all.length === 1) await elector.start(signal);
   const change = await nextChange(options, leader.epoch);
   const report = showChange(options, 'crash', change, killedMs);
@@ -158,8 +162,8 @@ async function showIdle({
 }
 
 /**
- * The least of a few counts: an elector that replaces a connection has both for a moment, and the kernel's table
- * of connections is not read at one moment.
+ * The minimum of a few counts, because an elector that replaces a connection briefly has both, and
+ * the kernel's table of connections is not read atomically.
  */
 async function countLastingConnections(lab: Lab, signal: AbortSignal): Promise<number | null> {
   const counts: number[] = [];
@@ -172,7 +176,7 @@ async function countLastingConnections(lab: Lab, signal: AbortSignal): Promise<n
   return Math.min(...counts);
 }
 
-/** Many machines are gone at once: the others notice, and hear of the next leader as before. */
+/** Kills many nodes at once. The others must notice, and still learn of the next leader. */
 async function showMassFailure(options: DemonstrationOptions): Promise<MassFailureReport | null> {
   const { lab, terminal, signal } = options;
   const group = lab.nodes.groups.at(-1);
@@ -227,7 +231,7 @@ export function describeNews({ reached, nodes, spread }: Change): string {
   return `${who}: half after ${half}, 99 % after ${most}, the last after ${last}`;
 }
 
-/** Has a client ask all the while that `act` takes, and a moment longer, and shows how it fared. */
+/** Lets a client ask repeatedly during `act` and a moment longer, and shows the results. */
 async function withClient(
   { lab, terminal, ttlSeconds, signal }: DemonstrationOptions,
   act: () => Promise<void>,

@@ -8,7 +8,7 @@ import type { Program } from '@herald/testbed';
 
 const skip = process.platform === 'linux' ? false : 'finds processes through /proc';
 
-/** When it is disposed of, no process and no file of it may be left. */
+/** Starts `herald dev`. No process or file of it may remain after it is disposed of. */
 function startDev(...flags: readonly string[]): Program {
   return startHerald(['dev', '--nodes', '4', '--ttl', '2s', ...flags], { HERALD_INSECURE: '' });
 }
@@ -57,7 +57,7 @@ describe('herald dev', { skip }, () => {
   });
 
   for (const flags of [[], ['--insecure']]) {
-    it(`shows commands that work when pasted, and ends in good order on Ctrl-C ${flags.join('')}`, async () => {
+    it(`shows commands that work when pasted, and ends gracefully on Ctrl-C ${flags.join('')}`, async () => {
       await using dev = startDev('--lose-nodes', 'off', ...flags);
       await untilPrinted(dev, 'Or kill a process');
       const page = /http:\S+(?=\/#token=)/.exec(dev.stdout)?.[0] ?? '';
@@ -65,7 +65,7 @@ describe('herald dev', { skip }, () => {
       const commands = dev.stdout.match(/(?<=^ +)(?:\S*herald(?:\.js)? \w|curl ).*$/gm) ?? [];
       assert.equal(commands.length, 8);
       for (const command of commands) {
-        // It goes on until Ctrl-C; all others end by themselves.
+        // `watch` runs until Ctrl-C, and all others end by themselves.
         const isEndless = command.includes(' watch ');
         const pasted = isEndless ? `timeout 10 ${command} || true` : command;
         const { exit, stdout, stderr } = await runProgram(['sh', '-c', pasted], { cwd: '/' });

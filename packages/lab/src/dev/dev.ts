@@ -25,12 +25,17 @@ import { serveEtcd } from './etcd-only.ts';
 import { LabPage } from './page.ts';
 import { stayUp } from './stay-up.ts';
 
-/** Each node is a server and some eight connections. */
+/** Each node needs a server and about eight connections. */
 const nodesMax = 2_000;
 const electorsMax = 15;
-/** With more, half of them take longer to come back than one likes to wait: they share this machine's cores. */
+/**
+ * With more nodes, restarting half of them takes too long, because they share this machine's cores.
+ */
 const loseNodesAutoMax = 100;
-/** Ctrl-C to the last process gone. Electors take up to 2 s to give back their leases. */
+/**
+ * The time from Ctrl-C until the last process is gone. Electors take up to 2 s to give back their
+ * leases.
+ */
 const shutdownTimeoutMs = 5_000;
 
 const etcdOption = {
@@ -197,7 +202,7 @@ const processCodes: Readonly<Record<TestbedErrorCode, ProcessErrorCode>> = {
   failed: 'FAILED',
 };
 
-/** With the exit code that fits; what is no error of the lab stays as it is. */
+/** Gives a lab error the matching exit code. Other errors are returned unchanged. */
 function toProcessError(error: unknown): unknown {
   if (!(error instanceof TestbedError)) return error;
   return new ProcessError(processCodes[error.code], error.message, { cause: error.cause });

@@ -1,4 +1,7 @@
-/** `herald dev --etcd-only`: an empty etcd where electors look for one by default, for trials of one's own. */
+/**
+ * `herald dev --etcd-only`: an empty etcd at the electors' default address, for the user's own
+ * trials.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { openEtcd, TestbedError } from '@herald/testbed';
 import { describeEtcd } from '../lab.ts';
@@ -12,7 +15,7 @@ export async function serveEtcd(terminal: Terminal, signal: AbortSignal): Promis
   const log = (text: string): void => {
     terminal.row('etcd', text);
   };
-  // It starts an etcd, whichever one the electors of this shell are told to use.
+  // A new etcd is started even if HERALD_ETCD names another one.
   const env = { ...process.env, HERALD_ETCD: '' };
   await using etcd = await openEtcd({ env, port: defaultPort, log, signal });
   log(describeEtcd(etcd));

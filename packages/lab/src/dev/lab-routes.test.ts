@@ -1,4 +1,7 @@
-/** Who may press the lab's buttons: each way in that a website or a stranger has is refused. */
+/**
+ * Access to the lab's buttons: requests from other websites and from callers without the token are
+ * refused.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
@@ -49,7 +52,7 @@ describe('the routes behind the buttons', () => {
   });
   after(() => server.close());
 
-  /** `fetch` would not let a test lie about host and origin. */
+  /** Avoids `fetch`, which would not let the test set the host and origin. */
   async function ask({ method = 'POST', path = '/lab/actions', headers, body = killing }: Asked) {
     const all = { 'content-type': 'application/json', 'x-herald-token': token, ...headers };
     const asked = request(`${server.url}${path}`, { method, headers: all, agent: false });
@@ -58,7 +61,7 @@ describe('the routes behind the buttons', () => {
     return { status: answer.statusCode, text: (await answer.toArray()).join('') };
   }
 
-  it('let the page that the lab serves do what it asks for', async () => {
+  it("carry out the requests of the lab's own page", async () => {
     const { status, text } = await ask({ headers: { origin: server.url } });
     assert.deepEqual([status, JSON.parse(text)], [200, { text: 'done' }]);
     assert.deepEqual(done.splice(0), ['kill elector-1']);
@@ -94,7 +97,7 @@ describe('the routes behind the buttons', () => {
     });
   }
 
-  it('do not even tell strangers what there is', async () => {
+  it('do not even list the targets without the token', async () => {
     const targets = { method: 'GET', path: '/lab/targets' } as const;
     assert.equal((await ask(targets)).status, 200);
     assert.equal((await ask({ ...targets, headers: { 'x-herald-token': '' } })).status, 403);

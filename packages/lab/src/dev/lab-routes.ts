@@ -1,6 +1,6 @@
 /**
- * The buttons of a lab's page, over HTTP. Decides who may press them: whoever has the token that the lab has printed, and
- * no website, not even one whose name leads to this machine.
+ * The HTTP routes behind the buttons of a lab's page. A caller needs the token that the lab
+ * printed. Other websites are refused, even if their name resolves to this machine.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { addApiRoute, invalidRequest, noParameters, sendProblem } from '@herald/program/http';
@@ -11,7 +11,7 @@ import { actionNames, conditions } from './controls.ts';
 import type { Controls } from './controls.ts';
 
 const tokenHeader = 'x-herald-token';
-/** Other names can be made to lead here by whoever owns them. */
+/** The owner of any other name could make it resolve to this machine. */
 const ownHosts = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 
 const orderSchema = z.strictObject({
@@ -32,11 +32,14 @@ export type AskedControls = Pick<Controls, 'act' | 'targets'>;
 
 export interface LabRoutesOptions {
   readonly token: string;
-  /** Undefined while nothing may be disturbed. */
+  /** Returns undefined while the buttons are disabled. */
   readonly controls: () => AskedControls | undefined;
 }
 
-/** Refuses whoever came here by a name that is not this machine's. For all routes that are added after it. */
+/**
+ * Refuses requests whose Host header is not a loopback name. Applies to all routes that are added
+ * afterwards.
+ */
 export function refuseOtherHosts(routes: HttpRoutes): void {
   routes.addHook('onRequest', async ({ headers: { host = '' } }, reply) => {
     if (ownHosts.test(host)) return;
@@ -44,12 +47,12 @@ export function refuseOtherHosts(routes: HttpRoutes): void {
       reply,
       421,
       undefined,
-      `this is not "${host}": use the address that was printed`,
+      `the host "${host}" is not served here; use the address that was printed`,
     );
   });
 }
 
-/** Adds `/lab/…`, to a scope of their own: whatever else that has needs the token, too. */
+/** Adds the `/lab/…` routes. Use a separate scope, because every route in it needs the token. */
 export function addLabRoutes(routes: HttpRoutes, { token, controls }: LabRoutesOptions): void {
   routes.addHook('onRequest', async ({ headers }, reply) => {
     const { host = '', origin } = headers;

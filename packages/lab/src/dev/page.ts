@@ -1,4 +1,7 @@
-/** The page of a lab, served by a member of its own in the lab's process, so that it outlives whatever one breaks. */
+/**
+ * The page of a lab. It is served by a separate member in the lab's own process, so that it
+ * survives whatever the user breaks.
+ */
 import { randomBytes } from 'node:crypto';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
@@ -15,12 +18,12 @@ export class LabPage {
   #controls: AskedControls | undefined;
   #origin = '';
 
-  /** With the token, which the page takes out of the address bar. */
+  /** The URL includes the token, which the page removes from the address bar. */
   get url(): string {
     return `${this.#origin}/#token=${this.#token}`;
   }
 
-  /** From now on its buttons do something. */
+  /** Enables the page's buttons. */
   enable(controls: AskedControls): void {
     this.#controls = controls;
   }

@@ -48,11 +48,11 @@ function afterFailure(changed: Partial<typeof massFailure>): LabReport {
   return { ...good, members: { ...good.members, massFailure: { ...massFailure, ...changed } } };
 }
 
-test('a good run holds, in every part', () => {
+test('a good run keeps every promise', () => {
   assert.deepEqual(broken(good), []);
 });
 
-test('each part breaks by itself', () => {
+test('each promise can be broken independently', () => {
   const parts: readonly (readonly [string, LabReport, Observed?])[] = [
     ['one leader at a time', good, { ...seen, overlaps: 1 }],
     ['as etcd says', good, { ...seen, epochInEtcd: 5n }],
@@ -72,7 +72,7 @@ test('each part breaks by itself', () => {
   }
 });
 
-test('where one process hosts all nodes, none are lost and nothing is said of it', () => {
+test('the promise about lost nodes is left out if one process hosts all nodes', () => {
   const report = { ...good, members: { allKnownMs: 900, massFailure: null } };
   const promises = judge(report, seen).map(({ promise }) => promise);
   assert.ok(!promises.includes('losses are noticed'));

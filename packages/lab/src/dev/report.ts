@@ -1,12 +1,15 @@
-/** What `--json` holds, and whether it shows what Herald promises. What could not be measured is null. */
+/**
+ * The report that `--json` writes, and its check against Herald's promises. A value that could not
+ * be measured is null.
+ */
 import { counted } from '@herald/core';
 import type { Change } from '../lab.ts';
 import { rounded } from '../statistics.ts';
 import { formatMs } from '../terminal.ts';
 
-/** One connection for leases, one for everything else. */
+/** An elector has one connection for leases, and one for everything else. */
 const etcdConnectionsPerElectorMax = 2;
-/** For hundreds of nodes on one machine. */
+/** Enough for hundreds of nodes on one machine. */
 const allKnownMsMax = 20_000;
 const massFailureAgreedMsMax = 10_000;
 
@@ -27,14 +30,14 @@ export interface ChangeReport {
 /** A worker process killed, with all its nodes. */
 export interface MassFailureReport {
   readonly killed: number;
-  /** From the kill until all others counted them out. */
+  /** From the kill until all other nodes counted the killed ones as gone. */
   readonly agreedMs: number;
   /** The next change of leader: how many of the nodes that were left heard of it, and how fast. */
   readonly reached: number;
   readonly survivors: number;
   readonly p99Ms: number | null;
   readonly maxMs: number | null;
-  /** From when the last of them had come up again until all counted everybody. */
+  /** From the restart of the last killed node until every node counted all members. */
   readonly backMs: number;
 }
 
@@ -53,7 +56,7 @@ export interface LabReport {
     readonly wrongLeader: number;
   };
   readonly idle: {
-    /** Of everything together: etcd, electors, nodes, the lab itself. */
+    /** The total of etcd, the electors, the nodes and the lab itself. */
     readonly cpuCores: number | null;
     readonly rssMiB: number | null;
     readonly framesPerNodePerSecond: number;
@@ -91,9 +94,9 @@ export function roundedOrNull(value: number | undefined): number | null {
   return value === undefined ? null : rounded(value, 2);
 }
 
-/** What the report does not hold. */
+/** Observations that are not part of the report. */
 export interface Observed {
-  /** Pairs of leaderships at the same time. */
+  /** The number of pairs of leaderships that overlapped. */
   readonly overlaps: number;
   readonly leaderships: number;
   readonly epochInEtcd: bigint | undefined;

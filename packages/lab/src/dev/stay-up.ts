@@ -1,6 +1,6 @@
 /**
- * What the lab does after the demonstration: it stays, tells each change in a line, and starts again
- * whichever process ends.
+ * After the demonstration the lab stays up, prints a line for each change, and restarts any process
+ * that ends.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { aborted, describeError } from '@herald/program';
@@ -13,7 +13,7 @@ import type { Controls } from './controls.ts';
 import { describeNews } from './demonstration.ts';
 
 const electorBackAfterMs = 1_000;
-/** Long enough for the others to notice: one can watch it with `herald members`. */
+/** Long enough for the other nodes to notice, which the user can watch with `herald members`. */
 const nodesBackAfterMs = 10_000;
 const newsTimeoutMs = 20_000;
 
@@ -25,7 +25,7 @@ export interface StayUpOptions {
   readonly signal: AbortSignal;
 }
 
-/** Until the signal aborts. */
+/** Runs until the signal aborts. */
 export async function stayUp(options: StayUpOptions): Promise<void> {
   const { lab, controls, terminal, signal } = options;
   const { electors, nodes } = lab;
@@ -33,7 +33,7 @@ export async function stayUp(options: StayUpOptions): Promise<void> {
   const say = (text: string): void => {
     terminal.line(`   ${terminal.tone(new Date().toLocaleTimeString('en-GB'), 'dim')}  ${text}`);
   };
-  /** Says what comes of it. Nothing when the lab is being stopped. */
+  /** Prints the result or error of `work`. Errors are dropped while the lab is stopping. */
   const tell = (work: () => Promise<string>): void => {
     work().then(say, (error: unknown) => {
       if (!signal.aborted) say(describeError(error));

@@ -6,13 +6,13 @@ import type { Browser } from 'playwright-core';
 
 const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
-/** Resolves with undefined where there is none: see `howToGetBrowser`. */
+/** Resolves with undefined if no browser is installed. See `howToGetBrowser`. */
 export async function launchBrowser(): Promise<Browser | undefined> {
   const folders = (process.env['PATH'] ?? '').split(delimiter);
   const paths = folders.flatMap((folder) => names.map((name) => join(folder, name)));
   const executablePath = paths.find((path) => existsSync(path));
   if (executablePath === undefined) return undefined;
-  // Its sandbox needs rights that containers lack. It is shown our own page only.
+  // The sandbox needs privileges that containers lack, and the browser opens only our own page.
   return chromium.launch({ executablePath, args: ['--no-sandbox'] });
 }
 
