@@ -1,4 +1,4 @@
-/** P7: garbled frames: what the codec refuses is refused, and a garbled record bears no signature. */
+/** P7: a garbled frame is rejected by the codec, or its record has no valid signature. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -13,7 +13,7 @@ const sealed = simulatedRecord(7);
 const push: PushFrame = { kind: 'push', sentAtMs: 3, mode: 'eager', sealed, ageMs: 5, hops: 2 };
 
 describe('corruption', () => {
-  it('leaves alone all but the share that it was given', () => {
+  it('garbles only the given share of frames', () => {
     const corrupt = corruptor(0.1, seededRandom(1));
     const frame: Frame = { kind: 'prune' };
     let same = 0;
@@ -21,7 +21,7 @@ describe('corruption', () => {
     assert.ok(same > 8900 && same < 9100, `${same} of 10 000`);
   });
 
-  it('garbles a push into nothing valid, something ignored, or a frame whose record is the sealed one or bears no signature', () => {
+  it('turns a push into an invalid or ignored frame, or one whose record is genuine or fails its signature', () => {
     const corrupt = corruptor(1, seededRandom(2));
     const seen = { garbled: 0, ignored: 0, changed: 0, refused: 0 };
     for (let sent = 0; sent < 1000; sent++) {

@@ -1,14 +1,16 @@
 /**
- * Garbles frames: bits flip in the bytes that the codec made, and the codec reads what is left. Decides
- * what the receiver sees of it. That a record was garbled is for its signature to tell.
+ * Garbles frames by flipping bits in their encoded bytes, and decodes the result as a receiver
+ * would. A garbled record is only detected by its signature.
  */
 import type { Frame, Random } from '@herald/core';
 import { WireError, decodeFrame, encodeFrame } from '@herald/wire';
 
-/** So many bits flip in one garbled frame at most. */
+/** The most bits that are flipped in one frame. */
 const flipsMax = 4;
 
-/** What arrives: a frame, nothing (of a kind that is ignored), or bytes that are none. */
+/**
+ * What arrives: a frame, a frame of an unknown kind (`ignored`), or undecodable bytes (`garbled`).
+ */
 export type Received = Frame | 'ignored' | 'garbled';
 
 export function corruptor(share: number, random: Random): (frame: Frame) => Received {

@@ -1,4 +1,4 @@
-/** Virtual time: events come out by time and, within one instant, in the order they went in. */
+/** Events are returned in the order of their time, and of their insertion if the time is equal. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 

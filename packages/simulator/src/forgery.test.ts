@@ -1,4 +1,4 @@
-/** P7: members that forge records get none of them believed, by anybody, and the checks would tell. */
+/** P7: no member accepts a forged record, and the checks would notice if one did. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -14,7 +14,7 @@ import { TestStage } from './test-support/test-stage.ts';
 const truth = simulatedRecord(7);
 
 describe('P7: forged records', () => {
-  it('bear no trusted signature, in whichever way they were made', () => {
+  it('have no trusted signature, however they were forged', () => {
     assert.equal(simulatedTrust.objectionTo(truth), undefined);
     for (const [way, forge] of Object.entries(forgeries)) {
       const lie = { ...truth.record, version: { ...truth.record.version, epoch: 99n } };
@@ -24,7 +24,7 @@ describe('P7: forged records', () => {
     }
   });
 
-  it('are refused, while true ones go on; and it would be noticed if anybody took one', () => {
+  it('are refused while genuine ones keep spreading, and the checks would notice an accepted one', () => {
     const stage = new TestStage({ nodes: 15, seed: 1 }).settle();
     const { simulation } = stage;
     simulation.forgery = forger(new Set([5, 6, 7]), 0.5, seededRandom(1));
@@ -51,15 +51,16 @@ describe('P7: forged records', () => {
 
 describe('P7.8: batches', () => {
   const shards = ['a', 'b'].map((name) => parseElectionName(name));
-  /** These are harmless, and leave the link standing. */
+  /** These are harmless, and leave the link up. */
   const tolerated = ['withholds the signature', 'replays an earlier batch'];
 
   for (const [what, lie] of Object.entries(batchLies)) {
-    it(`of an elector or node that ${what} mislead nobody`, () => {
+    it(`from an elector or node that ${what} mislead no member`, () => {
       const stage = new TestStage({ nodes: 8, seed: 1 }).settle();
       const { etcd, simulation } = stage;
       etcd.shards = shards;
-      // The first elector is among them, so that some lies are told however the tree runs.
+      // The first elector is among the liars, so that some lies are sent whatever the shape of the
+      // tree.
       simulation.batchForgery = batchForger(new Set([0, 5, 6]), 1, seededRandom(1), [lie]);
       for (let changes = 0; changes < 3; changes++) stage.elect(electors);
       simulation.batchForgery = undefined;

@@ -1,6 +1,6 @@
 /**
- * Members that lie: instead of a record they pass on one that they made up. Decides in which ways; each is
- * about an epoch that would win everywhere, and for ever, were it believed.
+ * Members that forward a forged record instead of the genuine one. Each forgery has an epoch that
+ * would win everywhere and for ever if it were accepted.
  */
 import { parseClusterName, pickOne } from '@herald/core';
 import type { Frame, LeaderRecord, PushFrame, Random, SealedRecord } from '@herald/core';
@@ -18,10 +18,10 @@ const liarSigner = simulatedSigner(2, simulatedCluster);
 /** The electors' own key, as it signs for another cluster. */
 const elsewhereSigner = simulatedSigner(1, parseClusterName('elsewhere'));
 
-/** The last epoch there is. */
+/** The highest possible epoch. */
 const lastEpoch = 2n ** 63n - 1n;
 
-/** The ways, by what is wrong with the signature. */
+/** The kinds of forgery, named by what is wrong with the signature. */
 export const forgeries = {
   missing: (lie) => encodeRecord(lie),
   'by a key of the liar': (lie) => encodeRecord(lie, liarSigner),
@@ -53,7 +53,7 @@ function forged(frame: PushFrame, random: Random): PushFrame {
 
 type BatchLie = (truth: PushesFrame, earlier: PushesFrame, random: Random) => PushesFrame;
 
-/** What a liar makes of a batch. `earlier` is one that it has passed on before. */
+/** The ways to forge a batch. `earlier` is a batch that the liar has forwarded before. */
 export const batchLies = {
   'adds a forged record': (truth, _, random) => ({
     ...truth,

@@ -1,9 +1,15 @@
-/** A scenario of a package that lies above this one. It brings its own world, and may use promises. */
+/**
+ * A scenario from a package that depends on this one. It brings its own simulated world, and may be
+ * asynchronous.
+ */
 
 export interface GuestScenario {
   /** One sentence for the list of scenarios. */
   readonly summary: string;
-  /** @param log Takes a line about what happens, with its virtual time; undefined: nobody reads it. */
+  /**
+   * @param log Takes a line about what happens, with its virtual time; undefined if no log is
+   * wanted.
+   */
   readonly prepare: (
     seed: number,
     log: ((atMs: number, line: string) => void) | undefined,

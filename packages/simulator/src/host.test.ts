@@ -1,4 +1,7 @@
-/** Simulated processes and machines behave as real ones: pauses, slowness, death in its three kinds. */
+/**
+ * Simulated processes and machines behave like real ones when they pause, are slow, or end in any
+ * of three ways.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -17,7 +20,7 @@ interface Step {
   readonly effects: readonly Effect[];
 }
 
-/** A handful of members without electors, and all that they took. */
+/** A few members without electors, and all inputs that they handled. */
 class Bench implements SimulationObserver {
   readonly steps: Step[] = [];
   readonly simulation: Simulation;
@@ -53,7 +56,7 @@ class Bench implements SimulationObserver {
 }
 
 describe('a pause', () => {
-  it('holds everything back, then what arrived is taken in order, before the timer', () => {
+  it('holds all inputs back, and then handles them in order before the timer', () => {
     const bench = new Bench();
     const endsMs = bench.simulation.nowMs + 5000;
     bench.simulation.pause(2, 5000);
@@ -72,7 +75,7 @@ describe('a pause', () => {
     assert.ok(wakes.length >= 4, 'its timer goes on');
   });
 
-  it('that overlaps another one ends with the later', () => {
+  it('that overlaps another one ends when the later of the two does', () => {
     const bench = new Bench();
     bench.simulation.pause(2, 1000);
     bench.simulation.pause(2, 3000);
@@ -85,7 +88,7 @@ describe('a pause', () => {
 });
 
 describe('a slow member', () => {
-  it('takes its frames one after the other, at its own pace', () => {
+  it('handles its frames one after the other, at its own pace', () => {
     const bench = new Bench({ frameCostMs: 0.5 });
     bench.simulation.slowDown(2, 100);
     bench.wait(20_000);
@@ -99,7 +102,7 @@ describe('a slow member', () => {
 });
 
 describe('a member whose sending takes time', () => {
-  it('sends one frame after the other, each when its time was spent', () => {
+  it('sends its frames one after the other, each after its cost has passed', () => {
     const bench = new Bench({ sendCostMs: 5, latency: uniformLatency(1, 1) });
     const startMs = bench.simulation.nowMs;
     bench.simulation.publish(0, simulatedRecord(1));
@@ -118,7 +121,7 @@ describe('a member whose sending takes time', () => {
 });
 
 describe('members that share a thread', () => {
-  it('take all that arrives one after the other, and have their own again after that', () => {
+  it('handle all inputs one after the other, and can get their own threads back', () => {
     const bench = new Bench();
     const members = [1, 2, 3, 4, 5, 6];
     bench.simulation.crowd(members, 20);
@@ -143,7 +146,7 @@ describe('members that share a thread', () => {
     );
   });
 
-  it('are all heard to the end after a pause', () => {
+  it('handle all their queued inputs after a pause', () => {
     const bench = new Bench();
     bench.simulation.crowd([1, 2, 3, 4, 5, 6], 1);
     bench.simulation.pause(2, 10_000);
@@ -155,8 +158,8 @@ describe('members that share a thread', () => {
   });
 });
 
-describe('a member that is behind', () => {
-  it('finds one wake among what waits, in its turn, however long it takes', () => {
+describe('a member with a backlog', () => {
+  it('has only one wake in its queue, in order, however long the backlog lasts', () => {
     const bench = new Bench({ frameCostMs: 0.5 });
     bench.simulation.slowDown(2, 4000);
     bench.wait(120_000);
@@ -168,7 +171,9 @@ describe('a member that is behind', () => {
 });
 
 describe('a port', () => {
-  /** All others lose their links to this member and look whether it is there. Returns what they are told of that. */
+  /**
+   * Makes all others lose their links to this member and look at its port. Returns the outcomes.
+   */
   function lookAt(bench: Bench, target: number): Set<string> {
     const { address, nodeId } = bench.simulation.host(target).contact;
     for (const { engine, index } of bench.simulation.members) {
@@ -193,14 +198,14 @@ describe('a port', () => {
     return answers;
   }
 
-  it('that is looked at accepts where a process runs, which is not troubled, be it paused', () => {
+  it('accepts a look if a process runs there, even a paused one, without involving that process', () => {
     const bench = new Bench();
     bench.simulation.pause(2, 5000);
     assert.deepEqual(lookAt(bench, 2), new Set(['ended']));
     assert.deepEqual(bench.of(2), []);
   });
 
-  it('that is looked at refuses where a process is gone, and is silent without power', () => {
+  it('refuses a look if the process is gone, and is silent if the machine has no power', () => {
     const [gone, dark] = [new Bench(), new Bench()];
     gone.simulation.kill(2, 'process');
     assert.deepEqual(lookAt(gone, 2), new Set(['refused']));
@@ -208,7 +213,7 @@ describe('a port', () => {
     assert.deepEqual(lookAt(dark, 2), new Set());
   });
 
-  it('accepts a connection for a paused process, which answers when it goes on', () => {
+  it('accepts a connection for a paused process, which answers when it resumes', () => {
     const bench = new Bench();
     const { simulation } = bench;
     const endsMs = simulation.nowMs + 1000;
@@ -223,7 +228,7 @@ describe('a port', () => {
 });
 
 describe('a link', () => {
-  it('that a member breaks off has ended for it, and is lost for the other end', () => {
+  it('that a member aborts counts as ended for it, and as lost for the other end', () => {
     const bench = new Bench();
     bench.simulation.corruption = () => 'garbled';
     bench.wait(1000);
@@ -249,7 +254,7 @@ describe('death', () => {
     assert.deepEqual(bench.of(2), []);
   });
 
-  it('of a machine is told to nobody, until it starts again and does not know its links', () => {
+  it('of a machine is silent, until it restarts and resets its old links', () => {
     const bench = new Bench();
     const links = bench.simulation.members[2]?.engine.links().length ?? 0;
     bench.simulation.kill(2, 'machine');
@@ -264,7 +269,7 @@ describe('death', () => {
     assert.ok(back.engine.links().length >= 4);
   });
 
-  it('in good order ends its links properly', () => {
+  it('by a graceful shutdown ends the links properly', () => {
     const bench = new Bench();
     bench.simulation.leave(2);
     bench.wait(1);

@@ -1,7 +1,8 @@
 /**
- * One simulated process with its machine, run as `@herald/member` runs a real one: one thread that takes what arrived in
- * order, one timer, effects carried out as they come. Decides nothing about the protocol; what becomes of a stream is
- * decided in `network.ts`. A process that starts again is another host at the same place.
+ * One simulated process and its machine. Like a real one in `@herald/member`, it has one thread
+ * that handles inputs in order and one timer, and it carries out effects immediately. It makes no
+ * protocol decisions, and `network.ts` decides what happens to a stream. A restarted process is a
+ * new `Host` with the same index.
  */
 import { assertNever, recordStatus } from '@herald/core';
 import type {
@@ -27,10 +28,13 @@ import { electorSigner, simulatedTrust } from './signing.ts';
 /** Node's timers fire no sooner than this after they were set. */
 const timerMsMin = 1;
 
-/** What others must bear with: garbage collection, a busy machine. A longer pause may be taken for death. */
+/**
+ * A pause that other members must tolerate, as from garbage collection or a busy machine. A longer
+ * one may be mistaken for death.
+ */
 const toleratedPauseMs = 1000;
 
-/** What a process finds around it. */
+/** The environment of a simulated process. */
 export interface HostEnvironment {
   readonly nowMs: number;
   readonly network: Network;
@@ -39,19 +43,22 @@ export interface HostEnvironment {
   readonly sendCostMs: number;
   later(delayMs: number, action: () => void): void;
   hostAt(address: Address): Host | undefined;
-  /** What arrives of a frame that this member sends; by default itself. */
+  /** What arrives when this member sends a frame; by default the frame itself. */
   corrupt(member: number, frame: Frame): Received;
   /** The same for a batch. */
   corruptBatch(member: number, batch: PushesFrame): PushesFrame;
-  /** Whether a batch that arrived is forged, by the check of its receiver. */
+  /** Whether the receiver's check finds a batch forged. */
   isForged(batch: PushesFrame, batches: Batches): boolean;
-  /** Why a record that arrived is not believed; `undefined` when it is. */
+  /** Why a received record is rejected; `undefined` if it is accepted. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
 }
 
-/** What several processes run on, one task after the other in the order of arrival: a machine that is too small. */
+/**
+ * A thread that several processes share, to model an undersized machine. Tasks run in the order of
+ * arrival.
+ */
 export interface SharedThread {
-  /** What each task takes of it. */
+  /** The time that each task takes. */
   readonly taskMs: number;
   freeAtMs: number;
 }
@@ -61,32 +68,39 @@ export class Host implements SimulatedMember {
   readonly contact: Contact;
   readonly engine: Engine;
   alive = false;
-  /** It left in good order, and does not come back. */
+  /** It left gracefully, and does not come back. */
   hasLeft = false;
   pausedUntilMs = 0;
-  /** When it was last dead, paused or cut off: until a while later, others may be wrong about it. */
+  /**
+   * When it was last dead, paused or cut off. Others may be wrong about it for a while afterwards.
+   */
   disturbedAtMs = -Infinity;
   /** Factor on the cost of each task. */
   slowness = 1;
-  /** What its thread has yet to take, in the order of arrival. */
+  /** The tasks that its thread has yet to handle, in the order of arrival. */
   readonly inbox: (() => void)[] = [];
   readonly #world: HostEnvironment;
   readonly #clock: MemberClock;
   readonly #batches = new Batches({ signer: electorSigner, trust: simulatedTrust });
-  /** While it handles several records at once: their pushes, which share messages afterwards. */
+  /**
+   * Collects the pushes while several records are handled at once, so that they can share messages.
+   */
   #queues: Map<LinkId, PushQueue> | undefined;
-  /** Dials that nobody answered yet. */
+  /** Dials that have not been answered yet. */
   readonly #dials = new Set<LinkId>();
-  /** Where it does not have a thread of its own. */
+  /** Set if it shares a thread with others. */
   #thread: SharedThread | undefined;
   /** Whether its next look at the inbox is planned. */
   #turnPlanned = false;
   #busyUntilMs = 0;
   /** When its timer fires, in virtual time. */
   #wakeAtMs = Infinity;
-  /** Its timer fired while it was paused: what had arrived by then comes first, as in a real loop. */
+  /**
+   * Its timer fired during a pause. As in a real event loop, the inputs that had arrived come
+   * first.
+   */
   #wakeOwed = false;
-  /** Its timer fired while it was busy: one wake waits in the inbox, and no more. */
+  /** Its timer fired while it was busy. At most one wake waits in the inbox. */
   #wakeQueued = false;
 
   /** @param before the process that ran on this machine until it ended */
@@ -109,7 +123,7 @@ export class Host implements SimulatedMember {
     this.#thread = before.#thread;
   }
 
-  /** Hands the process an input now, and what that gives rise to. */
+  /** Handles an input now, and then the inputs that it causes. */
   feed(input: Input): void {
     const { nowMs, observers } = this.#world;
     const inputs = [input];
@@ -154,7 +168,7 @@ export class Host implements SimulatedMember {
     for (const input of closings) this.feed(input);
   }
 
-  /** The process ends. Its machine ends its links, unless it does so silently. */
+  /** Ends the process. Its machine closes its links, unless `how` is `silently`. */
   end(how: 'ended' | 'lost' | 'silently'): void {
     const { network, observers } = this.#world;
     for (const end of network.endsOf(this.index)) {
@@ -166,7 +180,10 @@ export class Host implements SimulatedMember {
     for (const observer of observers) observer.ended?.(this);
   }
 
-  /** The process handles nothing for a while, then catches up. Its machine and its clock go on. */
+  /**
+   * The process handles nothing for a while, then catches up. Its machine and its clock keep
+   * running.
+   */
   pause(forMs: number): void {
     const { nowMs } = this.#world;
     this.pausedUntilMs = Math.max(this.pausedUntilMs, nowMs + forMs);
@@ -174,7 +191,7 @@ export class Host implements SimulatedMember {
     this.#later(this.pausedUntilMs - nowMs, () => this.#resume());
   }
 
-  /** From now on the process shares a thread with others; `undefined`: it has its own again. */
+  /** Makes the process share a thread with others. With `undefined` it gets its own again. */
   share(thread: SharedThread | undefined): void {
     this.#thread = thread;
     if (thread === undefined) return;
@@ -190,11 +207,11 @@ export class Host implements SimulatedMember {
     this.#later(atMs - this.#world.nowMs, () => this.#timerFires());
   }
 
-  /** Something has come to this end of a stream. */
+  /** Handles a delivery at this end of a stream. */
   arrive(end: StreamEnd, arrival: Delivery): void {
     const { network, nowMs } = this.#world;
     if (!this.alive || end.life !== this.contact.generation || !end.open) {
-      // The machine knows of no such stream, and says so; unless it has no power.
+      // The machine does not know this stream, so it resets it, unless it has no power.
       const isNews = arrival !== 'ended' && arrival !== 'lost' && end.other.open;
       if (isNews && !network.isDark(end.member)) network.write(end, 'lost', nowMs);
     } else if (arrival === 'ended' || arrival === 'lost') {
@@ -209,7 +226,10 @@ export class Host implements SimulatedMember {
     }
   }
 
-  /** As the gate of `@herald/member`: what nobody signed ends its link, what a stranger signed is dropped. */
+  /**
+   * Like the record gate of `@herald/member`: a missing or bad signature ends the link, and a
+   * record with an unknown key is dropped.
+   */
   #admit(link: LinkId, frames: readonly Frame[]): void {
     const inputs: Input[] = [];
     let refusal: RecordObjection | undefined;
@@ -228,7 +248,7 @@ export class Host implements SimulatedMember {
     if (this.#world.network.giveUp(end, sinceMs)) this.#take(closed(end.link, 'timed out', 'lost'));
   }
 
-  /** Unless the process has ended by then. */
+  /** Schedules an action, which is skipped if the process has ended by then. */
   #later(delayMs: number, action: () => void): void {
     this.#world.later(delayMs, () => {
       if (this.alive) action();
@@ -242,7 +262,7 @@ export class Host implements SimulatedMember {
   #enqueue(task: () => void): void {
     if (!this.alive) return;
     this.inbox.push(task);
-    // Who is that far behind with what arrived is as good as paused.
+    // A member with such a backlog is effectively paused.
     const behindMs = this.inbox.length * this.#world.frameCostMs * this.slowness;
     if (behindMs > toleratedPauseMs) this.disturb();
     if (this.#thread !== undefined) this.#standInLine(this.#thread);
@@ -251,7 +271,7 @@ export class Host implements SimulatedMember {
     else this.#takeNext();
   }
 
-  /** Each task has its time on the thread, after all that others have there. */
+  /** Books time for a task on the shared thread, after all tasks that are already queued. */
   #standInLine(thread: SharedThread): void {
     const { nowMs } = this.#world;
     thread.freeAtMs = Math.max(nowMs, thread.freeAtMs) + thread.taskMs * this.slowness;
@@ -265,7 +285,7 @@ export class Host implements SimulatedMember {
 
   #turn(): void {
     this.#turnPlanned = false;
-    // What it has sent since took its time.
+    // The frames that it has sent meanwhile may have made it busy again.
     if (this.#thread === undefined && this.#busyUntilMs > this.#world.nowMs) this.#planTurn();
     else this.#takeNext();
   }
@@ -285,7 +305,7 @@ export class Host implements SimulatedMember {
     return this.pausedUntilMs > this.#world.nowMs;
   }
 
-  /** What arrived meanwhile comes before the timer, as in `@herald/member`: news before the time. */
+  /** Inputs that arrived during the pause are handled before the timer, as in `@herald/member`. */
   #resume(): void {
     if (this.#isPaused) return;
     if (this.#wakeOwed) this.#queueWake();
@@ -296,7 +316,7 @@ export class Host implements SimulatedMember {
 
   #timerFires(): void {
     const { nowMs } = this.#world;
-    if (nowMs < this.#wakeAtMs) return; // set anew since
+    if (nowMs < this.#wakeAtMs) return; // the timer was reset meanwhile
     this.#wakeAtMs = Infinity;
     if (this.#isPaused) this.#wakeOwed = true;
     else if (this.engine.nextWakeMs > this.#clock.readMs(nowMs)) this.#armTimer();
@@ -352,8 +372,8 @@ export class Host implements SimulatedMember {
   }
 
   /**
-   * A connection needs both ways. Where a machine runs no process, it refuses; where it does, it accepts at once, and the
-   * process, which may be paused, gets to it in its turn.
+   * A connection needs both directions. A machine without a process refuses it. Otherwise the
+   * machine accepts it at once, and the process, which may be paused, handles it in its turn.
    */
   #dial({ address, how, link }: Extract<Effect, { kind: 'dial' }>): void {
     const { network } = this.#world;
@@ -427,7 +447,7 @@ export class Host implements SimulatedMember {
     return this.#busyUntilMs;
   }
 
-  /** Ends a link, if it stands. Returns whether it did. */
+  /** Ends a link if it is open, and returns whether it was. */
   hangUp(link: LinkId, how: 'ended' | 'lost'): boolean {
     const { network, nowMs } = this.#world;
     const end = network.end(this.index, link);

@@ -1,4 +1,4 @@
-/** The core by the thousand under virtual time. */
+/** Runs thousands of engines under virtual time. */
 export { BrokenPromise } from './checks/broken-promise.ts';
 export type { PromiseCode } from './checks/broken-promise.ts';
 export { EventQueue } from './event-queue.ts';

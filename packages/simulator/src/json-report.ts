@@ -1,8 +1,8 @@
-/** What `--json` writes of a run. */
+/** The report that `--json` writes for a run. */
 import { describeBreak } from './checks/broken-promise.ts';
 import type { SimulationResult } from './run.ts';
 
-/** Always there, so that a reader need not know which scenario measures what. */
+/** These fields are always present, so that a reader need not know which scenario measures what. */
 const figureNames = [
   'hopsP99',
   'hopsMax',

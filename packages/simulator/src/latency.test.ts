@@ -1,4 +1,4 @@
-/** How long frames take: what each kind of network promises. */
+/** The latency that each kind of network produces. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -21,7 +21,7 @@ function frames(latency: Latency, streamMs: number): number[] {
 }
 
 describe('latency', () => {
-  it('in one data centre is 0.1 to 1 ms, and a fifth more for a frame at most', () => {
+  it('in one data centre is 0.1 to 1 ms, plus at most a fifth for a frame', () => {
     const drawn = streams(lan);
     assert.ok((drawn[0] ?? 0) >= 0.1 && (drawn.at(-1) ?? 2) <= 1);
     const taken = frames(lan, 0.5);
@@ -40,7 +40,7 @@ describe('latency', () => {
     assert.ok(resent > 10 && resent < 40, `${resent} of 20 000 were sent again`);
   });
 
-  it('can be even', () => {
+  it('can be constant', () => {
     assert.deepEqual(new Set(streams(uniformLatency(5, 5))), new Set([5]));
     assert.deepEqual(new Set(frames(uniformLatency(5, 5), 5)), new Set([5]));
   });

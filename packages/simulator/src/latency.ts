@@ -1,17 +1,17 @@
 /**
- * Decides how long frames take: a delay that belongs to the stream, and what each frame adds to it.
- * Within a stream nothing overtakes (`network.ts`); across streams everything may.
+ * The latency of frames: a base delay for each stream, plus what each frame adds. Frames of one
+ * stream stay in order (`network.ts`), but those of different streams may overtake each other.
  */
 import type { Random } from '@herald/core';
 
 export interface Latency {
-  /** One way, of a new stream. */
+  /** The one-way delay of a new stream. */
   streamMs(random: Random): number;
-  /** Of one frame on a stream whose own delay is `streamMs`; never less. */
+  /** The delay of one frame, which is at least its stream's delay `streamMs`. */
   frameMs(streamMs: number, random: Random): number;
 }
 
-/** Every stream takes between these, every frame the same. */
+/** Each stream has a delay between these bounds, and all its frames have that delay. */
 export function uniformLatency(minMs: number, maxMs: number): Latency {
   return {
     streamMs: (random) => minMs + (maxMs - minMs) * random(),
@@ -27,19 +27,28 @@ export const lan: Latency = {
 
 /** Half of the streams take less than this one way. */
 const wanMedianMs = 20;
-/** Of the logarithm: 5 % of the streams take more than three times the median. */
+/**
+ * The standard deviation of the logarithm. 5 % of the streams take more than three times the
+ * median.
+ */
 const wanSpread = 0.7;
 const wanStreamMsMin = 1;
 const wanStreamMsMax = 300;
-/** Frames queue at routers: this share of the stream's delay, on the average. */
+/** Queueing at routers adds this share of the stream's delay, on average. */
 const wanJitterShare = 0.05;
-/** One frame in so many is lost by the network below, and TCP sends it again. */
+/** One frame in this many is lost by the network and retransmitted by TCP. */
 const wanFramesPerRetransmission = 1000;
-/** The shortest time after which TCP does, and the longest drawn here (Pareto, exponent 1.5). */
+/**
+ * The shortest retransmission delay of TCP, and the longest that is drawn here (Pareto, exponent
+ * 1.5).
+ */
 const retransmissionMsMin = 200;
 const retransmissionMsMax = 2000;
 
-/** Many places: log-normal over streams, exponential jitter, and now and then a retransmission. */
+/**
+ * A wide-area network: log-normal stream delays, exponential jitter, and occasional
+ * retransmissions.
+ */
 export const wan: Latency = {
   streamMs: (random) => {
     const ms = wanMedianMs * Math.exp(wanSpread * gaussian(random));
@@ -53,7 +62,7 @@ export const wan: Latency = {
   },
 };
 
-/** Box and Muller. */
+/** A standard normal number, by the Box–Muller transform. */
 function gaussian(random: Random): number {
   return Math.sqrt(-2 * Math.log(1 - random())) * Math.cos(2 * Math.PI * random());
 }

@@ -1,12 +1,12 @@
 /**
- * A member that lies about others. Decides in which ways, each as strong as the protocol allows; what becomes of
- * them is for a scenario to show.
+ * The lies that a member can tell about others, each as strong as the protocol allows. The
+ * scenarios show their effect.
  */
 import { memberState, parseAddress, parseNodeId } from '@herald/core';
 import type { MemberRecord, MembersFrame } from '@herald/core';
 import type { Simulation } from './simulation.ts';
 
-/** What a liar makes of what is known of a member. */
+/** Forges a record from the genuine one. */
 export type Lie = (known: MemberRecord) => MemberRecord;
 
 export const lies = {
@@ -30,7 +30,7 @@ export const lies = {
   },
 } as const satisfies Record<string, Lie>;
 
-/** Tells all neighbours of the liar this about these members, in one frame each. */
+/** Sends this lie about the given members to all neighbours of the liar. */
 export function spreadLie(
   simulation: Simulation,
   liar: number,
@@ -44,7 +44,7 @@ export function spreadLie(
   send(simulation, liar, records.map(lie));
 }
 
-/** Tells of members that do not exist, at addresses where nobody is. */
+/** Announces members that do not exist, at unused addresses. */
 export function inventMembers(
   simulation: Simulation,
   liar: number,

@@ -1,4 +1,4 @@
-/** A member's own clock: forwards only, at its own rate, and never a timer before its time. */
+/** A member's clock only goes forward, has its own rate, and never fires a timer early. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -26,7 +26,7 @@ describe('a member’s clock', () => {
     );
   });
 
-  it('runs at its own rate, within the skew, from a moment of its own', () => {
+  it('runs at its own rate within the skew, from its own origin', () => {
     const startings = new Set<number>();
     const rates = new Set<number>();
     for (let seed = 0; seed < 20; seed++) {
@@ -41,7 +41,7 @@ describe('a member’s clock', () => {
     assert.equal(rates.size, 20);
   });
 
-  it('says when it will show a reading: at that moment it does, and a millisecond before it does not', () => {
+  it('computes when it will reach a reading, which it has not reached a millisecond earlier', () => {
     fc.assert(
       fc.property(arbitraryClock, arbitraryMs, ({ clock }, aheadMs) => {
         const readingMs = clock.readMs(0) + aheadMs + 2;
@@ -52,7 +52,7 @@ describe('a member’s clock', () => {
     );
   });
 
-  it('never shows what is never to be shown', () => {
+  it('never reaches an infinite reading', () => {
     assert.equal(new MemberClock(0, seededRandom(1)).virtualMs(Infinity), Infinity);
   });
 });

@@ -1,11 +1,11 @@
 /**
- * What a member's own clock says. It started at some moment of its own and runs a little fast or
- * slow, so no two clocks agree and none agrees with virtual time; all that is promised is that it
- * never runs backwards (P1, P4 rest on no more).
+ * A member's own clock. It has its own origin and runs slightly fast or slow, so it agrees neither
+ * with other clocks nor with virtual time. Its only guarantee is that it never runs backwards,
+ * which is all that P1 and P4 rely on.
  */
 import type { Random } from '@herald/core';
 
-/** Clocks were set going up to this long before the simulation began. */
+/** Clocks were started up to this long before the simulation. */
 const headStartMsMax = 1_000_000;
 
 export class MemberClock {
@@ -31,8 +31,8 @@ export class MemberClock {
     if (readingMs === Infinity) return Infinity;
     const elapsedMs = readingMs / this.#rate;
     const virtualMs = this.#startedAtMs + elapsedMs;
-    // Rounding may land a hair too early, by the precision of the larger terms where the sum is near
-    // zero; a timer must not fire before its time.
+    // Rounding may give a slightly early time, because the terms are large while their sum is near
+    // zero. A timer must never fire early.
     return (virtualMs - this.#startedAtMs) * this.#rate >= readingMs
       ? virtualMs
       : virtualMs + 4 * Number.EPSILON * Math.max(elapsedMs, Math.abs(virtualMs));

@@ -1,4 +1,7 @@
-/** Streams as TCP makes them: in order, reliable while both ends reach each other, patient when not. */
+/**
+ * Streams behave like TCP: ordered, reliable while the ends reach each other, and retransmitting
+ * otherwise.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -19,7 +22,7 @@ interface Arrived {
   readonly arrival: Delivery;
 }
 
-/** Two members, one stream, and what the network put into virtual time. */
+/** Two members with one stream, and the events that the network scheduled. */
 class Bench {
   readonly arrived: Arrived[] = [];
   readonly expiries: {
@@ -81,7 +84,7 @@ describe('a stream', () => {
     );
   });
 
-  it('keeps what is written while the way is cut, and brings it in order when it heals', () => {
+  it('keeps what is written while the path is cut, and delivers it in order when it heals', () => {
     const bench = new Bench();
     const { network, ours } = bench;
     network.place([1], away);
@@ -106,7 +109,7 @@ describe('a stream', () => {
     );
   });
 
-  it('is given up by a sender that gets no answer for long, and only by one that still waits', () => {
+  it('is given up after a long time without an answer, but only by a sender that still waits', () => {
     const bench = new Bench();
     const { network, ours } = bench;
     network.setDark(1, true, 0);
@@ -124,7 +127,7 @@ describe('a stream', () => {
     assert.equal(network.end(0, ours.link), undefined);
   });
 
-  it('does not take more than its buffers hold while it stalls', () => {
+  it('accepts no more than its buffers hold while it stalls', () => {
     const { network, ours } = new Bench();
     network.setDark(1, true, 0);
     let written = 0;
@@ -132,7 +135,7 @@ describe('a stream', () => {
     assert.equal(written, 256);
   });
 
-  it('loses the share of frames that it was told to', () => {
+  it('loses the configured share of frames', () => {
     const { network } = new Bench();
     network.frameLoss = 0.1;
     let lost = 0;
@@ -142,7 +145,7 @@ describe('a stream', () => {
 });
 
 describe('a partition', () => {
-  it('keeps apart who is on different sides, one way or both, until it heals', () => {
+  it('separates its sides, in one direction or both, until it heals', () => {
     const { network } = new Bench();
     network.place([1], away);
     assert.deepEqual([network.isWhole, network.reaches(0, 1)], [true, true]);

@@ -1,8 +1,8 @@
 /**
- * Decides what the simulated network does with a stream. A stream is what TCP makes of it: in order,
- * and reliable as long as both ends reach each other. What is written while they do not is kept by
- * the sender's side and arrives when the path heals, or the sender gives up. A machine that runs
- * answers for a process that is gone; one without power answers nothing.
+ * The simulated network. A stream behaves like TCP: it is ordered, and reliable as long as both
+ * ends reach each other. Data that is written while they do not is buffered by the sender, until
+ * the path heals or the sender gives up. A running machine answers for a process that is gone, and
+ * a machine without power answers nothing.
  */
 import type { Frame, LinkId, Random } from '@herald/core';
 import type { PushesFrame } from '@herald/wire';
@@ -14,13 +14,18 @@ export const streamGivesUpMs = 15 * 60_000;
 /** Retransmissions come at intervals that double, but no longer than this (TCP_RTO_MAX). */
 const retransmitMsMax = 120_000;
 
-/** What a sender's buffers hold of a stream that stalls; beyond, the shell ends the stream. */
+/**
+ * How many frames a sender buffers for a stalled stream. Beyond that, the shell ends the stream.
+ */
 const stalledMax = 256;
 
-/** What arrives at an end of a stream: a frame or several, bytes that are none, its proper end, or that it broke. */
+/**
+ * What arrives at an end of a stream: one or more frames, undecodable bytes, a graceful end or a
+ * reset.
+ */
 export type Delivery = Frame | PushesFrame | 'garbled' | 'ended' | 'lost';
 
-/** Whose end of a stream it is: the member, in this life of it, and its handle of the link. */
+/** The owner of a stream's end: the member, its generation (`life`) and its id of the link. */
 export interface EndOwner {
   readonly member: number;
   readonly life: number;
@@ -31,13 +36,13 @@ export class StreamEnd implements EndOwner {
   readonly member: number;
   readonly life: number;
   readonly link: LinkId;
-  /** One way, the same both ways. */
+  /** The one-way delay, which is the same in both directions. */
   readonly delayMs: number;
-  /** Itself until the stream is connected. */
+  /** The other end. It points to this end until the stream is connected. */
   other: StreamEnd = this;
   /** False once this end was closed, or received the end of the stream. */
   open = true;
-  /** When the last of what was written here arrives: nothing overtakes it. */
+  /** When the last frame written here arrives. Later frames cannot overtake it. */
   arrivesMs = 0;
   /** What was written since the path failed. */
   stalled: Delivery[] | undefined;
@@ -51,21 +56,23 @@ export class StreamEnd implements EndOwner {
   }
 }
 
-/** Puts what the network decided into virtual time. */
+/** Schedules the network's events in virtual time. */
 export interface NetworkEvents {
   arrive(atMs: number, end: StreamEnd, arrival: Delivery): void;
-  /** The sender has waited for long enough since `sinceMs`: `giveUp` is to be called. */
+  /** Schedules the call of `giveUp` for a sender that has been stalled since `sinceMs`. */
   expire(atMs: number, end: StreamEnd, sinceMs: number): void;
 }
 
 /** A side of a partition. */
 export type Side = number;
 
-/** Where etcd is, and everybody while nothing is cut. */
+/** The side of etcd, and of all members while nothing is cut. */
 export const home: Side = 0;
 
 export class Network {
-  /** Share of frames lost on streams that stand, 0 to 1, as a hostile middle would. */
+  /**
+   * The share of frames that are lost on open streams, from 0 to 1, as with a hostile middlebox.
+   */
   frameLoss = 0;
   latency: Latency;
   readonly #random: Random;
@@ -88,7 +95,7 @@ export class Network {
     this.#sides.push(home);
   }
 
-  /** Of a new stream, one way. */
+  /** Draws the one-way delay of a new stream. */
   drawDelayMs(): number {
     return this.latency.streamMs(this.#random);
   }
@@ -117,7 +124,7 @@ export class Network {
     for (const member of members) this.#sides[member] = side;
   }
 
-  /** From now on nothing gets from one side to the other; the other way is another cut. */
+  /** Blocks traffic from one side to the other. The opposite direction needs its own cut. */
   cut(from: Side, to: Side): void {
     this.#cuts.add(cutKey(from, to));
   }
@@ -129,7 +136,7 @@ export class Network {
     this.#resume(nowMs);
   }
 
-  /** The machine of this member lost its power, or has it back. */
+  /** Cuts or restores the power of this member's machine. */
   setDark(member: number, dark: boolean, nowMs: number): void {
     if (dark) this.#dark.add(member);
     else if (this.#dark.delete(member)) this.#resume(nowMs);
@@ -139,7 +146,7 @@ export class Network {
     return this.#dark.has(member);
   }
 
-  /** Opens a stream; returns the end of the first. */
+  /** Opens a stream, and returns the dialler's end. */
   connect(dialler: EndOwner, acceptor: EndOwner, delayMs: number): StreamEnd {
     const ours = new StreamEnd(dialler, delayMs);
     const theirs = new StreamEnd(acceptor, delayMs);
@@ -177,13 +184,16 @@ export class Network {
     return end.stalled.length <= stalledMax;
   }
 
-  /** This end is gone, by its own decision or because the stream ended; what it wrote still travels. */
+  /** Closes this end. What it has already written is still delivered. */
   close(end: StreamEnd): void {
     end.open = false;
     this.#ends[end.member]?.delete(end.link);
   }
 
-  /** Nobody waits for what stalled here since then any more. Returns whether the end still stood. */
+  /**
+   * Drops the data that has been stalled since `sinceMs`, and closes the end. Returns whether it
+   * was still open.
+   */
   giveUp(end: StreamEnd, sinceMs: number): boolean {
     if (end.stalled === undefined || end.stalledSinceMs !== sinceMs) return false;
     end.stalled = undefined;
@@ -193,7 +203,10 @@ export class Network {
     return stood;
   }
 
-  /** Retransmissions had become rare while nothing got through, so they come late. */
+  /**
+   * Resends stalled data. It arrives late, because retransmissions backed off while the path was
+   * cut.
+   */
   #resume(nowMs: number): void {
     for (const end of this.#stalled) {
       if (end.stalled === undefined || !this.reaches(end.member, end.other.member)) continue;

@@ -1,27 +1,33 @@
-/** What those who check and those who measure see of a simulation. */
+/** The view of a simulation that checks and meters get. */
 import type { Contact, Effect, Frame, Input } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import type { PushesFrame } from '@herald/wire';
 
 export interface SimulatedMember {
   readonly index: number;
-  /** Of its present life: the generation grows with each restart. */
+  /** Its current contact. The generation grows with each restart. */
   readonly contact: Contact;
   readonly engine: Engine;
   readonly alive: boolean;
   readonly pausedUntilMs: number;
-  /** When it was last started, killed, paused or cut off, or will be no more. */
+  /**
+   * When it was last started, killed, paused or cut off. For a long pause, this is the time at
+   * which it ends.
+   */
   readonly disturbedAtMs: number;
 }
 
 /** Watches a simulation without changing it. A check throws when a promise is broken. */
 export interface SimulationObserver {
   started?(member: SimulatedMember): void;
-  /** All that were started know each other already: the fleet begins so. */
+  /** Called if the fleet starts already formed, with all members knowing each other. */
   formed?(): void;
   /** It left or died. */
   ended?(member: SimulatedMember): void;
-  /** Called after every input that a member took: the place for checks that hold at every step. */
+  /**
+   * Called after every input that a member handled. Checks that must hold at every step belong
+   * here.
+   */
   stepped?(member: SimulatedMember, input: Input, effects: readonly Effect[]): void;
   sent?(member: SimulatedMember, message: Frame | PushesFrame): void;
 }

@@ -1,6 +1,7 @@
 /**
- * Processors that members share, with a price on everything that they do. Without them a handshake costs what a frame
- * does, and a fleet that answers slowness with handshakes looks well.
+ * Processors that members share, with a CPU cost for everything that they do. Without them a
+ * handshake costs the same as a frame, and a fleet that reacts to slowness with handshakes looks
+ * healthy.
  */
 import type { Effect, Input } from '@herald/core';
 import type { SharedThread } from './host.ts';
@@ -8,8 +9,9 @@ import type { SimulatedMember, SimulationObserver } from './observer.ts';
 import type { Simulation } from './simulation.ts';
 
 /**
- * Milliseconds of CPU of a real member with keys, on Node 20, with P-384 for handshakes. Tasks and sends share the 3 ms a
- * second that it takes at rest. The price of a state is an estimate. Only the ratios matter.
+ * The CPU milliseconds that a real member with keys needs on Node 20, with P-384 for handshakes.
+ * The prices of tasks and sends add up to the 3 ms a second that it uses when idle. The price of a
+ * state is an estimate. Only the ratios matter.
  */
 const prices = {
   /** A frame that is received, or a wake. */
@@ -23,16 +25,18 @@ const prices = {
   handshake: 12,
 } as const;
 
-/** A member whose tasks wait for this long is as silent as one that is paused, and may be taken for dead. */
+/**
+ * A member whose tasks wait this long is as silent as a paused one, and may be mistaken for dead.
+ */
 const stoppedMs = 9000;
 
 /** What the members have done since the last reading. */
 export interface Work {
-  /** The share of all processors that it takes. */
+  /** The share of all processors that the work takes. */
   readonly load: number;
-  /** For each member. */
+  /** Handshakes per member. */
   readonly handshakes: number;
-  /** Members that each one declared unreachable although they ran. */
+  /** How many running members each member declared unreachable, on average. */
   readonly wrongDeaths: number;
 }
 
@@ -41,12 +45,14 @@ export class Processors implements SimulationObserver {
   readonly #members: ReadonlySet<number>;
   readonly #count: number;
   #threads: SharedThread[] = [];
-  /** How many times slower they are than the one that was measured. */
+  /** How many times slower these processors are than the one on which the prices were measured. */
   #scale = 1;
   #sinceMs: number;
   #done = { pricedMs: 0, handshakes: 0, wrongDeaths: 0 };
 
-  /** From now on it counts what `members` do. They run on the processors only after `slowTo`. */
+  /**
+   * Starts counting the work of `members`. They run on the shared processors only after `slowTo`.
+   */
   constructor(simulation: Simulation, members: readonly number[], count: number) {
     this.#simulation = simulation;
     this.#members = new Set(members);
@@ -70,7 +76,7 @@ export class Processors implements SimulationObserver {
     this.#simulation.crowd([...this.#members], undefined);
   }
 
-  /** The members of the first processor stand still. Their machine goes on accepting connections. */
+  /** Pauses the members of the first processor. Their machine keeps accepting connections. */
   stall(forMs: number): void {
     for (const index of this.#members) {
       if (index % this.#count === 0) this.#simulation.pause(index, forMs);

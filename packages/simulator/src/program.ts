@@ -1,4 +1,4 @@
-/** `npm run sim`: plays scenarios and says whether the promises held. */
+/** `npm run sim`: plays scenarios and reports whether the promises held. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { counted, messageOf } from '@herald/core';
 import {
@@ -21,7 +21,12 @@ import type { ScenarioName } from './scenarios/index.ts';
 
 type Guests = Readonly<Record<string, GuestScenario>>;
 
-/** Signals end it at once: a run keeps its thread busy, and leaves nothing behind. @returns the exit code */
+/**
+ * Signals end the process at once, because a run keeps its thread busy and leaves nothing to clean
+ * up.
+ *
+ * @returns the exit code
+ */
 export function runSimulator(guests: Guests): Promise<number> {
   return runCommandLine(programWith(guests), {
     argv: process.argv.slice(2),
@@ -130,7 +135,7 @@ export function programWith(guests: Guests): ProgramDefinition {
   };
 }
 
-/** Before an hour is spent on figures that have no place to go. */
+/** Fails at the start, instead of after an hour of work whose figures cannot be saved. */
 function checkWritable(path: string): void {
   try {
     appendFileSync(path, '');

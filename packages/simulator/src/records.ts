@@ -1,4 +1,7 @@
-/** Records for simulations, sealed as an elector seals them: what is carried are real bytes and signatures. */
+/**
+ * Records for simulations. They are sealed as an elector seals them, with real bytes and
+ * signatures.
+ */
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { ElectionName, SealedRecord } from '@herald/core';
 import { encodeRecord } from '@herald/wire';

@@ -1,4 +1,4 @@
-/** What runs are told as, to people and to machines. */
+/** How runs are reported, as text and as JSON. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -87,7 +87,7 @@ test('help explains each scenario, and bad input is refused by name', async () =
   }
 });
 
-test('wording picks the unit that suits, and never rounds a share up', () => {
+test('durations get a suitable unit, and shares are never rounded up', () => {
   const durations = [1.25, 250, 2500, 1_200_000, Infinity].map(duration);
   assert.deepEqual(durations, ['1.3 ms', '250 ms', '2.5 s', '20.0 min', 'never']);
   assert.deepEqual([share(0.99999), share(1)], ['99.99 %', '100.00 %']);

@@ -1,4 +1,4 @@
-/** Plays one scenario on one cluster from one seed, and says how it ended. */
+/** Plays one scenario on one cluster from one seed, and reports how it ended. */
 import { seededRandom } from '@herald/core';
 import type { EngineTuning } from '@herald/core';
 import { describeBreak } from './checks/broken-promise.ts';
@@ -21,7 +21,9 @@ export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
   readonly broken: Error | undefined;
   readonly figures: Figures;
   readonly virtualSeconds: number;
-  /** Of this process; on a busy machine it says more than the wall clock. */
+  /**
+   * The CPU time of this process, which is more meaningful than the wall clock on a busy machine.
+   */
   readonly cpuSeconds: number;
   readonly wallSeconds: number;
   readonly peakMegabytes: number;
@@ -34,7 +36,7 @@ export interface RunHooks {
   readonly tuning?: Partial<EngineTuning>;
 }
 
-/** Keeps what a scenario draws for its conditions apart from what else the seed decides. */
+/** Keeps the random numbers for a scenario's conditions independent of the rest of the run. */
 const conditionsSalt = 0x0ddba11;
 
 export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): SimulationResult {
@@ -55,7 +57,7 @@ export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): Simul
   return { ...run, broken, figures: stage.figures, virtualSeconds: stage.nowMs / 1000, ...costs() };
 }
 
-/** The same for a scenario that has no nodes. */
+/** Like `play`, for a guest scenario, which has no nodes. */
 export async function playGuest(
   scenario: string,
   guest: GuestScenario,
@@ -88,7 +90,7 @@ function startCosts(): () => Pick<
   };
 }
 
-/** What became of a run; if it is broken, with the line that plays it again. */
+/** The verdict of a run. For a broken run, it includes the command that replays it. */
 export function verdictOf({
   broken,
   virtualSeconds,

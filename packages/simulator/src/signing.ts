@@ -1,6 +1,6 @@
 /**
- * Who signs in a simulation, and who is believed: the real scheme, over the real bytes. Keys are made from
- * numbers, so that a run has the same bytes whenever it is replayed.
+ * The signing keys and trusted keys of a simulation, which use the real scheme over real bytes.
+ * Keys are derived from numbers, so that a replay has the same bytes.
  */
 import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { parseClusterName } from '@herald/core';
@@ -10,7 +10,7 @@ import type { RecordSigner } from '@herald/wire';
 
 export const simulatedCluster = parseClusterName('simulated');
 
-/** What stands before the 32 bytes of an Ed25519 key in PKCS#8 (RFC 8410). */
+/** The prefix before the 32 bytes of an Ed25519 key in PKCS#8 (RFC 8410). */
 const pkcs8Start = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 function privateKeyOf(number: number) {
@@ -18,7 +18,7 @@ function privateKeyOf(number: number) {
   return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
 }
 
-/** @param number 0 to 255; another number is another key. */
+/** @param number 0 to 255. Each number gives a different key. */
 export function simulatedSigner(number: number, cluster: ClusterName): RecordSigner {
   const signingKey = privateKeyOf(number).export({ format: 'pem', type: 'pkcs8' }).toString();
   return createRecordSigner({ cluster, signingKey });
@@ -29,7 +29,7 @@ const electorsKey = 1;
 /** All electors sign with one key. */
 export const electorSigner = simulatedSigner(electorsKey, simulatedCluster);
 
-/** What all members trust: that key and no other. */
+/** All members trust only that key. */
 export const simulatedTrust = createTrustSet({
   cluster: simulatedCluster,
   trustedKeys: createPublicKey(privateKeyOf(electorsKey))

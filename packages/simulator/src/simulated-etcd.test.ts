@@ -1,4 +1,4 @@
-/** The simulated etcd lets one elector lead at a time, and only one that can see it. */
+/** The simulated etcd lets one elector lead at a time, and only one that can reach it. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -40,7 +40,7 @@ describe('the simulated etcd', () => {
     ],
   ] as const;
   for (const [name, lose] of losses) {
-    it(`has the next leader when the lease of one that ${name} has expired, no sooner`, () => {
+    it(`elects the next leader only after the lease of one that ${name} has expired`, () => {
       const cluster = campaigning();
       lose(cluster);
       cluster.wait(1900);
@@ -50,7 +50,7 @@ describe('the simulated etcd', () => {
     });
   }
 
-  it('tells what it missed to an elector that comes back, which publishes it', () => {
+  it('lets an elector that comes back publish what it missed', () => {
     const cluster = campaigning();
     for (const elector of electors) cluster.simulation.kill(elector);
     cluster.wait(10_000);
@@ -64,7 +64,7 @@ describe('the simulated etcd', () => {
     assert.equal(restarted?.engine.held(simulatedElection)?.sealed.record.version.epoch, 2n);
   });
 
-  it('knows what was sealed, byte by byte', () => {
+  it('knows the exact bytes of each sealed record', () => {
     const { etcd, simulation } = campaigning();
     const held = simulation.members[5]?.engine.held(simulatedElection);
     assert.ok(held !== undefined);

@@ -1,7 +1,7 @@
 /**
- * etcd and the electors' campaigns, as far as members notice them: decides who leads, and which electors
- * publish what they saw. etcd itself never fails here and stands at home (`network.ts`). An elector
- * that is dead, paused or on another side sees nothing and cannot lead.
+ * Simulates etcd and the electors' campaigns, as far as members notice them. It decides who leads,
+ * and which electors publish that. etcd itself never fails here, and is on the `home` side
+ * (`network.ts`). An elector that is dead, paused or on another side sees nothing and cannot lead.
  */
 import { formatVersion, parseNodeId } from '@herald/core';
 import type { ElectionName, LeaderRecord, SealedRecord, Version } from '@herald/core';
@@ -12,7 +12,7 @@ import type { Simulation } from './simulation.ts';
 /** A leader renews every third of its lease. */
 const renewEveryMs = simulatedLeaseMs / 3;
 
-/** Electors are notified by their watches within so much of each other. */
+/** The watches notify all electors within this time of each other. */
 const watchSpreadMs = 5;
 
 export class SimulatedEtcd {
@@ -24,7 +24,7 @@ export class SimulatedEtcd {
   readonly #sealed = new Map<string, SealedRecord>();
   /** When each version was issued. */
   readonly #issuedAtMs = new Map<string, number>();
-  /** The epoch that each elector, in its present life, has published. */
+  /** The epoch that each elector has published in its current generation. */
   readonly #publishedEpochs = new Map<string, number>();
   #epoch = 0;
   #renewal = 0;
@@ -62,7 +62,7 @@ export class SimulatedEtcd {
     return this.#issuedAtMs.get(`${election} ${formatVersion(version)}`);
   }
 
-  /** A new leader, which these electors publish at this instant. */
+  /** Elects a new leader, which these electors publish at once. */
   change(publishers: readonly number[], leader = publishers[0]): void {
     this.#win(leader);
     for (const elector of publishers) this.#publish(elector);
@@ -75,8 +75,8 @@ export class SimulatedEtcd {
   }
 
   /**
-   * From now on the campaigns run by themselves: leaders renew, leases expire, the first standby wins,
-   * and an elector that comes back reads and publishes what it missed.
+   * Lets the campaigns run by themselves: leaders renew, leases expire, the first standby wins, and
+   * an elector that comes back publishes what it missed.
    */
   runCampaigns(): void {
     const everyMs = renewEveryMs;

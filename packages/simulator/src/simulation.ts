@@ -1,7 +1,6 @@
 /**
- * A cluster of engines under virtual time. Decides what happens next: events come from the network,
- * from the members' timers and from whoever plays a scenario. Everything random comes from one seed,
- * so a run is its seed and replays.
+ * A cluster of engines under virtual time. It runs the events from the network, the members' timers
+ * and the scenario in order. All randomness comes from one seed, so the seed replays the run.
  */
 import { memberState, parseAddress, parseNodeId, seededRandom } from '@herald/core';
 import type {
@@ -35,43 +34,51 @@ export interface SimulationOptions {
   readonly seed: number;
   readonly tuning?: Partial<EngineTuning>;
   readonly latency?: Latency;
-  /** Share of frames lost on links that stand. */
+  /** The share of frames that are lost on open links. */
   readonly frameLoss?: number;
-  /** Virtual CPU time that a member spends on each frame it takes; members are single-threaded. */
+  /**
+   * The virtual CPU time that a member spends on each received frame. Members are single-threaded.
+   */
   readonly frameCostMs?: number;
-  /** The same for each frame it sends, which leaves no earlier; default: 0. */
+  /** The same for each sent frame, which leaves only after that time; default: 0. */
   readonly sendCostMs?: number;
   /** How far the rates of the members' clocks are from 1 at most. */
   readonly clockSkew?: number;
   /** Members begin one after another over this time. */
   readonly startOverMs?: number;
-  /** All know each other already, and only have to find their links: joining costs N × N states. */
+  /**
+   * All members know each other from the start and only have to find their links, which saves the N
+   * × N states of joining.
+   */
   readonly formed?: boolean;
 }
 
 /** Quartz: 100 ppm. */
 const defaultClockSkew = 0.0001;
 
-/** Beside the electors, a member is given this many others as seeds, as a DNS name of the tier gives. */
+/** Besides the electors, a member gets this many other seeds, as it would from a DNS name. */
 const otherSeeds = 5;
 
 export class Simulation implements HostEnvironment {
   readonly network: Network;
-  /** They look on from the moment when they are added. */
+  /** An observer sees all events from the moment it is added. */
   readonly observers: SimulationObserver[] = [];
   readonly frameCostMs: number;
   readonly sendCostMs: number;
   nowMs = 0;
-  /** What becomes of frames on their way; by itself the network garbles nothing. */
+  /** Garbles frames in transit. By default the network garbles nothing. */
   corruption: ((frame: Frame) => Received) | undefined;
-  /** What members say instead of what they know; by themselves all are honest. */
+  /** Forges what members send. By default all are honest. */
   forgery: Forgery | undefined;
   batchForgery: BatchForgery | undefined;
-  /** Whether members forged states, or frames were garbled: then some states were announced by no member. */
+  /**
+   * Whether states were forged or frames garbled, so that some states may have been announced by no
+   * member.
+   */
   isLying = false;
   /** Records that arrived and that no elector has signed. */
   recordsRefused = 0;
-  /** Messages that arrived with the signature of a batch. */
+  /** Counts of received messages that had a batch signature. */
   readonly batches = { accepted: 0, refused: 0 };
   readonly #options: SimulationOptions;
   readonly #startOverMs: number;
@@ -107,7 +114,7 @@ export class Simulation implements HostEnvironment {
     }
   }
 
-  /** All that were ever started, in that order; their indexes are their places. */
+  /** All members that were ever started, by index. */
   get members(): readonly SimulatedMember[] {
     return this.#hosts;
   }
@@ -129,7 +136,7 @@ export class Simulation implements HostEnvironment {
     return done?.() ?? false;
   }
 
-  /** Has something happen at a moment of virtual time. */
+  /** Schedules an action at a moment of virtual time. */
   at(atMs: number, action: () => void): void {
     this.#queue.push(Math.max(atMs, this.nowMs), action);
   }
@@ -142,7 +149,7 @@ export class Simulation implements HostEnvironment {
     this.host(member).publish([sealed], ageMs);
   }
 
-  /** Has a member say something that its engine did not. */
+  /** Sends a frame in a member's name that its engine did not produce. */
   sendForged(member: number, link: LinkId, frame: Frame): void {
     this.isLying = true;
     const end = this.network.end(member, link);
@@ -167,7 +174,10 @@ export class Simulation implements HostEnvironment {
     if (what === 'machine') this.network.setDark(member, true, this.nowMs);
   }
 
-  /** Starts a member that is down again, at the same address and by default under the same node id, with nothing remembered. */
+  /**
+   * Restarts a member that is down, without any state. It keeps its address, and by default its
+   * node id.
+   */
   restart(member: number, nodeId = this.host(member).contact.nodeId): void {
     const before = this.host(member);
     if (before.alive) throw new RangeError(`member ${member} is alive`);
@@ -177,7 +187,7 @@ export class Simulation implements HostEnvironment {
     this.#start(host);
   }
 
-  /** Has a member say goodbye; then its process ends in good order. */
+  /** Lets a member announce its departure and shut down gracefully. */
   leave(member: number): void {
     const host = this.host(member);
     if (!host.alive) return;
@@ -190,12 +200,15 @@ export class Simulation implements HostEnvironment {
     this.host(member).pause(forMs);
   }
 
-  /** From now on each task costs this member so many times what it costs others. */
+  /** Multiplies the cost of each of this member's tasks by `factor`. */
   slowDown(member: number, factor: number): void {
     this.host(member).slowness = factor;
   }
 
-  /** From now on these members share one thread, of which each task takes so much; without a time each has its own again. */
+  /**
+   * Makes these members share one thread, on which each task takes `taskMs`. With undefined, each
+   * gets its own thread again.
+   */
   crowd(members: readonly number[], taskMs: number | undefined): void {
     const thread = taskMs === undefined ? undefined : { taskMs, freeAtMs: this.nowMs };
     for (const member of members) this.host(member).share(thread);
@@ -245,7 +258,7 @@ export class Simulation implements HostEnvironment {
     return objection;
   }
 
-  /** All members know the same records: these are shared, as everything that never changes. */
+  /** Starts all members with the same records, which they share because records are immutable. */
   #form(): void {
     const { electors, nodes } = this.#options;
     const contacts = Array.from({ length: electors + nodes }, (_, index) =>
@@ -299,7 +312,7 @@ export class Simulation implements HostEnvironment {
   }
 }
 
-/** What a member says of itself when it starts. */
+/** The record that a member announces when it starts. */
 function firstRecord(contact: Contact): MemberRecord {
   const facts = { zone: '', build: '', metadata: {} };
   const state = memberState({ contact, version: 1, status: 'up', facts });

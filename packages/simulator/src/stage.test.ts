@@ -1,6 +1,7 @@
 /**
- * The main promises of the leader plane on some 100 members under virtual time; the slow tests of the scenarios have more.
- * A seed names the run: a failure replays by it. P2 is checked after every single input (`checks/`).
+ * Checks the main promises of the leader plane with about 100 members under virtual time. The slow
+ * scenario tests cover more. A failure can be replayed by its seed. P2 is checked after every input
+ * (`checks/`).
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -15,11 +16,11 @@ import { TestStage } from './test-support/test-stage.ts';
 const nodes = 100;
 const all = nodes + electors.length;
 
-/** How a membership forms is shown by the scenarios. */
+/** The scenarios test how a membership forms. */
 const fleet = { nodes, formed: true } as const;
 
 describe('the tree', () => {
-  it('P2: P3: is found at once, and brings each version to all in few hops and few pushes (seed 1)', () => {
+  it('P2: P3: forms at once, and delivers each version to all in few hops and few pushes (seed 1)', () => {
     const stage = new TestStage({ ...fleet, seed: 1 }).start();
     stage.elect(electors);
     stage.renew(1);
@@ -60,7 +61,7 @@ describe('faults', () => {
     { name: 'machines that lose power, unnoticed', what: 'machine', seed: 12 },
   ] as const;
   for (const { name, what, seed } of deaths) {
-    it(`P2: P3: 30 % killed at the instant of a change, and the overlay mends: ${name} (seed ${seed})`, () => {
+    it(`P2: P3: the overlay recovers if 30 % are killed at the instant of a change: ${name} (seed ${seed})`, () => {
       const stage = new TestStage({ ...fleet, seed }).settle();
       stage.killThird(what);
       const live = stage.connected();
@@ -78,7 +79,7 @@ describe('faults', () => {
     });
   }
 
-  it('P2: P3: 1 % of frames lost: all within about a round (seed 21)', () => {
+  it('P2: P3: with 1 % of frames lost, a change reaches all within about a round (seed 21)', () => {
     const stage = new TestStage({ ...fleet, seed: 21, frameLoss: 0.01 }).settle();
     for (let changes = 0; changes < 4; changes++) {
       const { afterMs } = stage.elect(electors, withinOneRoundMs);
@@ -122,7 +123,7 @@ describe('faults', () => {
 });
 
 describe('a run', () => {
-  it('is its seed: it replays to the last byte, and another seed is another run', () => {
+  it('replays to the last byte from its seed, and differs for another seed', () => {
     const [first, again, other] = [7, 7, 8].map((seed) => {
       const stage = new TestStage({ nodes: 20, seed, frameLoss: 0.02, startOverMs: 1000 });
       stage.wire.start();

@@ -1,7 +1,7 @@
 /**
- * A simulated cluster under watch, on which tests and scenarios play. What must hold at every step is checked at every step.
- * Decides what every scenario has to show besides, whatever it does: that a membership forms, that changes reach whom they
- * must reach in time, and that after the last fault all members agree about each other and about the leader.
+ * A simulated cluster on which tests and scenarios play, with the invariants checked at every step.
+ * It also defines what every scenario must show: the membership forms, changes reach the connected
+ * members in time, and after the last fault all members agree about each other and the leader.
  */
 import { counted, defaultTuning, isSameChange, pickSome, seededRandom } from '@herald/core';
 import type { Census, ElectionName, Random } from '@herald/core';
@@ -26,26 +26,32 @@ export const electors: readonly number[] = [0, 1, 2];
 /** A round is jittered by a fifth; then the repair itself crosses a few links. */
 export const withinOneRoundMs = defaultTuning.roundMs * 1.2 + 100;
 
-/** What "at once" means when many died at the instant of a change: this share, or all but one, within this time. */
+/**
+ * After a mass failure, a change counts as spreading "at once" if this share of the members, or all
+ * but one, have it within this time.
+ */
 const atOnceMs = 200;
 const atOnceShare = 0.995;
 
 /** From the start of the last member to a membership that is complete everywhere. */
 const formsWithinMs = 20_000;
 
-/** Some renewals. */
+/** Long enough for a few renewals. */
 const treeWithinMs = 4000;
 
-/** What the start and a change set going is over by then. */
+/** The traffic that a start or a change causes is over within this time. */
 const settlesWithinMs = 10_000;
 
 /** How long traffic is measured: some rounds and beats, so that jitter evens out. */
 const idleMs = 10_000;
 
-/** What one run found out, the worst of each; what it did not measure is missing. */
+/** The worst value of each figure in one run. A figure that was not measured is absent. */
 export type Figures = Partial<
   Record<
-    /** Of a change of leader: hops, eager pushes, and from its publishing to the last of those that were to have it. */
+    /**
+     * For a change of leader: hops, eager pushes, and the time until the last connected member had
+     * it.
+     */
     | 'hopsP99'
     | 'hopsMax'
     | 'pushesPerNode'
@@ -53,7 +59,7 @@ export type Figures = Partial<
     | 'changeBytesPerNode'
     | 'idleBytesPerNodePerSecond'
     | 'idleFramesPerNodePerSecond'
-    /** From the question who has a change to the answer. */
+    /** The duration of a census. */
     | 'countMs'
     | 'detectionMs'
     | 'convergedMs'
@@ -73,11 +79,11 @@ export interface ChangeSpread {
 }
 
 export interface ChangeOptions {
-  /** By default all electors that live. */
+  /** Default: all live electors. */
   readonly publishers?: readonly number[];
-  /** Whether all but a few must have it at once, though many just died. */
+  /** Whether nearly all members must have it at once, even though many just died. */
   readonly atOnce?: boolean;
-  /** Who need not have it, though linked: paused, or cut off. */
+  /** Members that need not get it despite their links, because they are paused or cut off. */
   readonly except?: ReadonlySet<number>;
   readonly withinMs?: number;
 }
@@ -93,7 +99,7 @@ export class Stage {
   readonly figures: Figures = {};
   /** For the scenario's own choices, so that they do not depend on the network's. */
   readonly random: Random;
-  /** Tells a line of the story. */
+  /** Logs a line about the run. */
   readonly log: (line: string) => void;
   /** Members that were to be started at the beginning. */
   readonly expected: number;
@@ -128,12 +134,12 @@ export class Stage {
     return this.simulation.nowMs;
   }
 
-  /** Passes time, in which faults that were planned happen. */
+  /** Lets time pass, during which the scheduled faults happen. */
   wait(ms: number): void {
     this.simulation.run(this.nowMs + ms);
   }
 
-  /** These electors publish a new leader at once, as each of them sees it in etcd; time passes. */
+  /** Lets these electors publish a new leader at the same time, and waits `waitMs`. */
   elect(publishers: readonly number[], waitMs = 1000): ChangeSpread {
     const atMs = this.nowMs;
     this.etcd.change(publishers);
@@ -149,7 +155,7 @@ export class Stage {
     return { afterMs, hops, pushes: sum(pushes) / alive.length };
   }
 
-  /** Some live nodes, no electors. */
+  /** Up to `count` random live nodes, excluding electors. */
   someNodes(count: number): number[] {
     const nodes = this.simulation.alive().filter(({ index }) => index >= electors.length);
     return pickSome(nodes, count, this.random).map(({ index }) => index);
@@ -164,7 +170,7 @@ export class Stage {
     return killed;
   }
 
-  /** Live members that can be reached from the electors over links that stand. */
+  /** The live members that can be reached from the electors over open links. */
   connected(): Set<number> {
     const { members } = this.simulation;
     const byId = new Map(members.map((member) => [member.contact.nodeId, member]));
@@ -178,7 +184,10 @@ export class Stage {
     return seen;
   }
 
-  /** All members find each other under a leader, whose renewals find the tree: along it, the state of a newcomer travels once. */
+  /**
+   * Starts all members under a leader and waits until they know each other. The renewals build the
+   * tree, so that a newcomer's state is sent to each member only once.
+   */
   form(): void {
     this.etcd.runCampaigns();
     this.log(`${counted(this.expected, 'member')} start over ${duration(this.startOverMs)}`);
@@ -188,7 +197,7 @@ export class Stage {
     this.wait(treeWithinMs);
   }
 
-  /** What the tier costs when nothing happens but renewals, beats and rounds. */
+  /** Measures the traffic when there are only renewals, beats and rounds. */
   measureIdle(): void {
     this.wait(settlesWithinMs);
     const { bytes, frames } = this.#sentPerSecond();
@@ -198,7 +207,7 @@ export class Stage {
     this.log(`at rest a node sends ${Math.round(bytes)} bytes a second, in ${messages}`);
   }
 
-  /** So many times what was measured at rest. */
+  /** Expects the traffic to be at most `factor` times the idle traffic. */
   expectTrafficBelow(factor: number): void {
     const { bytes } = this.#sentPerSecond();
     const most = factor * (this.figures.idleBytesPerNodePerSecond ?? 0);
@@ -207,7 +216,7 @@ export class Stage {
     this.#expect('BOUND', bytes <= most, () => `${each} a node, at most ${Math.round(most)}`);
   }
 
-  /** Sent by each member. */
+  /** Measures the traffic per member and second. */
   #sentPerSecond(): { readonly bytes: number; readonly frames: number } {
     this.wire.start();
     this.wait(idleMs);
@@ -216,7 +225,7 @@ export class Stage {
     return { bytes: bytes / memberSeconds, frames: frames / memberSeconds };
   }
 
-  /** What one change of leader costs beyond that, and what it costs to know who has it. */
+  /** Measures the extra traffic of one change of leader, and the duration of a census. */
   measureChange(): void {
     const live = this.simulation.alive().length;
     const endMs = this.nowMs + settlesWithinMs;
@@ -230,7 +239,7 @@ export class Stage {
     this.#count();
   }
 
-  /** One member asks who has the newest change: all that live must be counted, each once. */
+  /** Runs a census from one member. It must count every live member exactly once. */
   #count(withinMs = 1000): void {
     const asker = this.simulation.alive().find(({ index }) => index >= electors.length);
     const answers: Census[] = [];
@@ -300,7 +309,10 @@ export class Stage {
     this.log(`every member knows a current leader in each of ${all}`);
   }
 
-  /** Passes time in which nobody may be wrong about anybody for longer than a moment. */
+  /**
+   * Lets time pass, and expects that members never disagree with the truth for longer than
+   * `momentMs`.
+   */
   expectAgreement(ms: number, momentMs: number): void {
     let wrongSinceMs = Infinity;
     let longestMs = 0;
@@ -313,15 +325,15 @@ export class Stage {
     this.#expect('DISAGREE', longestMs <= momentMs, () => this.agreement.examples(3).join('; '));
   }
 
-  /** Kills members, and measures how long some that live still list one of them. */
+  /** Kills members, and measures how long any live member still lists one of them. */
   killAndDetect(members: readonly number[], what: 'process' | 'machine', withinMs: number): void {
     const startMs = this.nowMs;
     for (const member of members) this.simulation.kill(member, what);
-    const how = what === 'process' ? 'whose port refuses' : 'that vanished without a word';
+    const how = what === 'process' ? 'whose port refuses' : 'that vanished silently';
     this.expectUnlisted(members, startMs, withinMs, `${counted(members.length, 'member')} ${how}`);
   }
 
-  /** Who died at `startMs` must not be listed as reachable by anybody this long after. */
+  /** Expects that no member lists those that died at `startMs` as reachable after `withinMs`. */
   expectUnlisted(members: readonly number[], startMs: number, withinMs: number, who: string): void {
     const { agreement } = this;
     const gone = (): boolean => members.every((member) => agreement.listing(member) === 0);
@@ -333,14 +345,17 @@ export class Stage {
     this.log(`${who}: unlisted everywhere after ${duration(afterMs)}`);
   }
 
-  /** All faults are over: within this time all agree. */
+  /** Expects all members to agree within this time, after the faults have ended. */
   recover(withinMs: number): void {
     const afterMs = this.#agreed(withinMs, 'members still disagree');
     this.#recordMax('convergedMs', afterMs);
     this.log(`all agree again about each other and the leader after ${duration(afterMs)}`);
   }
 
-  /** The last word of every scenario: a change reaches every member, and nobody was suspected without a reason. */
+  /**
+   * The final check of every scenario: a change reaches every member, and no healthy member was
+   * declared unreachable.
+   */
   finish(): void {
     this.change();
     const { missing } = this.spread;
@@ -356,7 +371,7 @@ export class Stage {
     return electors.filter((index) => this.simulation.members[index]?.alive === true);
   }
 
-  /** Waits until nobody is wrong; returns how long that took. */
+  /** Waits until all beliefs are correct, and returns how long that took. */
   #agreed(withinMs: number, complaint: string): number {
     const { agreement, spread } = this;
     const startMs = this.nowMs;

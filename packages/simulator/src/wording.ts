@@ -1,6 +1,6 @@
-/** How figures are put into words, for people. */
+/** Formats figures for display. */
 
-/** Milliseconds in the unit that suits them. */
+/** Formats milliseconds in a suitable unit. */
 export function duration(ms: number): string {
   if (!Number.isFinite(ms)) return 'never';
   if (ms < 100) return `${ms.toFixed(1)} ms`;

@@ -1,4 +1,4 @@
-/** The running count of wrong beliefs is what counting them one by one gives. */
+/** The running count of wrong beliefs must equal a full recount. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -19,7 +19,7 @@ interface Actor {
   alive: boolean;
   pausedUntilMs: number;
   disturbedAtMs: number;
-  /** By subject: in which life it believes to see it, and what it takes it for. */
+  /** This member's view of each other member, by index. */
   beliefs: Map<number, MemberView>;
 }
 
@@ -58,7 +58,7 @@ class Company {
       const actor: Actor = {
         index,
         contact: contactOf(index, 1),
-        // No more than this is asked of it.
+        // The checker uses only these parts of an engine.
         engine: {
           self: contactOf(index, 1),
           member: (nodeId: NodeId) =>
@@ -96,7 +96,7 @@ class Company {
     this.agreement.started(actor);
   }
 
-  /** It claims a later life without having died, and nobody has been told yet. */
+  /** The member claims a later generation without having died, and no other member knows yet. */
   outbid(index: number): void {
     const actor = this.actor(index);
     if (!actor.alive) return;
@@ -150,7 +150,7 @@ const arbitraryStep = fc.oneof(
       kind: fc.constant('believe'),
       index: arbitraryMember,
       subject: arbitraryMember,
-      // 0: as of a life before; 1: the present one.
+      // 0 is the previous generation, and 1 the current one.
       life: fc.nat({ max: 1 }),
       belief: fc.constantFrom<Belief>('reachable', 'reachable', 'unreachable', 'left', undefined),
     }),
@@ -158,7 +158,7 @@ const arbitraryStep = fc.oneof(
 );
 
 describe('agreement', () => {
-  it('counts as one who counts anew each time, and who lists whom', () => {
+  it('keeps running counts of wrong beliefs and of listings that equal a full recount', () => {
     fc.assert(
       fc.property(fc.array(arbitraryStep, { size: 'medium' }), (steps) => {
         const company = new Company();
@@ -182,7 +182,7 @@ describe('agreement', () => {
     );
   });
 
-  it('knows how many list a member, and when the last one ceased to', () => {
+  it('knows how many members list a member, and when the last one stopped', () => {
     const company = new Company();
     company.believe(0, 1, viewOf(1, 1, 'reachable'));
     company.believe(2, 1, viewOf(1, 1, 'reachable'));
@@ -205,14 +205,14 @@ describe('agreement', () => {
     );
   });
 
-  it('notices a member that holds otherwise than it told', () => {
+  it('notices a member whose table differs from what it reported', () => {
     const company = new Company();
     company.believe(0, 1, viewOf(1, 1, 'reachable'));
     company.actor(0).beliefs.delete(1);
     assert.throws(() => company.agreement.checkAgainstTables(), /did not report/);
   });
 
-  it('counts who is declared unreachable for no reason, once for each time', () => {
+  it('counts each time that a healthy member is declared unreachable', () => {
     const company = new Company();
     const declare = (): void => {
       company.believe(0, 1, viewOf(1, 1, 'unreachable'));
@@ -225,7 +225,7 @@ describe('agreement', () => {
     assert.equal(company.agreement.falseSuspicions, 2);
   });
 
-  it('does not count who was dead, cut off or long paused a while ago', () => {
+  it('does not count a member that was recently dead, cut off or paused for long', () => {
     const company = new Company();
     const declare = (): void => company.believe(0, 1, viewOf(1, 1, 'unreachable'));
     company.actor(1).disturbedAtMs = 0;

@@ -1,10 +1,10 @@
 /**
- * Compares what each member believes of each other one with what is true, and keeps count as either
- * changes: a step costs what it changes. Decides when a membership has converged, and who was
- * declared unreachable though nothing was wrong with it.
+ * Compares each member's view of every other member, called a belief, with the truth. The counts
+ * are updated incrementally, so a step costs only as much as it changes. This decides when the
+ * membership has converged, and which healthy members were declared unreachable.
  *
- * What is true: a member that runs must be listed as reachable, in its present life; one that died or
- * left must not be. Everybody is right about itself.
+ * A running member must be listed as reachable, in its current generation. A member that died or
+ * left must not be. Every member is assumed to be right about itself.
  */
 import { compareRecords } from '@herald/core';
 import type { Effect, Input, MemberView, NodeId } from '@herald/core';
@@ -12,18 +12,23 @@ import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** For so long after it was dead, cut off or long paused, others may still be wrong about a member. */
+/**
+ * For this long after a member was dead, cut off or paused for long, others may still be wrong
+ * about it.
+ */
 const excusedMs = 30_000;
 
-/** What one member believes of another one: two bits, above them the generation in fourteen; 0 is nothing yet. */
+/**
+ * A belief has two bits for its kind, and above them fourteen for the generation. 0 means unknown.
+ */
 const beliefs = { reachable: 1, unreachable: 2, left: 3 } as const;
 const kinds = 4;
 const generations = 2 ** 14;
 
-/** All of 2,000 members. */
+/** Enough to check all beliefs of 2,000 members. */
 const beliefsLookedAt = 4_100_000;
 
-/** What excuses a wrong belief. */
+/** The conditions that can excuse a wrong belief. */
 interface Conditions {
   readonly nowMs: number;
   readonly network: { readonly isWhole: boolean };
@@ -32,14 +37,20 @@ interface Conditions {
 /** One member, as it is and as others see it. */
 interface ObservedMember {
   member: SimulatedMember;
-  /** The life that it claims now: a higher one than any that was claimed in its name, even by a garbled frame. */
+  /**
+   * The generation that it claims now. It is higher than any that was claimed in its name, even by
+   * a garbled frame.
+   */
   generation: number;
   /** What it believes of others, by their index: two bytes each, since there are N × N of them. */
   row: Uint16Array;
-  /** Others that run and list it as reachable: in any life of it, and in its latest. */
+  /**
+   * How many running members list it as reachable: in any generation (`listed`), and in its latest
+   * (`listedRight`).
+   */
   listed: number;
   listedRight: number;
-  /** When the last of them ceased to. */
+  /** When the last of them stopped listing it. */
   unlistedAtMs: number;
   declaredAtMs: number;
 }
@@ -49,7 +60,10 @@ export class Agreement implements SimulationObserver {
   readonly #indexOf = new Map<NodeId, number>();
   readonly #conditions: Conditions;
   #alive = 0;
-  /** True beliefs about members that run, and false ones about members that do not. */
+  /**
+   * Correct beliefs about running members (`#right`), and wrong ones about members that are gone
+   * (`#outdated`).
+   */
   #right = 0;
   #outdated = 0;
   #falseSuspicions = 0;
@@ -58,7 +72,7 @@ export class Agreement implements SimulationObserver {
     this.#conditions = around;
   }
 
-  /** How many beliefs of members that run are not true. */
+  /** How many beliefs of running members are wrong. */
   get wrong(): number {
     return this.#alive * (this.#alive - 1) - this.#right + this.#outdated;
   }
@@ -68,12 +82,12 @@ export class Agreement implements SimulationObserver {
     return this.#falseSuspicions;
   }
 
-  /** Others that run and list this member as reachable. */
+  /** How many running members list this member as reachable. */
   listing(member: number): number {
     return this.#subject(member).listed;
   }
 
-  /** When the last of those that run ceased to list this member as reachable. */
+  /** When the last running member stopped listing this member as reachable. */
   unlistedAtMs(member: number): number {
     return this.#subject(member).unlistedAtMs;
   }
@@ -123,7 +137,10 @@ export class Agreement implements SimulationObserver {
     }
   }
 
-  /** Members hold what they reported. For the end of a run, because it compares every belief, and of large fleets some. */
+  /**
+   * Checks that members hold what they reported. Call it at the end of a run, because it compares
+   * every belief, or a sample in large fleets.
+   */
   checkAgainstTables(): void {
     const every = Math.ceil(this.#subjects.length ** 2 / beliefsLookedAt);
     for (const { member, row } of this.#subjects) {
@@ -157,13 +174,13 @@ export class Agreement implements SimulationObserver {
     return found;
   }
 
-  /** Another member takes its place: what others believe of the former one is no longer followed. */
+  /** Stops tracking beliefs about a member, because another one takes its index. */
   #forgetName({ member }: ObservedMember): void {
     this.#indexOf.delete(member.contact.nodeId);
     for (const observer of this.#subjects) this.#believe(observer, member.index, 0);
   }
 
-  /** It claims a later life than before, without having died. */
+  /** Records that a member claims a later generation without having died. */
   #outbid(subject: ObservedMember): void {
     this.#right -= subject.listedRight;
     subject.generation = subject.member.engine.self.generation;
@@ -263,7 +280,7 @@ function widened(row: Uint16Array, length: number): Uint16Array {
   return wider;
 }
 
-/** Whether it says that the member is reachable; in this life of it, if one is named. */
+/** Whether a belief lists the member as reachable, in this generation if one is given. */
 function isListed(belief: number, generation?: number): boolean {
   if (generation !== undefined) return belief === beliefIn(generation, 'reachable');
   return belief % kinds === beliefs.reachable;

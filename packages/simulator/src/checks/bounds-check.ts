@@ -1,6 +1,6 @@
 /**
- * Checks that nothing a member keeps outgrows its bound: links whenever one comes up, tables now and
- * then, since they are costly to count.
+ * Checks that a member's data stays within its limits. Links are checked whenever one comes up, and
+ * tables only occasionally, because they are costly to count.
  */
 import { defaultTuning, limits } from '@herald/core';
 import type { Effect, EngineTuning, Input } from '@herald/core';
@@ -8,7 +8,7 @@ import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** One step in so many looks at the tables too. */
+/** The tables are checked once in this many steps. */
 const stepsPerLook = 1000;
 
 export class BoundsCheck implements SimulationObserver {
@@ -30,7 +30,7 @@ export class BoundsCheck implements SimulationObserver {
     const outbound = links.filter(({ direction }) => direction === 'outbound').length;
     const forElectors = member.contact.role === 'elector' ? limits.electorLinksMax : 0;
     const peers = new Set(links.map(({ peer }) => peer.nodeId));
-    // A fan-out of dials under way, and one replacement, may come up beside those that stand.
+    // A fan-out of pending dials and one replacement may come up in addition to the existing links.
     this.#check(member, 'outbound links', outbound, 2 * fanout + 2 + forElectors);
     this.#check(member, 'inbound links', links.length - outbound, inboundLinks + forElectors);
     this.#check(member, 'links to one member beyond the first', links.length - peers.size, 0);

@@ -13,7 +13,7 @@ export class BrokenPromise extends Error {
   }
 }
 
-/** Why a run is broken, for people. An error that is no broken promise comes with its stack. */
+/** Describes why a run failed. An error other than a broken promise includes its stack. */
 export function describeBreak(broken: Error): string {
   if (broken instanceof BrokenPromise) return `${broken.code}: ${broken.message}`;
   return broken.stack ?? broken.message;

@@ -1,4 +1,4 @@
-/** Each check notices what it is there for, on a cluster that really does it. */
+/** Each check must notice its fault, in a cluster that really has it. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -59,7 +59,7 @@ describe('the check of records', () => {
     check.stepped(member, { kind: 'wake' }, []);
   });
 
-  /** Its links stand meanwhile, and a renewal a second waits in its sockets. */
+  /** Pauses a member. Its links stay up, and one renewal per second queues in its sockets. */
   function playPause(tuning: { readonly brokenRule?: BrokenRule }): void {
     const cluster = new TestStage({ ...small, tuning }).settle();
     const paused = 7;
@@ -68,7 +68,7 @@ describe('the check of records', () => {
     assert.deepEqual(cluster.behind(), []);
   }
 
-  it('P4: notices a member that takes what waited while it was paused for fresh', () => {
+  it('P4: notices a member that treats records queued during its pause as fresh', () => {
     playPause({});
     assert.throws(() => {
       playPause({ brokenRule: 'ignore-delay' });
@@ -87,7 +87,7 @@ describe('the check of bounds', () => {
 describe('the check of member states', () => {
   const [liar, victim] = [3, 4];
 
-  it('notices one that its member never said; where members lie it is excused', () => {
+  it('notices a state that its member never announced, unless members lie', () => {
     const { simulation } = quiet;
     const teller = simulation.host(liar);
     const said = teller.engine.member(teller.contact.nodeId)?.state;
@@ -110,7 +110,7 @@ describe('the check of member states', () => {
     check.sent(teller, invented);
   });
 
-  it('P2: notices a member that takes an older state of another one', () => {
+  it('P2: notices a member that accepts an older state of another one', () => {
     const play = (tuning: { readonly brokenRule?: BrokenRule }): void => {
       const cluster = new TestStage({ ...small, tuning }).start();
       const { simulation } = cluster;
@@ -128,7 +128,7 @@ describe('the check of member states', () => {
     }, breaks('P2'));
   });
 
-  it('notices a member that is suspected and lets it stand', () => {
+  it('notices a member that does not refute a suspicion', () => {
     const play = (tuning: { readonly brokenRule?: BrokenRule }): void => {
       const cluster = new TestStage({ ...small, tuning }).start();
       spreadLie(cluster.simulation, liar, lies['that it is suspected'], [victim]);

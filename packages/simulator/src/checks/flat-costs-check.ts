@@ -7,18 +7,18 @@ import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** A step may look at each live member, and at each member that its frames name, so many times. */
+/** A step may visit each live member, and each member that its frames name, this many times. */
 const visitsPerMember = 8;
 
-/** Members that are forgotten in one moment, or drawn to be dialled. */
+/** Extra visits for members that are forgotten in one step, or drawn to be dialled. */
 const visitsBeside = 100;
 
-/** What a span of time cost, for each member. */
+/** The costs per member over a period. */
 export interface Costs {
   readonly visitsPerStep: number;
   readonly records: number;
   readonly framesPerSecond: number;
-  /** States, and members that are named in short. */
+  /** Members named in frames, as full states or as short entries. */
   readonly namesPerSecond: number;
   readonly dialsPerSecond: number;
 }
@@ -33,7 +33,10 @@ export class FlatCostsCheck implements SimulationObserver {
   /** Live members that each knew after its last step. */
   readonly #liveBefore = new WeakMap<SimulatedMember, number>();
 
-  /** The check is the first observer and this is the last, because questions of observers count as visits, too. */
+  /**
+   * This check must be the first observer and `after` the last, because other observers' queries
+   * also count as visits.
+   */
   readonly after: SimulationObserver = {
     stepped: (member) => this.#visitsBefore.set(member, member.engine.memberVisits),
   };
@@ -61,7 +64,7 @@ export class FlatCostsCheck implements SimulationObserver {
   }
 }
 
-/** No cost may be more than so many times what it was before. */
+/** Throws if any cost has grown by more than `factor`. */
 export function expectFlat(before: Costs, after: Costs, factor: number): void {
   for (const name of Object.keys(before) as (keyof Costs)[]) {
     const [was, is] = [before[name], after[name]];

@@ -1,7 +1,7 @@
 /**
- * Checks after every step of a member what it holds of leaders: versions only go forward (P2), no
- * record is held that no elector sealed, byte for byte, and none is taken for younger than it is (P4), whatever was
- * paused or stalled on its way.
+ * Checks a member's leader records after every step. Versions only go forward (P2), every held
+ * record was sealed byte for byte by an elector, and no record's age is understated (P4), even
+ * after pauses and stalls.
  */
 import { ageMs, defaultTuning, isNewer } from '@herald/core';
 import type { Effect, HeldRecord, Input, Version } from '@herald/core';
@@ -13,12 +13,15 @@ import { BrokenPromise } from './broken-promise.ts';
 /** Clocks are read in whole milliseconds. */
 const ageToleranceMs = 20;
 
-/** Clocks may run slow by this share; and until the next frame of a link shows it, for all of a beat. */
+/**
+ * Clocks may run slow by this share. The drift can go unnoticed for a whole beat, until a link's
+ * next frame shows it.
+ */
 const clockSkewMax = 0.01;
 const driftMsPerHop = 2 * clockSkewMax * defaultTuning.beatMs;
 
 export class HeldRecordsCheck implements SimulationObserver {
-  /** Of each member, in its present life. */
+  /** The newest version that each member has held in its current generation. */
   readonly #newest: (Version | undefined)[] = [];
   readonly #simulation: { readonly nowMs: number };
   readonly #etcd: SimulatedEtcd;
@@ -68,7 +71,7 @@ export class HeldRecordsCheck implements SimulationObserver {
     const statedMs = ageMs(held, held.appliedAtMs);
     const drift = clockSkewMax * trueMs + driftMsPerHop * held.hops;
     if (trueMs - statedMs <= ageToleranceMs + drift) return;
-    const about = `a record of ${Math.round(trueMs)} ms for ${Math.round(statedMs)} ms old`;
+    const about = `a record that is ${Math.round(trueMs)} ms old for one that is ${Math.round(statedMs)} ms old`;
     throw new BrokenPromise('P4', `${nameOf(member)} takes ${about}`);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Checks what members make of states that travel: each member goes only forward in what it
- * holds of another one (P2), even when it had forgotten that one meanwhile; no member passes on a state
- * that its owner never announced; and a member that receives a suspicion of itself refutes it.
+ * Checks how members handle member states. A member never goes back to an older state of another
+ * one (P2), even after forgetting it. It never forwards a state that the owner did not announce. It
+ * refutes every suspicion of itself.
  */
 import { compareRecords } from '@herald/core';
 import type {
@@ -18,10 +18,10 @@ import type { Simulation } from '../simulation.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** A refutation waits for a batch to travel with, no longer. */
+/** A refutation may wait for the next batch of updates, but no longer. */
 const refutesWithinMs = 1000;
 
-/** A record of a member that is newer than its own, and since when it has known it. */
+/** A record about a member that is newer than its own, and when the member received it. */
 interface Claim {
   readonly record: MemberRecord;
   readonly sinceMs: number;
@@ -30,7 +30,9 @@ interface Claim {
 export class MemberStatesCheck implements SimulationObserver {
   /** The hashes of all states that members ever announced; node ids are part of them. */
   readonly #announced = new Set<number>();
-  /** By member, in its present life: what it was last seen to hold of others. */
+  /**
+   * For each member in its current generation, the last states that it was seen to hold of others.
+   */
   readonly #held: Map<NodeId, MemberState>[] = [];
   readonly #claims = new Map<number, Claim>();
   readonly #simulation: Pick<Simulation, 'nowMs' | 'isLying'>;
@@ -65,7 +67,7 @@ export class MemberStatesCheck implements SimulationObserver {
     for (const { state } of input.frame.states) {
       const { nodeId } = state.contact;
       const before = held?.get(nodeId);
-      if (before === state) continue; // it holds that already
+      if (before === state) continue; // it already holds this state
       const now = member.engine.member(nodeId)?.state;
       if (now === undefined || now === before) continue;
       if (before !== undefined && isOlder(now, before)) {
@@ -92,7 +94,7 @@ export class MemberStatesCheck implements SimulationObserver {
     if (record !== undefined) this.#claims.set(index, { record, sinceMs: this.#simulation.nowMs });
   }
 
-  /** A member that was paused meanwhile has just been woken, and had its chance. */
+  /** Called at a wake, so that even a member that was paused has had its chance to refute. */
   #checkRefuted(member: SimulatedMember): void {
     const claim = this.#claims.get(member.index);
     if (claim === undefined || this.#simulation.nowMs < claim.sinceMs + refutesWithinMs) return;
@@ -101,7 +103,7 @@ export class MemberStatesCheck implements SimulationObserver {
     if (own === undefined || compareRecords(own, claim.record) > 0) return;
     const { incarnation, suspected } = claim.record;
     const about = `${versionOf(claim.record.state)} at ${incarnation}${suspected ? ', suspected' : ''}`;
-    throw new BrokenPromise('DISAGREE', `${nameOf(member)} lets stand ${about}`);
+    throw new BrokenPromise('DISAGREE', `${nameOf(member)} has not refuted ${about}`);
   }
 }
 

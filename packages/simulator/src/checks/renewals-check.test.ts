@@ -8,7 +8,7 @@ function formed(): Stage {
   return stage;
 }
 
-test('the check notices a record that expires although links stand', () => {
+test('the check notices a record that expires although the links are up', () => {
   const stage = formed();
   stage.simulation.objectionTo = () => 'unknown-key';
   assert.throws(() => stage.wait(5000), { code: 'P3', message: /holds an expired record/ });

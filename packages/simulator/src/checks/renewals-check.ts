@@ -1,6 +1,7 @@
 /**
- * Checks that no member holds an expired record if a path to the living leader has stood, and lost nothing, for the last
- * lease (P3). Members that were paused, or behind with what arrived, are no part of such a path.
+ * Checks that no member holds an expired record if a lossless path to the live leader has existed
+ * for the last lease period (P3). Members that were paused or had a backlog do not count as part of
+ * such a path.
  */
 import { isSameChange } from '@herald/core';
 import type { Effect, ElectionName, Input, LinkId, Version } from '@herald/core';
@@ -11,18 +12,22 @@ import type { Simulation } from '../simulation.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** A leader that lives renews every third of its lease. */
+/** A live leader renews every third of its lease. */
 const renewsWithinMs = simulatedLeaseMs / 3 + 50;
 
-/** Members are looked at this often. One that has work waiting at two looks in a row is behind. */
+/**
+ * Members are sampled this often. One that has queued work in two consecutive samples has a
+ * backlog.
+ */
 const lookEveryMs = 100;
 
 /** A frame that takes longer than this was held up. */
 const heldUpMs = 250;
 
 /**
- * The exception of P3.5. After a shared processor was this far behind, a record can arrive so old, or seem so by a round
- * trip of that time, that it expires before its member finds the next renewal missing.
+ * The exception of P3.5. After a shared processor had a backlog of this length, a record can arrive
+ * so old that it expires before the member misses the next renewal. A round trip that was measured
+ * during the backlog can also make it seem that old.
  */
 const overloadedMs = 1000;
 const arrivesLateMs = 0.6 * simulatedLeaseMs;
@@ -38,7 +43,10 @@ interface Renewals {
 export class RenewalsCheck implements SimulationObserver {
   readonly #simulation: Simulation;
   readonly #renewals = new Map<ElectionName, Renewals>();
-  /** Since when nothing was wrong with an end of a stream, with a member, and with the frames of all. */
+  /**
+   * Since when each stream end and each member has been free of faults. `#losslessSinceMs` is the
+   * same for frame loss.
+   */
   readonly #soundSinceMs = new WeakMap<StreamEnd | SimulatedMember, number>();
   #losslessSinceMs = 0;
   /** Elections of which each member holds an expired record. */

@@ -1,11 +1,13 @@
-/** Measures how a change of leader spreads: who applied it when, over how many hops. */
+/**
+ * Measures how a change of leader spreads: when each member applied it, and after how many hops.
+ */
 import { isNewer, isSameChange } from '@herald/core';
 import type { Effect, Input, Version } from '@herald/core';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedElection } from '../records.ts';
 
 export class SpreadMeter implements SimulationObserver {
-  /** When each live member applied the newest change or a renewal of it, milliseconds after the start. */
+  /** When each live member applied the newest change or a renewal of it, in virtual time. */
   #appliedAtMs = new Map<number, number>();
   #hops: number[] = [];
   #version: Version | undefined;

@@ -1,4 +1,4 @@
-/** What a frame costs is what the codec makes of it, and its framing; and only while it is asked for. */
+/** A frame costs its encoded bytes plus its framing, and is counted only while the meter is on. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
@@ -15,7 +15,7 @@ const nodeId = parseNodeId('node-1');
 const member: SimulatedMember = {
   index: 1,
   contact: { nodeId, generation: 1, address: parseAddress('node-1:7400'), role: 'node' },
-  engine: {} as unknown as Engine, // is not asked
+  engine: {} as unknown as Engine, // not used
   alive: true,
   pausedUntilMs: 0,
   disturbedAtMs: 0,
@@ -45,7 +45,7 @@ describe('the wire meter', () => {
     assert.ok(pushBytes > 80 && pushBytes < 200, `a push takes ${pushBytes} bytes`);
   });
 
-  it('starts anew each time', () => {
+  it('is reset at each start', () => {
     const meter = new WireMeter();
     meter.start();
     meter.sent(member, push);

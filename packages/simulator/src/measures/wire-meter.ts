@@ -1,6 +1,6 @@
 /**
- * Measures what frames cost on the wire: the bytes that the codec makes of them, and what gRPC and
- * HTTP/2 put around them. Encoding costs more than simulating does, so only while it is switched on.
+ * Measures the cost of frames on the wire: their encoded bytes, plus the framing of gRPC and
+ * HTTP/2. It has to be switched on, because encoding costs more than the simulation itself.
  */
 import { gossipService } from '@herald/wire';
 import type { SentMessage } from '@herald/wire';
@@ -14,7 +14,7 @@ export class WireMeter implements SimulationObserver {
   #bytes = 0;
   #isOn = false;
 
-  /** Starts anew. */
+  /** Resets the counts and starts measuring. */
   start(): void {
     this.#frames = 0;
     this.#bytes = 0;

@@ -13,7 +13,7 @@ test('P6: costs stay flat while members come and go', () => {
   stage.finish();
 });
 
-test('P3: a lost machine lets no record expire behind it in the tree', () => {
+test('P3: a lost machine does not make records expire in its subtree', () => {
   const stage = new Stage({ nodes: 20, seed: 1 });
   const { simulation } = stage;
   stage.form();

@@ -1,6 +1,7 @@
 /**
- * Three days of ordinary life: deployments, autoscaling and lost machines, each with a new name, at addresses that others
- * had before. A day is the time after which members are forgotten, and is scaled down.
+ * Three days of ordinary churn: deployments, autoscaling and lost machines. Each new member has a
+ * new name, and reuses the address of an earlier one. A "day" is the time after which members are
+ * forgotten, scaled down.
  */
 import { counted, parseNodeId, pickOne } from '@herald/core';
 import { BrokenPromise } from '../checks/broken-promise.ts';
@@ -11,16 +12,19 @@ import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Of the new names, so many belong to electors. Of the nodes that go, so many lose their machine, and so many crash. */
+/**
+ * The share of new names that belong to electors, and the shares of departing nodes that lose their
+ * machine or crash.
+ */
 const shares = { elector: 0.1, lost: 0.2, crashed: 0.3 } as const;
 
-/** An elector is replaced no more often, so that leaders have time to renew. */
+/** The minimum time between replacements of an elector, so that leaders have time to renew. */
 const electorEveryMs = 5000;
 
 /** Twice a day the fleet shrinks by up to this share, and grows again. */
 const swing = 0.2;
 
-/** Chance makes one half of a day dearer than another by up to this factor. */
+/** By chance, one half-day can cost up to this factor more than another. */
 const flatWithin = 1.3;
 
 const recoversWithinMs = 40_000;
@@ -66,7 +70,7 @@ class Fleet {
   names = 0;
   readonly #stage: Stage;
   readonly #dayMs: number;
-  /** Machines without a process, the one that was used longest ago first. */
+  /** Machines without a process, least recently used first. */
   readonly #free: number[] = [];
   #electorAtMs = 0;
 

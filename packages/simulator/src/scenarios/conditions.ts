@@ -1,18 +1,21 @@
-/** Scenarios in which members are well, or merely stop for a while. */
+/** Scenarios in which members are mostly healthy, or only pause for a while. */
 import { counted, parseElectionName } from '@herald/core';
 import type { Scenario } from './scenario.ts';
 import { electors, withinOneRoundMs } from '../stage.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/** With the tree settled: what all electors publish at once, and what each of them publishes alone. */
+/** The publishers of each change: three times all electors together, then each elector alone. */
 const publishings = [electors, electors, electors, ...electors.map((elector) => [elector])];
 
 export function playChanges(stage: Stage): void {
   for (const publishers of publishings) stage.change({ publishers });
 }
 
-/** A silent link (4 s), a look and its neighbours (3.3 s) and a suspicion tell within this, at any size. */
+/**
+ * A silent link (4 s), a look and an indirect probe (3.3 s) and a suspicion detect a death within
+ * this time, at any fleet size.
+ */
 const detectedBySilenceMs = 9000;
 const detectedByRefusalMs = 2000;
 
@@ -31,7 +34,7 @@ export const calm: Scenario = {
 
 const serviceCount = 100;
 const electorsOfService = 2;
-/** Each leader renews once in this time, at a moment of its own. */
+/** Each leader renews once in this time, at its own offset. */
 const servicesStartOverMs = 1000;
 
 export const services: Scenario = {
@@ -58,9 +61,11 @@ export const services: Scenario = {
   },
 };
 
-/** As a garbage collection or a busy machine does; nobody may be taken for dead for it. */
+/**
+ * A pause as from garbage collection or a busy machine. It must not get any member declared dead.
+ */
 const shortPauseMs = 300;
-/** As a machine that is suspended does: it is taken for dead, and must come back. */
+/** A pause as from a suspended machine. The member is declared dead, and must come back. */
 const longPauseMs = 15_000;
 
 export const pauses: Scenario = {
@@ -82,7 +87,7 @@ export const pauses: Scenario = {
   },
 };
 
-/** Plans short pauses of all members, twice a minute each, until then. */
+/** Schedules short pauses of all members until `untilMs`, twice a minute for each. */
 function pauseNowAndThen(stage: Stage, untilMs: number): void {
   const { simulation } = stage;
   const everyMs = 30_000;

@@ -4,13 +4,13 @@ import type { Scenario } from './scenario.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/** When many die at once, most observers of each die too: others must be asked. */
+/** If many members die at once, most neighbours of each die too, so others have to find out. */
 const manyDetectedMs = 10_000;
 
 function killThirdAndLead(stage: Stage, what: 'process' | 'machine'): void {
   const startMs = stage.nowMs;
   const killed = stage.killThird(what);
-  const how = what === 'process' ? 'die' : 'lose power without a word';
+  const how = what === 'process' ? 'die' : 'lose power silently';
   stage.log(`${counted(killed.length, 'node')} ${how}; at this instant the leader changes`);
   stage.change({ atOnce: true });
   stage.expectUnlisted(killed, startMs, manyDetectedMs, `these ${counted(killed.length, 'node')}`);
@@ -34,11 +34,17 @@ export const powerLossThird: Scenario = {
   },
 };
 
-/** Of one thread, what all members together take at rest: some four tasks a second each. */
+/**
+ * The share of one thread that all members together take at rest, with about four tasks a second
+ * each.
+ */
 const crowdedAtRest = 0.4;
 const tasksPerSecond = 4;
 
-/** As where hundreds of members run on a machine that is too small for it: news come late to all, and making them costs all. */
+/**
+ * Models hundreds of members on an undersized machine, where news reaches every member late and
+ * costs all of them CPU.
+ */
 export const crowdedCrash: Scenario = {
   summary: 'all nodes share a thread that is too small; a quarter of them die in one moment',
   play: (stage) => {

@@ -10,22 +10,25 @@ import { duration } from '../wording.ts';
 const forgersShare = 0.05;
 const forgedShare = 0.3;
 const forgingMs = 30_000;
-/** With these, the leader's records travel in batches. */
+/** With these extra elections, the leader's records travel in batches. */
 const shards = ['a', 'b', 'c', 'd'].map((name) => parseElectionName(`shard-${name}`));
-/** For renewals that a liar has withheld to be repaired, or to come again. */
+/** The time for renewals that a liar withheld to be repaired or superseded. */
 const repairMs = 3000;
 
 /** A live member refutes every lie about it within this. */
 const refutedWithinMs = 1000;
 
-/** A member that answers for the dead this often hides them no longer than that. */
+/** A liar that answers for a dead member this often can hide the death for at most `hiddenMs`. */
 const answersEveryMs = 200;
 const hiddenMs = 60_000;
 
-/** Where neighbours introduce members that are not there, others are taken from them after some looks only. */
+/**
+ * A neighbour that has invented members can introduce real ones only after some checks, which takes
+ * up to this long.
+ */
 const noticedWithinMs = 30_000;
 
-/** More than a member keeps, in some seconds. */
+/** More members than a table can hold, invented within a few seconds. */
 const inventions = 25_000;
 const inventedEachTime = 500;
 const inventedEveryMs = 100;

@@ -1,4 +1,6 @@
-/** The scenario that nobody thought of: conditions and faults drawn from the seed, several at a time. */
+/**
+ * The random scenario: conditions and faults are drawn from the seed, and several apply at once.
+ */
 import type { Random } from '@herald/core';
 import { counted } from '@herald/core';
 import { corruptor } from '../corruption.ts';
@@ -14,15 +16,17 @@ const mixtureMs = 120_000;
 const faultEveryMsMin = 2000;
 const faultEveryMsMax = 12_000;
 
-/** Clocks that are this much off are broken; Herald must bear with them all the same. */
+/** A clock with this much skew is broken, but Herald must still tolerate it. */
 const clockSkewMax = 0.01;
 const frameLossMax = 0.02;
 const corruptionMax = 0.001;
 
-/** With all kinds of damage done, back-offs and refutations take their time. */
+/** After all kinds of faults, back-offs and refutations need this long. */
 const recoversWithinMs = 30_000;
 
-/** One kind of fault; says what it did, or undefined when there was nothing to do it to. */
+/**
+ * Injects one kind of fault. Returns a description, or undefined if the fault was not applicable.
+ */
 type Fault = (stage: Stage) => string | undefined;
 
 const faults: readonly Fault[] = [
@@ -70,7 +74,7 @@ export const random: Scenario = {
   },
 };
 
-/** Everything that can be mended is; about half of the dead come back. */
+/** Repairs every fault that can be repaired, and restarts about half of the dead. */
 function endFaults(stage: Stage): void {
   const { simulation } = stage;
   simulation.heal();

@@ -10,25 +10,28 @@ import type { Scenario } from './scenario.ts';
 const processorCount = 4;
 const restingLoad = 0.5;
 
-/** The fleet is at rest again if a window takes no more than this, and leaves no backlog. */
+/**
+ * The fleet is at rest again if a window has a load of at most `restingLoadMax` and leaves almost
+ * no backlog.
+ */
 const windowMs = 5000;
 const restingLoadMax = 0.65;
 const backlogMsMax = 1000;
 
 const shortStallMs = 8000;
-/** Longer than a link is kept, so these members are rightly taken for dead. */
+/** Longer than a silent link is kept, so these members are rightly declared dead. */
 const longStallMs = 25_000;
 const starvation = { share: 0.1, stopMs: 5000, runMs: 1500, forMs: 40_000 } as const;
 
 /** What one kind of trouble may cost, from its start until the fleet is at rest again. */
 interface Allowance {
-  /** From the end of the trouble. */
+  /** The time from the end of the trouble until the fleet is at rest. */
   readonly restAfterMs: number;
   readonly handshakes: number;
   readonly wrongDeaths: number;
 }
 
-/** At this load a handshake takes what the processors have to spare for one member in eight seconds. */
+/** At this load, one handshake takes a member's spare CPU time of eight seconds. */
 const allowances = {
   slowness: { restAfterMs: 20_000, handshakes: 3, wrongDeaths: 0 },
   longStall: { restAfterMs: 90_000, handshakes: 8, wrongDeaths: Infinity },

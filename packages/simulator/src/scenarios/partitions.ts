@@ -1,4 +1,4 @@
-/** Scenarios in which members live and cannot reach each other. */
+/** Scenarios in which members are alive but cannot reach each other. */
 import { counted } from '@herald/core';
 import { home } from '../network.ts';
 import type { Side } from '../network.ts';
@@ -6,7 +6,7 @@ import type { Scenario } from './scenario.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/** After a partition one member list and one leader version must stand within this. */
+/** After a partition, all members must agree on the members and the leader within this time. */
 const healedWithinMs = 10_000;
 
 const partitionMs = 20 * 60_000;
@@ -14,7 +14,7 @@ const partitionMs = 20 * 60_000;
 /** The side that etcd and most electors are not on. */
 export const away: Side = 1;
 
-/** Puts this share of the nodes on the other side; electors stay with etcd. Returns who went. */
+/** Moves this share of the nodes to the other side, and returns them. Electors stay with etcd. */
 export function sendAway(stage: Stage, shareAway: number): number[] {
   const { network } = stage.simulation;
   const gone = stage.someNodes(Math.round(shareAway * stage.expected));
@@ -42,7 +42,10 @@ export const partition: Scenario = {
   },
 };
 
-/** What the other side cannot see: on each side one leaves and one dies; at home one joins. */
+/**
+ * Makes changes that the other side cannot see. On each side one member leaves and one dies, and
+ * one joins on etcd's side.
+ */
 function changeBothSides(stage: Stage, gone: ReadonlySet<number>): void {
   const { simulation } = stage;
   const nodes = stage.someNodes(stage.expected);
@@ -54,15 +57,15 @@ function changeBothSides(stage: Stage, gone: ReadonlySet<number>): void {
   stage.log('meanwhile on each side one leaves and one dies, and at home one joins');
 }
 
-/** Another side, beside the one that is away and the one at home. */
+/** A third side, in addition to `home` and `away`. */
 const beyond: Side = 2;
 
 const zonesCutMs = 120_000;
 
-/** A word to a member and back, and what a batch waits for. */
+/** A round trip to a member, plus the time that updates wait to be batched. */
 const momentMs = 1000;
 
-/** What asking for whom one cannot reach may add to the traffic at rest. */
+/** The factor by which indirect probes may increase the idle traffic. */
 const moreTraffic = 1.5;
 
 export const zones: Scenario = {

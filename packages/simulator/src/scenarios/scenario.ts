@@ -1,4 +1,4 @@
-/** What a scenario is: conditions under which a cluster starts, and what then happens on its stage. */
+/** A scenario: the conditions under which a cluster starts, and the events that follow. */
 import type { Random } from '@herald/core';
 import type { Stage, StageOptions } from '../stage.ts';
 
@@ -7,6 +7,6 @@ export interface Scenario {
   readonly summary: string;
   /** How this cluster differs from a calm one; drawn from the seed where it is left to chance. */
   readonly conditions?: (random: Random) => Partial<StageOptions>;
-  /** From a cluster that has formed, to one that has recovered. */
+  /** Starts with a cluster that has formed, and must end with one that has recovered. */
   readonly play: (stage: Stage) => void;
 }

@@ -1,6 +1,6 @@
 /**
- * Every scenario from a fixed set of seeds: together they cover the whole list of faults. A failure
- * prints the line that replays it. And the checks are worth something: with a rule broken they tell.
+ * Plays every scenario from a fixed set of seeds, which together cover all faults. A failure prints
+ * the command that replays it. Also shows that the checks fail when a rule is broken.
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
@@ -14,7 +14,7 @@ import { scenarioNames } from './index.ts';
 import type { ScenarioName } from './index.ts';
 
 const nodes = 50;
-/** Enough for each broken rule to show. */
+/** Enough nodes for each broken rule to show. */
 const nodesOfBroken = 24;
 const randomSeeds = [1, 2, 3, 4, 5, 6];
 

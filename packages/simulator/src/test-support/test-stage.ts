@@ -1,4 +1,4 @@
-/** A stage with what only tests ask of it: a fleet that has settled, single renewals, and a look at its links. */
+/** A stage with extras for tests: a settled fleet, single renewals and a check of the links. */
 import { assert, compareVersions, defaultTuning, limits } from '@herald/core';
 import { Stage, electors } from '../stage.ts';
 import { simulatedElection } from '../records.ts';
@@ -10,7 +10,7 @@ export class TestStage extends Stage {
     return this;
   }
 
-  /** All members start, and the tree is found: one change by every elector, renewals by the leader. */
+  /** Starts all members and builds the tree, with one change by every elector and some renewals. */
   settle(): this {
     this.start();
     this.elect(electors);
@@ -18,7 +18,7 @@ export class TestStage extends Stage {
     return this;
   }
 
-  /** The leader renews; a second passes. Returns the eager pushes per live member. */
+  /** Renews the record and lets a second pass. Returns the eager pushes per live member. */
   renew(leader: number): number {
     const pushes = (): number => {
       const alive = this.simulation.alive();
@@ -30,7 +30,7 @@ export class TestStage extends Stage {
     return pushes() - before;
   }
 
-  /** Live members that hold less than what was published last. */
+  /** The live members that hold an older version than the latest published one. */
   behind(): number[] {
     const isBehind = ({ engine }: (typeof this.simulation.members)[number]): boolean => {
       const held = engine.held(simulatedElection)?.sealed.record.version;
@@ -42,7 +42,10 @@ export class TestStage extends Stage {
       .map(({ index }) => index);
   }
 
-  /** Bounded degree both ways, electors linked to each other, one link per pair, one component. */
+  /**
+   * Checks that the degree is bounded in both directions, the electors are linked to each other,
+   * each pair has one link, and the graph is connected.
+   */
   checkOverlay(): void {
     const alive = this.simulation.alive();
     for (const { contact, engine } of alive) {
