@@ -1,6 +1,7 @@
 /**
- * `npm run docs` builds the documentation into `site/dist`. `npm run docs -- --serve` also shows it on this machine.
- * What the site is built with is installed here, beside it, so that nobody else gets it.
+ * `npm run docs` builds the documentation into `site/dist`. `npm run docs -- --serve` also shows it
+ * on this machine. The site's build tools are installed in this folder, so that the rest of the
+ * repository does not depend on them.
  */
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';

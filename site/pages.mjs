@@ -1,6 +1,9 @@
 import { join } from 'node:path';
 
-/** What the site shows, in its order: titles, and files of this repository. A new page needs one line here. */
+/**
+ * The pages of the site in order, each with its title and its file in this repository. A new page
+ * needs one line here.
+ */
 export const sections = {
   Start: {
     'What it is': 'README.md',
@@ -77,7 +80,10 @@ export function urlOf(link) {
   return `/${path}${anchor === undefined ? '' : `#${anchor}`}`;
 }
 
-/** A page of `folder` for readers outside the repository: its links lead to the site, or name files if there is none. */
+/**
+ * Rewrites a page of `folder` for readers outside the repository. Its links lead to the site, or
+ * become file names if there is no site.
+ */
 export function withOutsideLinks(page, folder, homepage) {
   return page.replaceAll(/\[([^\]]+)\]\((\.\.\/[^)]+)\)/g, (_, text, link) => {
     const target = join(folder, link);

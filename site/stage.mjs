@@ -26,7 +26,7 @@ export function stage(folder) {
   for (const missing of listed.filter((source) => !existsSync(source)))
     console.warn(`docs: site/pages.mjs names ${missing}, which does not exist`);
 
-  // A set shows what is added while one walks through it.
+  // Iterating over a set also visits the entries that are added meanwhile.
   for (const source of sources) {
     const resolve = (target) => normalize(join(dirname(source), target)).replace(/\/$/, '');
     const written = readFileSync(source, 'utf8');
@@ -51,7 +51,7 @@ export function stage(folder) {
     write(join(folder, 'public', file), `<!doctype html><script>${script}</script>\n`);
   }
 
-  /** For a folder that has no page of its own: all that is in it. */
+  /** Writes a page that lists the files of a folder that has no page of its own. */
   function list(within, page) {
     const lines = readdirSync(within, { recursive: true })
       .filter((name) => statSync(join(within, name)).isFile())
@@ -67,7 +67,7 @@ export function stage(folder) {
   }
 
   function copy(file) {
-    // A browser shows a text, and saves what it does not know.
+    // A browser displays a `.txt` file, but downloads a file of an unknown type.
     const url = `/files/${/\.(svg|png)$/.test(file) ? file : `${file}.txt`}`;
     cpSync(file, join(folder, 'public', url));
     return url;

@@ -1,5 +1,6 @@
-// Command concurrency stands for many elections with etcd's own package, as a service without Herald would: one session,
-// and a goroutine for each election. It prints how many it leads whenever that has changed.
+// Command concurrency campaigns in many elections with etcd's own package, as a service without
+// Herald would: one session, and a goroutine for each election. It prints the number of elections
+// that it leads whenever that changes.
 //
 // Usage: concurrency ENDPOINT ID ELECTIONS TTL_SECONDS
 package main

@@ -1,4 +1,7 @@
-/** What all benchmarks have in common: they measure one table, show it, and write it down with `--json`. */
+/**
+ * The common frame of all benchmarks. Each measures one table, prints it, and writes it to a file
+ * with `--json`.
+ */
 import { setMaxListeners } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
@@ -11,9 +14,11 @@ import { findEtcd } from '@herald/testbed';
 import { circumstancesOf, markdownTable, tableOf } from './figures.ts';
 import type { FigureRows, Table } from './figures.ts';
 
-/** Hundreds of processes and connections have to end. */
+/**
+ * The shutdown time limit, which is long because hundreds of processes and connections have to end.
+ */
 const shutdownTimeoutMs = 9_000;
-/** For all that a benchmark waits for: hundreds of nodes share the machine. */
+/** The limit of every wait. It is long, because hundreds of nodes share the machine. */
 const timeoutMs = 180_000;
 
 /** What `--json` writes. */
@@ -23,11 +28,11 @@ export interface BenchReport {
   readonly table: Table;
 }
 
-/** What a benchmark is given to measure with. */
+/** The options and tools that a benchmark gets. */
 export class BenchContext<Options = unknown> {
   readonly options: Options;
   readonly signal: AbortSignal;
-  /** For whatever is waited for. */
+  /** The limits for every wait. */
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly #terminal = new Terminal(process.stdout);
 
@@ -38,7 +43,7 @@ export class BenchContext<Options = unknown> {
     this.#terminal.heading(`Herald bench: ${name}`);
   }
 
-  /** Tells what is being done. */
+  /** Prints a line of progress. */
   readonly log = (line: string): void => {
     this.#terminal.row('', line);
   };
@@ -50,7 +55,7 @@ export class BenchContext<Options = unknown> {
     return startLab({ signal: this.signal, progress, ...options });
   }
 
-  /** Measures one side after the other, so that none is there while another one is measured. */
+  /** Measures the sides one after the other, so that they do not disturb each other. */
   async compare<Side>(
     sides: Readonly<Record<string, () => Promise<Side>>>,
     figures: FigureRows<Side>,
@@ -88,7 +93,7 @@ export function defineBenchmark<const Options extends OptionTable>({
     run: async ({ options: given, signal }) => {
       // The compiler does not see that these are the options of the benchmark, and `--json`.
       const own = given as unknown as ParsedOptions<Options> & { readonly json?: string };
-      // As many wait for it as there are processes.
+      // Every process has a listener on the signal.
       setMaxListeners(0, signal);
       const bench = new BenchContext(name, own, signal);
       await bench.report(await run(bench), own.json);
@@ -108,7 +113,7 @@ export function countOption(
   return { flag, schema: wholeNumber({ min, max }), default: String(usual), description } as const;
 }
 
-/** `--NAME <file>`. That it can be written is seen before hours are spent on what belongs into it. */
+/** `--NAME <file>`. The folder is checked for write access before hours are spent on measuring. */
 export function fileOption(name: string, description: string) {
   const schema = parsedBy((file) => {
     accessSync(dirname(resolve(file)), constants.W_OK);

@@ -1,4 +1,7 @@
-/** Herald beside what one would do without it, in as many processes. */
+/**
+ * Compares how fast a change of leader spreads through Herald and through direct watches of etcd,
+ * with the same number of processes.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatMs, labDefaults, spreadOf } from '@herald/lab';
 import type { Spread } from '@herald/lab';
@@ -12,17 +15,20 @@ import { grouped, median, tableOf } from './figures.ts';
 import { Followers } from './followers.ts';
 import { makeEtcdKeys } from './keys.ts';
 
-/** For a change to spread and for things to come to rest. */
+/** The time between changes, so that each can spread and the processes become idle again. */
 const paceMs = 2_000;
-/** Connections and Herald's tree settle, and it takes some twenty until the code of a process is compiled. */
+/**
+ * Changes that are not counted. Connections and Herald's tree must settle, and the JIT needs about
+ * twenty changes to compile the code.
+ */
 const warmUps = 20;
-/** Nobody is asked about a change while it may still be on its way. */
+/** No process is asked about a change while it may still be spreading. */
 const quietMs = 300;
 
 interface Measured {
   readonly changes: readonly Spread[];
   readonly connections: number | undefined;
-  /** Its p99 as a multiple of that of the direct watch in the same form. */
+  /** This side's p99 as a multiple of the direct watch's, with the same TLS setting. */
   readonly timesDirect?: number;
 }
 
@@ -63,7 +69,7 @@ export const changes = defineBenchmark({
   },
 });
 
-/** Direct watchers are measured before and after Herald, in case the machine changes its pace. */
+/** Direct watchers are measured before and after Herald, in case the machine's speed changes. */
 async function measurePair(
   { log }: Plan,
   form: string,
@@ -92,7 +98,7 @@ async function measureHerald(bench: Plan, etcd: EtcdCluster, insecure: boolean):
   const measured = await atPace(bench, async () => {
     const { epoch } = await lab.stepDown('the bench');
     const { reached, spread } = await lab.awaitChange(epoch, limits);
-    // Times of some nodes prove nothing.
+    // The times are meaningless unless every node was reached.
     if (reached === nodes) return spread;
     throw new TestbedError('timeout', `${reached} of ${nodes} nodes heard of a change`);
   });

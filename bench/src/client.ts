@@ -1,4 +1,6 @@
-/** How fast the client is when it answers from what it knows, does work at the leader, or asks a node. */
+/**
+ * Measures how fast the client answers from its cache, runs work at the leader, and asks a node.
+ */
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
 import { createGrpcTransport } from '@herald/client';
 import { parseAddress, parseElectionName } from '@herald/core';
@@ -12,18 +14,24 @@ import { grouped, timeAt } from './figures.ts';
 
 const warmUpMs = 500;
 const measuredMs = 2_000;
-/** Calls between two looks at the clock, which costs as much as a cached call. */
+/** Calls between two readings of the clock, because a reading costs as much as a cached call. */
 const callsPerLook = 1_000;
-/** Questions that keep one node busy without a queue that grows. */
+/** Enough concurrent requests to keep one node busy without a growing queue. */
 const questionsAtOnce = 64;
 
 const uncachedPerSecond = 1_000;
 const uncachedSeconds = 5;
-/** Until the code is compiled: before that a call takes so long that a queue would be measured. */
+/**
+ * Warm-up calls until the JIT has compiled the code. Before that, calls are so slow that the
+ * benchmark would measure a queue.
+ */
 const compilingCalls = 6_000;
-/** At the fixed rate, not counted: garbage of the above is collected meanwhile. */
+/** An uncounted period at the fixed rate, in which the garbage of the warm-up is collected. */
 const settlingSeconds = 2;
-/** They take turns: calls of one client that overlap share a lookup, and here each shall make its own. */
+/**
+ * The clients take turns, because overlapping calls of one client share a lookup, and here each
+ * call must make its own.
+ */
 const clientCount = 32;
 
 export const client = defineBenchmark({
@@ -64,7 +72,9 @@ async function measure(bench: BenchContext, insecure: boolean) {
   };
 }
 
-/** How many calls end in a second, if so many are always open and each one that ends is followed by the next. */
+/**
+ * Measures calls per second, with `atOnce` callers that each start a call when their last one ends.
+ */
 async function countCalls(
   makeCall: () => Promise<unknown>,
   { atOnce = 1, perLook = 1 },
@@ -76,7 +86,7 @@ async function countCalls(
       while (monotonicNowMs() - startMs < durationMs) {
         for (let call = 0; call < perLook; call++) await makeCall();
         calls += perLook;
-        // Answers to what the client asks in the background arrive in a turn of their own.
+        // Yields to the event loop, so that answers to the client's background requests can arrive.
         await nextTurn();
       }
     });

@@ -1,6 +1,6 @@
 /**
- * How a program follows the leader in etcd itself, with the library that Node programs use for it: a plain watch, a watch
- * that its author was careful with, and the library's own election.
+ * Three ways to follow the leader directly in etcd, with the usual Node library: a plain watch, a
+ * carefully written watch, and the library's own election.
  */
 import { readFileSync } from 'node:fs';
 import type { TlsFiles } from '@herald/testbed';
@@ -8,25 +8,31 @@ import { Election, Etcd3 } from 'etcd3';
 import type { IKeyValue } from 'etcd3';
 import { ConnectionPool } from 'etcd3/lib/connection-pool.js';
 
-/** Is told whom a user would take for the leader; undefined: "I do not know". */
+/** Receives the leader that a user would see; undefined means "unknown". */
 export type Tell = (leaderId?: string) => void;
 
 export interface EtcdTarget {
   /** The watch is opened at the last of them. */
   readonly endpoints: readonly string[];
-  /** What the lab's candidates lie under: `PREFIX/CLUSTER`. */
+  /** The prefix of the lab's candidates: `PREFIX/CLUSTER`. */
   readonly clusterPath: string;
   readonly election: string;
   /** For an etcd that speaks TLS. */
   readonly tls?: TlsFiles | undefined;
 }
 
-/** etcd answers more frequent pings by ending the connection. */
+/**
+ * The shortest ping interval that etcd accepts. It answers more frequent pings by ending the
+ * connection.
+ */
 const keepAlive = { 'grpc.keepalive_time_ms': 5_100, 'grpc.keepalive_timeout_ms': 1_000 };
-/** As the documentation of `Election` has it. */
+/** The delay that the documentation of `Election` uses. */
 const observeAgainMs = 5_000;
 
-/** Names the oldest candidate. `isCareful`: pings the server, and knows nothing while it has no connection. */
+/**
+ * Reports the oldest candidate. With `isCareful` it pings the server, and reports no leader while
+ * it is disconnected.
+ */
 export async function watchKeys(target: EtcdTarget, isCareful: boolean, tell: Tell): Promise<void> {
   const client = connect(target, isCareful ? keepAlive : {});
   const prefix = `${target.clusterPath}/${target.election}/`;
@@ -46,7 +52,7 @@ export async function watchKeys(target: EtcdTarget, isCareful: boolean, tell: Te
     candidates.delete(key.toString());
     reportOldest();
   });
-  // It goes on by itself, from the revision that it had reached.
+  // The watcher resumes by itself from the revision that it had reached.
   watcher.on('error', () => undefined);
   if (isCareful) {
     watcher.on('disconnected', () => tell());
@@ -56,7 +62,7 @@ export async function watchKeys(target: EtcdTarget, isCareful: boolean, tell: Te
 }
 
 export async function observeElection(target: EtcdTarget, tell: Tell): Promise<void> {
-  // Its elections lie where Herald's do, but for the name of the folder.
+  // etcd3's elections have the same layout as Herald's, apart from the prefix.
   (Election as { prefix: string }).prefix = target.clusterPath;
   const election = connect(target, {}).election(target.election);
   const observe = async (): Promise<void> => {
@@ -75,7 +81,7 @@ export async function observeElection(target: EtcdTarget, tell: Tell): Promise<v
   await observe();
 }
 
-/** Writes who leads: with as much as an elector writes, and without an election. */
+/** Writes the leader directly, without an election, in a value as large as an elector's. */
 export function leaderWriter(target: EtcdTarget): Disposable & {
   readonly write: (id: string) => Promise<void>;
 } {
@@ -95,7 +101,10 @@ export function leaderWriter(target: EtcdTarget): Disposable & {
 
 let clients = 0;
 
-/** With connections of its own, as on a machine of its own: grpc-js shares those with equal options. */
+/**
+ * Creates a client with its own connections, as on a separate machine. grpc-js would share them
+ * between clients with equal options.
+ */
 function connect({ endpoints, tls }: EtcdTarget, grpcOptions: object): Etcd3 {
   const own = { 'grpc.primary_user_agent': `client-${++clients}` };
   const secure = tls && {
@@ -111,7 +120,10 @@ function connect({ endpoints, tls }: EtcdTarget, grpcOptions: object): Etcd3 {
   return new Etcd3({ hosts: [...endpoints], ...secure, grpcOptions: options });
 }
 
-/** While `open` runs, etcd3 connects to the last of its hosts rather than to any: that one can then be stopped. */
+/**
+ * While `open` runs, etcd3 connects to the last of its hosts instead of a random one, so that the
+ * benchmark can stop that host.
+ */
 export async function atLastHost<T>(open: () => Promise<T>): Promise<T> {
   ConnectionPool.deterministicOrder = true;
   try {

@@ -1,4 +1,4 @@
-/** What `client.fetch` costs beside a bare `fetch`, at a server on loopback that does nothing. */
+/** Compares `client.fetch` with a bare `fetch`, against a loopback server that does nothing. */
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { createTestTier } from '@herald/client/testing';
@@ -9,7 +9,9 @@ import { median } from './figures.ts';
 const warmUpRounds = 1_500;
 const measuredRounds = 1_500;
 
-/** In a thread of its own, so that its garbage is not collected during a call. */
+/**
+ * The server runs in its own thread, so that its garbage is not collected during a measured call.
+ */
 const server = `
   const server = require('node:http').createServer((request, response) => {
     request.resume().on('end', () => response.end('done'));
@@ -21,12 +23,12 @@ const server = `
 /** Median times of a POST, in milliseconds. */
 export interface FetchTimes {
   readonly bareMs: number;
-  /** A `fetch` with what a guarded call needs in any case: Herald's headers, and a signal. */
+  /** A `fetch` with what every guarded call needs: Herald's headers and a signal. */
   readonly byHandMs: number;
   readonly leaderMs: number;
 }
 
-/** They take turns, call by call, so that other load on the machine slows both alike. */
+/** The variants take turns call by call, so that other load on the machine slows all alike. */
 export async function measureFetch(signal: AbortSignal): Promise<FetchTimes> {
   const worker = new Worker(server, { eval: true });
   try {
@@ -47,7 +49,7 @@ export async function measureFetch(signal: AbortSignal): Promise<FetchTimes> {
     const leader = way(() => client.fetch('/orders', init));
     for (let round = -warmUpRounds; round < measuredRounds; round++) {
       signal.throwIfAborted();
-      // A new order each time, so that none always meets what another left behind.
+      // The order is shuffled each time, so that no variant always follows the same other one.
       for (const { ms, send } of pickSome([bare, byHand, leader], 3, random)) {
         const startMs = monotonicNowMs();
         await (await send()).text();

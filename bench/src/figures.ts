@@ -1,11 +1,11 @@
-/** Figures as people read them: in tables, with when and on what they were measured. */
+/** Formats figures as tables, with the date and the machine of the measurement. */
 import { availableParallelism, release, type } from 'node:os';
 import { formatMs, quantile } from '@herald/lab';
 
 /** Rows of texts; the first is the head. */
 export type Table = readonly (readonly string[])[];
 
-/** For what could not be read. */
+/** The placeholder for a value that could not be read. */
 export const unknown = '–';
 
 /** What is shown of each side, by the name of its row. */
@@ -73,12 +73,12 @@ export function median(values: readonly number[]): number {
   return quantile(values, 0.5) ?? Number.NaN;
 }
 
-/** The time that this share of them do not exceed. */
+/** Formats the quantile `share` of the times. */
 export function timeAt(share: number, times: readonly number[]): string {
   return formatMs(quantile(times, share) ?? Number.NaN);
 }
 
-/** `4.20 s`; or `not within 60 s`, for what did not happen while it was waited for. */
+/** `4.20 s`, or `not within 60 s` if the event did not happen in time. */
 export function timeWithin(durationMs: number | undefined, limitSeconds: number): string {
   return durationMs === undefined ? `not within ${limitSeconds} s` : formatMs(durationMs);
 }

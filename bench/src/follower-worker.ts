@@ -1,4 +1,7 @@
-/** A process that follows the leader many times, or in every way, and notes what each follower would tell its user. */
+/**
+ * A process that follows the leader with many followers, or in every way, and records what each
+ * would report to its user.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@herald/client';
 import type { Client } from '@herald/client';
@@ -14,15 +17,15 @@ import type { EtcdTarget, Tell } from './etcd-ways.ts';
 import { allWays } from './ways.ts';
 import type { Way } from './ways.ts';
 
-/** From this moment on, until the next statement, a user was told this. */
+/** What a follower reported from this moment until its next statement. */
 export interface Statement {
   /** On the machine's monotonic clock. */
   readonly atMs: number;
-  /** Undefined: "I do not know", or "nobody leads". */
+  /** Undefined if the leader is unknown or there is none. */
   readonly leaderId: string | undefined;
 }
 
-/** Whom followers ask. */
+/** The etcd and the nodes that followers ask. */
 export interface FollowedCluster {
   readonly etcd: EtcdTarget;
   /** Nodes that clients of Herald are given. */
@@ -31,21 +34,21 @@ export interface FollowedCluster {
   readonly keys?: string | undefined;
 }
 
-/** Where a machine has its own node of Herald. */
+/** The network settings of an observer that runs its own Herald node. */
 export interface ObserverPlace {
-  /** All that it dials goes through this line of a switchboard. */
+  /** All its connections go through this line of a switchboard. */
   readonly linePort: number;
   readonly port: number;
-  /** Where others reach its node: something stands between that can be cut. */
+  /** The address at which others reach its node. It is a proxy that can be cut. */
   readonly advertise: string;
   readonly httpPort: number;
 }
 
 const { cluster, election, host } = labNames;
-/** As many as a program is usually given. */
+/** The number of seeds that a program usually has. */
 const seedsOfClient = 3;
 const askEveryMs = 20;
-/** An answer that takes longer leaves the user without one. */
+/** If an answer takes longer, the leader counts as unknown meanwhile. */
 const promptMs = 50;
 
 /** Shorter than a call to a worker may take, so that the error names the cause. */
@@ -69,7 +72,9 @@ const follow: Readonly<Record<Way, (target: FollowedCluster, tell: Tell) => Prom
   },
 };
 
-/** Resolves when etcd has confirmed its watch. Herald's clients are on their way by then. */
+/**
+ * Starts a follower. Resolves when etcd has confirmed its watch, or at once for a Herald client.
+ */
 async function begin(way: Way, target: FollowedCluster): Promise<void> {
   const statements: Statement[] = [];
   followers.push({ way, statements });
@@ -83,7 +88,7 @@ async function begin(way: Way, target: FollowedCluster): Promise<void> {
 
 function open({ keys, nodes = [] }: FollowedCluster): Client {
   const seeds = pickSome(nodes, seedsOfClient, Math.random);
-  // Each reads its own, so that no client profits from the checks of another.
+  // Each client reads its own keys, so that none benefits from another's signature checks.
   return createClient({ seeds, election, ...(readKeys(keys, 'client') ?? { insecure: true }) });
 }
 
@@ -97,7 +102,7 @@ async function keepAsking(tell: Tell, ask: () => Promise<string | undefined>): P
   }
 }
 
-/** 200 means a leader that can still lead. */
+/** Status 200 means that the leader's record is still valid. */
 async function askOwnNode(): Promise<string | undefined> {
   const response = await fetch(`${ownNodeUrl}/v1/elections/${election}/leader`);
   const { leader } = (await response.json()) as { readonly leader?: { readonly id: string } };
@@ -130,20 +135,22 @@ async function startNode(
 }
 
 const functions = {
-  /** Resolves when each has its watch. A client of Herald shows that only by its first answer. */
+  /**
+   * Resolves when each follower has its watch. A Herald client shows that only by its first answer.
+   */
   follow: async (way: Way, count: number, target: FollowedCluster) => {
     await Promise.all(Array.from({ length: count }, () => begin(way, target)));
     const begun = followers.slice(-count);
     const haveAnswers = (): boolean => begun.every(({ statements }) => statements.length > 0);
     await eventually(`${count} new followers to get an answer`, haveAnswers, firstAnswerLimits);
   },
-  /** Follows in every way at once, as a machine of its own does. */
+  /** Follows the leader in every way at once, like a separate machine. */
   observe: async (place: ObserverPlace, target: FollowedCluster) => {
     dialThrough(place.linePort);
     await startNode(place, target);
     await atLastHost(() => Promise.all(allWays.map((way) => begin(way, target))));
   },
-  /** Since when each names this leader; undefined while one does not. */
+  /** Since when each follower has named this leader; undefined unless all do. */
   sinceWhen: (leaderId: string) => {
     const last = followers.flatMap(({ statements }) => statements.at(-1) ?? []);
     const isNamed =

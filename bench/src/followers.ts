@@ -3,7 +3,10 @@ import { Worker } from '@herald/testbed';
 import type { FollowerWorker, FollowedCluster } from './follower-worker.ts';
 import type { Way } from './ways.ts';
 
-/** Their arrival is not what is measured, so each batch has its watches before the next one begins. */
+/**
+ * Clients are opened in batches, each after the previous one has its watches, because their start
+ * is not what is measured.
+ */
 const openedAtOnce = 25;
 
 export function startFollowers(name: string): Worker<FollowerWorker> {
@@ -19,7 +22,7 @@ export class Followers implements AsyncDisposable {
     );
   }
 
-  /** So many more that follow the leader in this way. */
+  /** Adds `count` followers of this kind. */
   async follow(way: Way, count: number, target: FollowedCluster): Promise<void> {
     for (let open = 0; open < count; open += openedAtOnce) {
       const worker = this.#workers[(open / openedAtOnce) % this.#workers.length];
@@ -27,7 +30,10 @@ export class Followers implements AsyncDisposable {
     }
   }
 
-  /** Since when each names this leader, on the machine's monotonic clock; undefined while one does not. */
+  /**
+   * Since when each follower has named this leader, on the machine's monotonic clock; undefined
+   * unless all do.
+   */
   async sinceWhen(leaderId: string): Promise<readonly number[] | undefined> {
     const replies = await Promise.all(
       this.#workers.map((each) => each.call('sinceWhen', leaderId)),

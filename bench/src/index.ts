@@ -1,3 +1,3 @@
-/** What other measured documents have in common with docs/BENCHMARKS.md. */
+/** The helpers that other measured documents share with docs/BENCHMARKS.md. */
 export { circumstancesOf, markdownTable } from './figures.ts';
 export type { Circumstances } from './figures.ts';

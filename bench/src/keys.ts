@@ -1,4 +1,4 @@
-/** Herald is measured with keys, as it is run. */
+/** Creates keys, because Herald is measured the way it runs in production. */
 import { runHerald, TestbedError } from '@herald/testbed';
 import type { TlsFiles } from '@herald/testbed';
 

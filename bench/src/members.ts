@@ -4,7 +4,7 @@ import { TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { withUnit } from './figures.ts';
 
-/** Worker processes: one of them is killed. */
+/** The number of worker processes. One of them is killed. */
 const groups = 4;
 const idleSeconds = 20;
 

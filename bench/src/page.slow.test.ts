@@ -16,14 +16,14 @@ async function measured(command: string): Promise<string> {
   return await readFile(file, 'utf8');
 }
 
-test('what a page names is measured and written into it', async () => {
+test('the benchmarks that a page names are run, and their figures are written into it', async () => {
   const written = await measured('crashes --nodes 3 --crashes 2');
   assert.match(written, /\| all nodes know it +\| \d+ ms/);
   assert.match(written, /Measured on \d{4}-\d\d-\d\d: .*, etcd 3\./);
 });
 
 const briefly = '--rest-seconds 1 --after-seconds 5';
-/** A busy machine may not recover in time, which is a result, too. */
+/** A busy machine may not recover in time, which is also a valid result. */
 const time = String.raw`([\d.]+ m?s|not within 5 s)`;
 
 test('the overload benchmark reports an outage of etcd', async () => {

@@ -1,6 +1,7 @@
 /**
- * Measures what docs/BENCHMARKS.md names, and writes the figures into it. Each table stands between two comments, which
- * say what it is called and which commands measure it; all else on the page is written by people:
+ * Runs the benchmarks that docs/BENCHMARKS.md names, and writes the figures into it. Each table is
+ * between two comments, which give its name and the commands that measure it. The rest of the page
+ * is not touched.
  *
  *   <!-- table storm: storm --clients 500; storm --clients 2000 -->
  *   <!-- end of what was measured -->
@@ -59,7 +60,7 @@ const command = defineCommand({
       const captions = new Set(reports.map(({ caption }) => caption));
       const tables = markdownTable(joined(reports.map((report) => report.table)));
       const measured = [tables, ...captions].join('\n\n');
-      // Read again: hours have passed, and somebody may have written on it.
+      // The page is read again, because it may have been edited during the hours of measuring.
       const next = (await readFile(file, 'utf8')).replaceAll(
         marked,
         (old: string, ...[first, , , end]: string[]) =>
@@ -77,7 +78,10 @@ export const page: ListedCommand = {
   load: () => Promise.resolve(command),
 };
 
-/** In a process of its own: what one benchmark leaves in memory would slow down the next. */
+/**
+ * Runs a benchmark in its own process, because the memory that it leaves behind would slow down the
+ * next one.
+ */
 async function measure(words: string, folder: string, signal: AbortSignal): Promise<BenchReport> {
   const file = join(folder, `${words.replaceAll(/[^\w]+/g, '-')}.json`);
   if (!existsSync(file)) {

@@ -1,4 +1,7 @@
-/** How a change of leader would reach N machines that each have a processor of their own: computed, not measured. */
+/**
+ * Projects how fast a change of leader would reach N machines that each have their own processor.
+ * The figures are computed, not measured.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { seededRandom } from '@herald/core';
 import { lan, simulatedRecord, Simulation } from '@herald/simulator';
@@ -6,8 +9,9 @@ import { countOption, defineBenchmark } from './benchmark.ts';
 import { grouped, timeAt } from './figures.ts';
 
 /**
- * CPU time of a member for a message that it receives and sends on, and of etcd for each watcher that it tells of a
- * change: the middle of what was measured, in plain text, on the machine of docs/BENCHMARKS.md.
+ * The CPU time that a member needs to receive and forward a message, and that etcd needs to notify
+ * one watcher. Both are mid-range values measured in plain text on the machine of
+ * docs/BENCHMARKS.md.
  */
 const messageMs = 0.14;
 const watcherMs = 0.035;
@@ -21,7 +25,7 @@ const etcds = [
 ];
 
 const electors = 3;
-/** Virtual time, and changes, until the links stand and the tree is found. */
+/** The virtual time, and the number of changes, until the links are up and the tree has formed. */
 const startMs = 6_000;
 const firstChanges = 6;
 const countedChanges = 5;
@@ -40,7 +44,7 @@ export const projection = defineBenchmark({
     const rows = [['99 % know the next leader', 'Herald', ...etcds.map(describeEtcd)]];
     for (const machines of options.machines === 0 ? fleets : [options.machines]) {
       log(`${machines} machines`);
-      // Virtual time blocks this process; a signal is seen in between.
+      // The simulation blocks this process, so signals are handled between the runs.
       await delay(0, undefined, { signal });
       const sides = [
         projectHerald(machines),
@@ -56,7 +60,10 @@ function describeEtcd({ members, cores }: (typeof etcds)[number]): string {
   return `etcd: ${members} × ${cores} ${cores === 1 ? 'core' : 'cores'}`;
 }
 
-/** The core itself, on simulated machines: half of a member's time goes into receiving, half into each sending. */
+/**
+ * Runs the real core on simulated machines. Receiving a message and each send cost half of
+ * `messageMs`.
+ */
 function projectHerald(machines: number): readonly number[] {
   let appliedAtMs: number[] = [];
   const simulation = new Simulation({
@@ -93,7 +100,10 @@ function projectHerald(machines: number): readonly number[] {
   return times;
 }
 
-/** Generous: all cores share the work, and all members of etcd know of the change at the same moment. */
+/**
+ * This favours etcd: all cores share the work, and all its members learn of the change at the same
+ * moment.
+ */
 function projectDirect(machines: number, cores: number): readonly number[] {
   const random = seededRandom(1);
   return Array.from(

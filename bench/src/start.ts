@@ -1,4 +1,7 @@
-/** What a start costs, for the published program and client of this checkout and, on request, of another one beside it. */
+/**
+ * Measures the start-up cost of this checkout's published program and client, and optionally of
+ * another checkout.
+ */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -23,15 +26,15 @@ import { keyVariables, makeKeys } from './keys.ts';
 const execute = promisify(execFile);
 const election = parseElectionName('payments');
 const watchers = 1_000;
-/** Node writes the most memory that it had, when it ends. */
+/** Makes Node print its peak memory when it exits. */
 const printMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
 
-/** What users load. */
+/** The published files that users load. */
 interface PublishedBuild {
-  /** Follows the names of its rows. */
+  /** Appended to the names of its rows. */
   readonly label: string;
   readonly program: string;
-  /** A URL. */
+  /** The URL of the client's module. */
   readonly client: string;
 }
 
@@ -59,7 +62,7 @@ export const start = defineBenchmark({
     await using folder = await temporaryFolder('herald-bench');
     const keys = await makeKeys(folder.path);
     const listen = ['--listen', '127.0.0.1:0'];
-    // A service that listens is all that an elector asks for, and etcd does.
+    // An elector only needs a service that listens, so etcd stands in for one.
     const stands = [
       '--etcd',
       etcd.endpoint,
@@ -117,7 +120,10 @@ async function publish(checkout: string, label: string): Promise<PublishedBuild>
   return { label, client, program: join(checkout, 'dist/herald/bin/herald.js') };
 }
 
-/** A row for each command. The commands take turns, so that a machine that changes its speed treats all alike. */
+/**
+ * Returns a row for each command. The commands take turns, so that changes in the machine's speed
+ * affect all alike.
+ */
 async function measureStarts(
   commands: ReadonlyMap<string, readonly string[]>,
   runs: number,
@@ -141,7 +147,7 @@ async function cpuSecondsOf(words: readonly string[], signal: AbortSignal): Prom
   return Number(user) + Number(system);
 }
 
-/** Known for programs of Node's only. */
+/** The peak memory is known only for Node programs. */
 async function memoryOf(
   [program, ...rest]: readonly string[],
   signal: AbortSignal,
@@ -152,7 +158,10 @@ async function memoryOf(
   return withUnit(kib / 1_024, 0, 'MiB');
 }
 
-/** A leader renews its record about once a second, and each watcher is told. */
+/**
+ * Measures a node's cost per watch event. A leader renews about once a second, and each watcher
+ * gets an event.
+ */
 async function measureNode(
   pid: number,
   address: string,

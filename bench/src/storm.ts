@@ -1,6 +1,7 @@
 /**
- * Everybody comes back at once: etcd restarts under N direct watchers, and under Herald with as many clients; then all of
- * Herald's nodes restart under their clients. Herald has keys, and etcd speaks plain text.
+ * Measures reconnection storms. etcd restarts under N direct watchers, and under Herald with as
+ * many clients. Then all of Herald's nodes restart under their clients. Herald uses keys, and etcd
+ * uses plain text.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { labNames } from '@herald/lab';
@@ -17,19 +18,22 @@ const nodes = 10;
 const followerProcesses = 2;
 const restartOverMs = 10_000;
 const sampleEveryMs = 250;
-/** Counting etcd's connections reads a line for each socket of the machine, those of Herald's clients included. */
+/**
+ * etcd is sampled less often, because counting its connections reads a line for each socket of the
+ * machine, including those of Herald's clients.
+ */
 const sampleEtcdEveryMs = 2_000;
-/** Clients that come back are seen within this time after the last node. */
+/** Returning clients show up within this time after the last node has restarted. */
 const aftermathMs = 5_000;
 
 interface StormFigures {
-  /** When each client knew the next leader, from the start of etcd on. */
+  /** When each client knew the next leader, counted from etcd's restart. */
   readonly knownMs: readonly number[];
-  /** Of etcd meanwhile; the other two are the most that it had. */
+  /** etcd's CPU time during the storm. The next two fields are its peak values. */
   readonly cpuSeconds: number | undefined;
   readonly rssMiB: number;
   readonly connections: number;
-  /** What one node had to take at most while all restarted, as a multiple of its rest. */
+  /** The peak load of one node while all restarted, as a multiple of its idle load. */
   readonly peak?: number;
 }
 
@@ -121,7 +125,10 @@ class Storm {
     };
   }
 
-  /** One after the other, as a deploy does it, but within seconds. Returns the most that one had to take. */
+  /**
+   * Restarts the nodes one after the other like a deployment, but within seconds. Returns the peak
+   * load of one node.
+   */
   async restartNodes(): Promise<number> {
     const { signal } = this.#limits;
     const restart = async (): Promise<void> => {
@@ -135,14 +142,15 @@ class Storm {
       await delay(aftermathMs, undefined, { signal });
       await this.#untilAllKnow(0n);
     };
-    /** Watches that one node held, or calls that it took within a second: whichever was most. */
+    /** The peak of one node's open watches or calls per second, whichever is higher. */
     let most = 0;
     const lives = new Map<string, { readonly atMs: number; readonly calls: number }[]>();
     await sampleDuring(restart(), sampleEveryMs, async () => {
       const atMs = monotonicNowMs();
       const isFirst = lives.size === 0;
       for (const { life, calls, watches } of await this.#lab.nodes.load()) {
-        // A process that came up since the last look has taken all of its calls since.
+        // A process that started after the last sample has received all its calls since that
+        // sample.
         const seen = lives.get(life) ?? [{ atMs, calls: isFirst ? calls : 0 }];
         const inSecond = [...seen.filter((each) => atMs - each.atMs < 1_000), { atMs, calls }];
         lives.set(life, inSecond);
@@ -152,12 +160,15 @@ class Storm {
     return most;
   }
 
-  /** Of the present leadership; 0 while nobody leads. */
+  /** The epoch of the current leadership; 0 if there is none. */
   get #epoch(): bigint {
     return this.#lab.electors.leaderships.current()?.epoch ?? 0n;
   }
 
-  /** While everybody comes back, the request may fail; or the leader has lost its lease by itself. */
+  /**
+   * Retries, because the request may fail during the storm. The leader may also have lost its lease
+   * by itself.
+   */
   async #untilSteppedDown(epoch: bigint): Promise<void> {
     const isOver = async (): Promise<boolean> => {
       if (this.#epoch > epoch) return true;
@@ -169,7 +180,7 @@ class Storm {
     await eventually('the leader to step down', isOver, this.#limits);
   }
 
-  /** Resolves with when each client was told of the leader, who leads under a later epoch. */
+  /** Resolves with the time at which each client learnt of a leader with a later epoch. */
   async #untilAllKnow(afterEpoch: bigint): Promise<readonly number[]> {
     const allKnow = async (): Promise<readonly number[] | undefined> => {
       const leader = this.#lab.electors.leaderships.current();
@@ -191,7 +202,7 @@ class Storm {
   }
 }
 
-/** Looks again and again until `work` is done, and returns what came of it. */
+/** Calls `look` repeatedly until `work` is done, and returns the result of `work`. */
 async function sampleDuring<T>(
   work: Promise<T>,
   everyMs: number,

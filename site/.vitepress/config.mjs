@@ -1,4 +1,4 @@
-/** One look at a page brings nothing from another host: no fonts, no scripts, no search service. */
+/** A page loads nothing from other hosts: no fonts, scripts or search service. */
 import { existsSync } from 'node:fs';
 import { defineConfig } from 'vitepress';
 import { sections, slugOf, urlOf } from '../pages.mjs';

@@ -1,6 +1,6 @@
 /**
- * One copy of the service. While it leads it works in a loop, runs a job, and takes calls. It is written as each library's
- * manual has it, so only with etcd3 does it handle SIGTERM itself.
+ * One copy of the service. While it leads, it works in a loop, runs a job and serves calls. It
+ * follows each library's manual, so it handles SIGTERM itself only with etcd3.
  */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -46,7 +46,10 @@ async function serveGrpc(server: Server): Promise<void> {
   await promisify(server.bindAsync.bind(server))(address, ServerCredentials.createInsecure());
 }
 
-/** A job is due once a minute at most. So that each change meets a run, a minute of the job's clock passes in a second. */
+/**
+ * A job is due at most once a minute. The job's clock is sped up to a minute per second, so that
+ * each change of leader meets a run.
+ */
 async function speedUpJobs(): Promise<void> {
   const inside = (file: string): Promise<unknown> =>
     import(new URL(file, import.meta.resolve('@herald/elector')).href);

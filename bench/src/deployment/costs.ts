@@ -1,18 +1,18 @@
-/** What a deployment has cost, from the work that the copies reported. */
+/** Computes the cost of a deployment from the work that the copies reported. */
 import type { WorkKind } from './service.ts';
 
-/** One piece, run or call, at one process. */
+/** One piece of work, run or call in one process. */
 export interface Span {
   readonly process: number;
   readonly kind: WorkKind;
   readonly id: string;
   readonly beginMs: number;
-  /** For work that was cut off: when its process had ended. */
+  /** If the work was cut off, this is when its process ended. */
   endMs: number;
   isComplete: boolean;
 }
 
-/** Time in which processes worked beside each other. */
+/** The time during which more than one process was working. */
 export function overlapMs(spans: readonly Span[]): number {
   const edges = spans
     .flatMap(({ process, beginMs, endMs }) => [
@@ -30,13 +30,16 @@ export function overlapMs(spans: readonly Span[]): number {
   return totalMs;
 }
 
-/** How many were cut off, or done once more. */
+/** Counts the work that was cut off or done twice. */
 export function countSpoiled(spans: readonly Span[]): number {
   const complete = spans.filter(({ isComplete }) => isComplete);
   return spans.length - new Set(complete.map(({ id }) => id)).size;
 }
 
-/** From the moment at which a call was sent, or the former leader's work had ended if that was later, until its handler began. */
+/**
+ * How long a call waited for its handler to begin. The wait starts when the call was sent, or when
+ * the former leader's work ended if that was later.
+ */
 export function waitMs(call: Span, sentMs: number, spans: readonly Span[]): number {
   const earlier = spans.filter(
     ({ process, endMs }) => process !== call.process && endMs > sentMs && endMs <= call.beginMs,

@@ -16,7 +16,7 @@ export interface Front {
   close(): unknown;
 }
 
-/** @param folder For its files. */
+/** @param folder A folder for the front's files. */
 export type OpenFront = (copies: readonly CopyOptions[], folder: string) => Front | Promise<Front>;
 
 const timeoutMs = 5_000;
@@ -87,7 +87,7 @@ export const observer: OpenFront = async (copies) => {
   };
 };
 
-/** @param name Of a file in `deploy/haproxy/`. Only its addresses are changed. */
+/** @param name The name of a file in `deploy/haproxy/`. Only its addresses are changed. */
 export function haproxy(name: string): OpenFront {
   return async (copies, folder) => {
     const [port] = await takeFreePorts(1);
@@ -101,7 +101,8 @@ export function haproxy(name: string): OpenFront {
     const file = join(folder, name);
     await writeFile(file, text);
     const program = startProgram(['haproxy', '-db', '-f', file]);
-    // A new connection for each call. In TCP mode one that is kept stays with its server.
+    // Each call opens a new connection, because in TCP mode a kept connection stays with its
+    // server.
     const pay = (id: string): Promise<void> =>
       new Promise((resolve, reject) => {
         if (!program.isRunning) throw new Error(`haproxy has ended: ${program.stderr}`);

@@ -24,7 +24,7 @@ const copyCount = 3;
 const callEveryMs = 20;
 
 export interface Setting extends Pick<CopyOptions, 'library' | 'protocol'> {
-  /** Each gets all of the load, at the same time. */
+  /** Each front gets the full load, all at the same time. */
   readonly fronts: Readonly<Record<string, OpenFront>>;
 }
 
@@ -33,11 +33,11 @@ export interface FrontCosts {
   readonly overlapMs: number;
   readonly spoiledWork: number;
   readonly calls: number;
-  /** In progress at the leader when it got SIGTERM. */
+  /** Calls that were in progress at the leader when it got SIGTERM. */
   readonly inFlight: number;
   readonly spoiledCalls: number;
   readonly failures: readonly string[];
-  /** The longest one of each change. */
+  /** The longest wait during each change. */
   readonly waitsMs: readonly number[];
 }
 
@@ -67,14 +67,14 @@ class Copies implements AsyncDisposable {
     if (!program.isRunning) throw new Error(`${options.id} has ended: ${program.stderr}`);
   }
 
-  /** @returns what it was started with */
+  /** @returns the options that the copy was started with */
   async stop(pid: number): Promise<CopyOptions> {
     const [program, options] = [...this.#running].find(([each]) => each.pid === pid) ?? [];
-    if (program === undefined || options === undefined) throw new Error(`${pid} is no copy`);
+    if (program === undefined || options === undefined) throw new Error(`${pid} is not a copy`);
     await program.stop();
     this.#running.delete(program);
     for (const span of this.spans) {
-      // The last sign of life, because the news of its end takes a while.
+      // Uses its last report, because its exit is only noticed later.
       if (span.process === pid && !span.isComplete) span.endMs = this.#lastReportMs(pid);
     }
     return options;
@@ -178,7 +178,7 @@ function costsOf(
   const sentMs = new Map(calls.map((call) => [call.id, call.sentMs]));
   const handled = spans.filter(({ kind, id }) => kind === 'call' && sentMs.has(id));
   const longestWaitMs = (signalMs: number): number => {
-    // A change is over when the next process has been at work for a second.
+    // A change is over once the next process has worked for a second.
     const old = spans.findLast(({ beginMs }) => beginMs < signalMs)?.process;
     const next = spans.find(({ process, beginMs }) => beginMs > signalMs && process !== old);
     const untilMs = (next?.beginMs ?? Infinity) + 1_000;

@@ -1,4 +1,4 @@
-/** The service that is deployed: its work, and what its copies report of that. */
+/** The deployed service: its work, and the reports of its copies. */
 
 export const election = 'payments';
 export const payPath = '/bench.Payments/Pay';
@@ -12,7 +12,7 @@ export type WorkKind = keyof typeof workMs;
 export interface WorkEvent {
   readonly is: 'begin' | 'end';
   readonly kind: WorkKind;
-  /** The same for work that is done twice. */
+  /** Work that is done twice has the same id. */
   readonly id: string;
   /** By the machine's monotonic clock. */
   readonly atMs: number;

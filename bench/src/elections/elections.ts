@@ -85,7 +85,7 @@ async function measureHerald(bench: Plan, keys: string | undefined): Promise<Mea
   return await measure(bench, etcd, start, fleet);
 }
 
-/** Undefined where there is no Go. */
+/** Builds the Go program; undefined if Go is not installed. */
 function buildConcurrency(file: string): string | undefined {
   if (spawnSync('go', ['version']).status !== 0) return undefined;
   const cwd = fileURLToPath(new URL('../../concurrency', import.meta.url));
@@ -162,7 +162,7 @@ async function measure(
   return { allLeadMs, takeoverMs, knownMs, requests, leader, standby, node, etcd };
 }
 
-/** What etcd was sent so far, also within streams. */
+/** The number of messages that etcd has received so far, including those in streams. */
 async function requestsOf(etcd: EtcdServer): Promise<number> {
   const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
   const received = metrics.matchAll(/^grpc_server_msg_received_total\{.*\} (\S+)$/gm);

@@ -1,4 +1,7 @@
-/** A process with electors: one that stands for many elections, as a service with many shards does, or many small ones. */
+/**
+ * A process with electors: either one that campaigns in many elections, like a service with many
+ * shards, or many small ones.
+ */
 import { createElector } from '@herald/elector';
 import type { Elector } from '@herald/elector';
 import { serveWorker } from '@herald/testbed';
@@ -17,7 +20,7 @@ export interface ElectorPlan {
 const electors: Elector[] = [];
 
 const functions = {
-  /** Resolves when it has joined, with its address. */
+  /** Resolves with the elector's address once it has joined. */
   start: async ({ elections, keys, seeds, ...plan }: ElectorPlan): Promise<string> => {
     const elector = await createElector({
       ...plan,

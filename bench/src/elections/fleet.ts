@@ -8,7 +8,7 @@ import type { ElectorPlan, ElectorWorker } from './elector-worker.ts';
 
 export const ttlSeconds = 3;
 const nodeCount = 3;
-/** What the first moments cost is not measured: the tree settles, and the code is compiled. */
+/** The start is not measured, while the tree settles and the JIT compiles the code. */
 const warmUpMs = 15_000;
 const restMs = 20_000;
 
@@ -29,7 +29,10 @@ export class Fleet implements AsyncDisposable {
     this.#keys = keys;
   }
 
-  /** The log of a thousand elections would cost as much as what is measured, so electors have none. */
+  /**
+   * Starts a worker for electors. They do not log, because logging a thousand elections would cost
+   * as much as the work that is measured.
+   */
   startWorker(name: string): Worker<ElectorWorker> {
     const worker = new Worker<ElectorWorker>(name, new URL('./elector-worker.js', import.meta.url));
     this.#workers.push(worker);
@@ -58,7 +61,7 @@ export class Fleet implements AsyncDisposable {
     }
   }
 
-  /** Whether each node has logged so many new leaders since it started. */
+  /** Whether each node has logged at least `count` new leaders since it started. */
   haveNodesHeardOf(count: number): boolean {
     return this.nodes.every((node) => node.loggedSoFar('new leader').length >= count);
   }
@@ -78,7 +81,7 @@ export function warmUp(signal: AbortSignal): Promise<void> {
   return delay(warmUpMs, undefined, { signal });
 }
 
-/** What each of these groups of processes costs at rest, on average for one of its processes. */
+/** Measures the idle cost of each group, averaged over its processes. */
 export async function costsAtRest(
   groups: readonly (readonly number[])[],
   signal: AbortSignal,

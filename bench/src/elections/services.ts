@@ -1,4 +1,7 @@
-/** What a node pays for elections that each have their own leader, beside as many elections of one leader. */
+/**
+ * Compares a node's cost for elections that each have their own leader with its cost for as many
+ * elections of one leader.
+ */
 import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';

@@ -1,4 +1,7 @@
-/** The members in the outage: two copies of a service with an embedded elector, and perhaps nodes. */
+/**
+ * The members in the outage benchmark: two copies of a service with an embedded elector, and
+ * optionally nodes.
+ */
 import { limitCpu, startHerald, Worker } from '@herald/testbed';
 import type { CpuLimit, Program } from '@herald/testbed';
 import { keyVariables } from '../keys.ts';
@@ -39,7 +42,7 @@ export class Cluster implements AsyncDisposable {
     return electors;
   }
 
-  /** Gives each copy so many cores. Resolves with how that is done. */
+  /** Limits each copy to `cores`. Resolves with the method that was used. */
   async limitCopies(cores: number): Promise<string> {
     for (const copy of this.#copies) this.#limits.push(await limitCpu(copy, cores));
     return [...new Set(this.#limits.map(({ method }) => method))].join(', ');
@@ -49,7 +52,7 @@ export class Cluster implements AsyncDisposable {
     await Promise.all(this.#limits.splice(0).map(async (limit) => limit[Symbol.asyncDispose]()));
   }
 
-  /** Of either copy, since the last call. */
+  /** The longest stall of either copy since the last call. */
   async takeLongestStallMs(): Promise<number> {
     const stalls = this.#copies.map((copy) => copy.call('takeLongestStallMs'));
     return Math.max(...(await Promise.all(stalls)));

@@ -18,7 +18,7 @@ export interface CrowdPlan {
   readonly keys: string;
 }
 
-/** Of all clients together. */
+/** The totals of all clients. */
 export interface CrowdCounts {
   /** Since the process began. */
   readonly handshakes: number;
@@ -34,8 +34,8 @@ const watchers: { readonly client: ClientModule.Client; readonly updates: Client
 let prepared: ReturnType<typeof prepare> | undefined;
 
 /**
- * The clients share their keys, and so the checks of signatures: the service is measured here, and real callers have
- * processors of their own. Each has its own connections.
+ * The clients share their keys and therefore their signature checks, because the service is what is
+ * measured, and real callers have their own processors. Each client has its own connections.
  */
 async function prepare({ checkout, election, keys, seeds }: CrowdPlan) {
   const { resolve } = createRequire(join(checkout, 'bench/package.json'));
@@ -72,7 +72,7 @@ const functions = {
       atElectors: leaders.filter(({ source }) => electors.includes(source.endpoint)).length,
     };
   },
-  /** Of each client. */
+  /** The updates of each client. */
   updates: (): readonly (readonly ClientUpdate[])[] => watchers.map(({ updates }) => updates),
 };
 

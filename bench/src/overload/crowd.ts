@@ -6,7 +6,7 @@ import type { CrowdCounts, CrowdPlan, CrowdWorker } from './crowd-worker.ts';
 import type { ClientUpdate } from './recovery.ts';
 
 const processes = 2;
-/** The arrival of the clients is not the trouble that is measured. */
+/** Clients are opened in batches, because their start is not what is measured. */
 const openedAtOnce = 20;
 const loggedEvery = 200;
 
@@ -28,7 +28,7 @@ export class Crowd implements AsyncDisposable {
   /**
    * Resolves when all of them know the leader.
    *
-   * @throws TestbedError `timeout` if they need longer than `limits` allow, all together.
+   * @throws TestbedError `timeout` if opening all of them takes longer than `limits` allow.
    */
   async open(count: number, { limits, log }: Pick<BenchContext, 'limits' | 'log'>): Promise<void> {
     const deadlineMs = monotonicNowMs() + limits.timeoutMs;
@@ -61,7 +61,7 @@ export class Crowd implements AsyncDisposable {
     };
   }
 
-  /** Of each client. */
+  /** The updates of each client. */
   async updates(): Promise<readonly (readonly ClientUpdate[])[]> {
     return (await Promise.all(this.#workers.map((each) => each.call('updates')))).flat();
   }

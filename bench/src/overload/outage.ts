@@ -1,6 +1,6 @@
 /**
- * etcd stands still for longer than a lease, while many clients watch a small service. No process is asked anything
- * during the trouble: each records its own times, which are read afterwards.
+ * etcd is frozen for longer than a lease, while many clients watch a small service. No process is
+ * queried during the outage. Each records its own times, which are read afterwards.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -34,7 +34,7 @@ interface OutageFigures extends Recovery {
   readonly limitedBy: string;
   readonly stallAtRestMs: number;
   readonly stallInTroubleMs: number;
-  /** When etcd was stopped. */
+  /** The counts at the moment when etcd was frozen. */
   readonly before: CrowdCounts;
   readonly atEnd: CrowdCounts;
 }

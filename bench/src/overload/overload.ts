@@ -1,4 +1,7 @@
-/** Trouble that ends, and whether its cost ends with it: an outage of etcd under many clients, and a stall in a fleet. */
+/**
+ * Measures whether the load returns to normal after a fault: an outage of etcd under many clients,
+ * and a stall in a fleet.
+ */
 import { accessSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { oneOf, parsedBy } from '@herald/program';

@@ -6,7 +6,7 @@ const [backMs, endMs] = [100, 200];
 const former = { epoch: 1n, beginMs: 0, endMs: 105 };
 const at = (atMs: number, epoch?: bigint) => ({ atMs, epoch });
 
-test('a leadership from before the outage, or after the measurement, is no recovery', () => {
+test('a leadership from before the outage or after the measurement does not count as a recovery', () => {
   const late = { epoch: 2n, beginMs: 201 };
   assert.deepEqual(recoveryOf([former, late], [[at(1, 1n), at(202, 2n)]], backMs, endMs), {
     ledMs: undefined,

@@ -14,10 +14,10 @@ export interface ClientUpdate {
   readonly epoch: bigint | undefined;
 }
 
-/** Times count from the return of etcd, and are undefined for what did not happen. */
+/** Times count from the return of etcd. A time is undefined if its event did not happen. */
 export interface Recovery {
   readonly ledMs: number | undefined;
-  /** Until all clients at once named a leadership that still lasted. */
+  /** The time until all clients at once named a leadership that was still valid. */
   readonly knownMs: number | undefined;
   /** Leaderships that began after the outage, and ended. */
   readonly lost: number;

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backAtRestMs } from './resting-load.ts';
 
-/** With these loads, in cores, for a second each, and half a core at rest. */
+/**
+ * The time until the fleet is at rest, given these loads in cores for a second each, and half a
+ * core at rest.
+ */
 function after(...loads: readonly number[]): number | undefined {
   let cpuSeconds = 0;
   const samples = [0, ...loads].map((cores, second) => ({

@@ -17,7 +17,10 @@ export function coresBetween(from: CpuSample, to: CpuSample): number {
   return (to.cpuSeconds - from.cpuSeconds) / ((to.atMs - from.atMs) / 1_000);
 }
 
-/** The time from the first sample until the load is at rest and stays so; undefined if the last window is not. */
+/**
+ * The time from the first sample until the load is at rest and stays there; undefined if the last
+ * window is still busy.
+ */
 export function backAtRestMs(samples: readonly CpuSample[], restCores: number): number | undefined {
   const windows = samples.flatMap((from) => {
     const to = samples.find(({ atMs }) => atMs - from.atMs >= windowMs);

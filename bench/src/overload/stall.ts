@@ -1,4 +1,7 @@
-/** A quarter of a fleet stands still, and then goes on. No member dies, so each one that is declared dead is a mistake. */
+/**
+ * A quarter of a fleet is frozen and then resumed. No member dies, so each one that is declared
+ * dead is a mistake.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
 import { TestbedError, totalUsage } from '@herald/testbed';
@@ -8,7 +11,7 @@ import type { Table } from '../figures.ts';
 import { backAtRestMs, coresBetween } from './resting-load.ts';
 import type { CpuSample } from './resting-load.ts';
 
-/** Worker processes: one of them stands still. */
+/** The number of worker processes. One of them is frozen. */
 export const processes = 4;
 /** The cost of the start must not count as the resting load. */
 const settleMs = 5_000;
@@ -64,7 +67,10 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   ];
 }
 
-/** As `1.9, 1.2, 0.8 cores`. It tells a fleet that stays busy from one that was disturbed late. */
+/**
+ * Formats the loads as `1.9, 1.2, 0.8 cores`, which distinguishes a fleet that stays busy from one
+ * that was disturbed late.
+ */
 function loadsOf(samples: readonly CpuSample[]): string {
   const step = 10_000 / sampleEveryMs;
   const loads = samples.flatMap((from, index) => {

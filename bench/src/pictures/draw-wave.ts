@@ -1,11 +1,14 @@
-/** A change of leader on its way through a fleet, slowed down: SVG that moves, on light and on dark ground. */
+/**
+ * Draws a change of leader spreading through a fleet in slow motion, as an animated SVG for light
+ * and dark backgrounds.
+ */
 import { addLink, describeWave, dotsOf, pointAt, polarOf, waveOf } from '@herald/page';
 import type { Census, Dot } from '@herald/page';
 
 const size = { width: 760, height: 520 };
 const centre = { x: 380, y: 245 };
 const radius = 225;
-/** Of each round; the news travels in the first half. */
+/** The length of one loop of the animation. The news spreads during the first half. */
 const roundSeconds = 6;
 
 const style = `
@@ -29,7 +32,7 @@ export function drawWave(census: Census, leaderId: string): string {
   const wave = waveOf(census.entries);
   const rings = Math.max(1, ...dots.map(({ ring }) => ring));
   const place = (dot: Pick<Dot, 'ring' | 'angle'>) => polarOf(dot, rings, radius);
-  /** When it is shown that the news came, in seconds. */
+  /** The animation time at which the news reaches this member, in seconds. */
   const delay = ({ arrivalMs = 0 }: Dot): string =>
     ((arrivalMs / Math.max(wave.allMs, 1)) * (roundSeconds / 2)).toFixed(2);
   const links = dots.map((dot) => {
@@ -61,7 +64,7 @@ export function drawWave(census: Census, leaderId: string): string {
   ].join('\n');
 }
 
-/** What a canvas's path would be told, as the text of an SVG path. */
+/** Records the calls of a canvas path as the text of an SVG path. */
 class SvgPath {
   text = '';
 

@@ -1,4 +1,7 @@
-/** `npm run pictures`: takes the documents' pictures of the page and of a wave of news from real labs. */
+/**
+ * `npm run pictures`: creates the documents' pictures of the page and of a spreading change, from
+ * real labs.
+ */
 import { writeFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { waveOf } from '@herald/page';
@@ -13,14 +16,17 @@ const timeoutMs = 60_000;
 const patience = { timeoutMs };
 const viewport = { width: 1280, height: 800 };
 
-/** The picture of the wave is of a change that was no slower, if one of so many was. */
+/**
+ * The picture shows the first change that spreads within this time, or else the fastest of
+ * `triesMax`.
+ */
 const calmMs = 25;
 const triesMax = 8;
 
 await takePage();
 await takeWave();
 
-/** Some time after the leader and a process of nodes were killed. */
+/** Takes screenshots of the page after the leader and a process of nodes were killed. */
 async function takePage(): Promise<void> {
   await using browser = await launchBrowser();
   if (browser === undefined) throw new Error(howToGetBrowser);

@@ -1,10 +1,10 @@
-/** What befalls the leader, and the machine that looks on. */
+/** The faults that hit the leader and the observing machine. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { labDefaults } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import type { EtcdMember } from '@herald/testbed';
 
-/** What an event may touch. All of it is brought back afterwards. */
+/** What an event may touch. All of it is restored afterwards. */
 export interface StalenessScene {
   readonly lab: Lab;
   /** The servers that the observer listens to: a member of etcd, and a node or two. */
@@ -12,22 +12,22 @@ export interface StalenessScene {
     readonly address: string;
     readonly process: Pick<EtcdMember, 'pause' | 'resume'>;
   }[];
-  /** From now on the observer hears nothing from these addresses, nor they from it; nobody is told. */
+  /** Silently blocks the traffic between the observer and these addresses. */
   readonly silence: (addresses: readonly string[] | 'all') => void;
 }
 
 export interface StalenessEvent {
-  /** As in the table. */
+  /** The event's name in the table. */
   readonly title: string;
-  /** For how long Herald may name the leader that is gone. */
+  /** How long Herald may keep naming the former leader. */
   readonly limitMs: number;
   readonly act: (scene: StalenessScene) => Promise<unknown>;
 }
 
-/** For an answer on its way. */
+/** The time that an answer may spend in transit. */
 const promptMs = 100;
 const leaseMs = labDefaults.ttlSeconds * 1_000;
-/** A client notices that its node is silent, and asks another one. */
+/** The time that a client needs to notice that its node is silent and to ask another one. */
 const anotherNodeMs = leaseMs / 3 + 500;
 
 export const events = {

@@ -13,17 +13,17 @@ const leaderships = [
 const say = (atMs: number, leaderId?: string) => ({ atMs, leaderId });
 const { leaderKilled, stepDown } = events;
 
-test('wrong is a leader that is gone, unknown is nobody, and both count within the event only', () => {
+test('time counts as wrong for a former leader and as unknown for none, and only during the event', () => {
   const said = [say(0, 'a'), say(2_500), say(3_100, 'b')];
   assert.deepEqual(judge(said, leaderships, 500, 10_000), { wrongMs: 1_500, unknownMs: 600 });
 });
 
-test('a leader may be named as soon as etcd shows it, a moment before it knows', () => {
+test('a leader may be named as soon as etcd shows it, a moment before its elector knows', () => {
   const said = [say(0, 'a'), say(1_000), say(2_990, 'b')];
   assert.equal(judge(said, leaderships, 0, 5_000).wrongMs, 0);
 });
 
-test('a figure of Herald beyond its limit is a breach, one of others is not', () => {
+test("only Herald's figures count as a breach when they exceed their limit", () => {
   const slow = (event: StalenessEvent, way: Way) => {
     return { event, way, wrongMs: 200, unknownMs: 0 };
   };

@@ -1,4 +1,4 @@
-/** Holds what observers said against who led. */
+/** Compares what the observers reported with the actual leaderships. */
 import type { ObservedLeadership } from '@herald/lab';
 import type { Statement } from '../follower-worker.ts';
 import type { Way } from '../ways.ts';
@@ -7,13 +7,16 @@ import type { StalenessEvent } from './events.ts';
 export interface StalenessVerdict {
   readonly event: StalenessEvent;
   readonly way: Way;
-  /** While a leader was named that no longer led. */
+  /** The time during which a former leader was named. */
   readonly wrongMs: number;
-  /** While no leader was named, whether or not there was one. */
+  /** The time during which no leader was named, whether or not there was one. */
   readonly unknownMs: number;
 }
 
-/** etcd shows the next leader a moment before its elector has read that it leads: that is not wrong. */
+/**
+ * etcd shows the next leader shortly before its elector learns that it leads, which does not count
+ * as wrong.
+ */
 const electedBeforeMs = 1_000;
 
 export function judge(
@@ -42,7 +45,7 @@ export function judge(
   return verdict;
 }
 
-/** Where Herald named a leader that was gone for longer than it may. */
+/** The cases in which Herald named a former leader for longer than its limit. */
 export function findBreaches(verdicts: readonly StalenessVerdict[]): readonly StalenessVerdict[] {
   return verdicts.filter(
     ({ event, way, wrongMs }) => way.startsWith('herald-') && wrongMs > event.limitMs,

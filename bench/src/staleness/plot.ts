@@ -1,4 +1,4 @@
-/** The figures as a picture for documents: SVG that can be read on light and on dark ground. */
+/** Plots the figures for the documents, as an SVG for light and dark backgrounds. */
 import { median } from '../figures.ts';
 import { allWays } from '../ways.ts';
 import type { StalenessVerdict } from './judge.ts';

@@ -7,13 +7,13 @@ import { findBreaches } from './judge.ts';
 import type { StalenessVerdict } from './judge.ts';
 import { measureStaleness } from './watch-event.ts';
 
-/** On a busy machine one run proves nothing. A fault of Herald's shows in each. */
+/** One run proves nothing on a busy machine, while a real bug in Herald shows in every run. */
 const runsMax = 3;
 
-test('P4: Herald names no leader for longer than it may after it is gone', async ({ signal }) => {
+test('P4: Herald never names a former leader for longer than its limit', async ({ signal }) => {
   const bench = new BenchContext('staleness', {}, signal);
   const { etcdDown, leaderKilled, stepDown, watchedServerStopped } = events;
-  // One for each limit. The others take as long again.
+  // One event for each limit. The others would double the duration.
   let played: StalenessEvent[] = [stepDown, leaderKilled, watchedServerStopped, etcdDown];
   let breaches: readonly StalenessVerdict[] = [];
   for (let run = 1; run <= runsMax && played.length > 0; run++) {

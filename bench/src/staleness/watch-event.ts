@@ -1,6 +1,6 @@
 /**
- * Plays events on a real cluster, under the eyes of a machine that follows the leader in every way at once. Decides when
- * all is well before an event, and when enough was seen.
+ * Plays events on a real cluster, while an observer follows the leader in every way at once. It
+ * waits for a healthy cluster before each event, and decides when the observation ends.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { labNames } from '@herald/lab';
@@ -22,14 +22,17 @@ import type { StalenessScene, StalenessEvent } from './events.ts';
 import { judge } from './judge.ts';
 import type { StalenessVerdict } from './judge.ts';
 
-/** Herald's clients may listen to two of them, and others must be left. */
+/** Herald's clients may watch two nodes, and others must remain. */
 const nodes = 5;
-/** From the end of an event on: who has not named the next leader by then does not do so by itself. */
+/**
+ * A follower that has not named the next leader this long after an event will not recover by
+ * itself.
+ */
 const patienceMs = 20_000;
 
 interface EventSetup {
   readonly lab: Lab;
-  /** Of etcd: at which the observer opens its watches. */
+  /** The etcd member at which the observer opens its watches. */
   readonly watchedMember: EtcdMember;
   readonly place: ObserverPlace;
   readonly silence: StalenessScene['silence'];
@@ -45,10 +48,11 @@ export async function measureStaleness(
   await using etcd = await startEtcd({ members: 3, signal, log });
   const watchedMember = etcd.members.at(-1);
   if (watchedMember === undefined) throw new TestbedError('failed', 'etcd has no members');
-  // The electors use the others: it is the observer that is to lose its server.
+  // The electors use the other members, because only the observer should lose its server.
   const etcdEndpoints = etcd.endpoints.slice(0, -1);
   await using lab = await bench.startLab({ nodes, nodesPerProcess: 1, etcd, etcdEndpoints });
-  // Between the observer and whom it dials, and between its node and who dials that.
+  // The switchboard carries the observer's outbound connections, and the proxy its node's inbound
+  // ones.
   await using network = new Switchboard();
   const [port = 0, httpPort = 0] = await takeFreePorts(2);
   await using inbound = await TcpProxy.start(`http://${labNames.host}:${port}`);
@@ -56,12 +60,13 @@ export async function measureStaleness(
   const place = { port, httpPort, advertise, linePort: await network.line('observer') };
   const silence: StalenessScene['silence'] = (addresses) => {
     network.set((_, dialed) => {
-      // What its node is asked is what that knows by itself, and Herald's clients are to ask others.
+      // Herald's clients must ask other nodes, so that the observer's node answers only from its
+      // own knowledge.
       if (dialed === advertise) return { kind: 'cut' };
-      // Its user is on the same machine as its node.
+      // The observer's user is on the same machine as its node, so this connection is never cut.
       if (dialed === `${labNames.host}:${httpPort}`) return { kind: 'clear' };
       const isSilent = addresses === 'all' || addresses.includes(dialed);
-      // TCP sends again what was lost: it arrives when the way is free.
+      // TCP retransmits lost data, so it arrives once the path is clear.
       return { kind: isSilent ? 'hold' : 'clear' };
     });
     inbound.set({ kind: addresses === 'all' ? 'hold' : 'clear' });
@@ -84,7 +89,8 @@ async function watchEvent(
   event: StalenessEvent,
 ): Promise<readonly StalenessVerdict[]> {
   silence([]);
-  // etcd is to go on at once without it, so that another one leads: a member that is stopped hands over.
+  // The watched member must not be the Raft leader, so that etcd keeps working without it. Stopping
+  // it makes it hand over.
   if ((await lab.etcd.raftLeader()) === watchedMember) {
     await watchedMember.stop();
     await watchedMember.start({ signal });
@@ -102,7 +108,7 @@ async function watchEvent(
     return leaderId !== undefined && (await observer.call('sinceWhen', leaderId)) !== undefined;
   };
   await eventually('the observer to know the leader in every way', allName, { signal });
-  // One change before: it finds the place of the observer's node in the tree, and all code has run once.
+  // One warm-up change places the observer's node in the tree, and runs all code once.
   const { epoch } = await lab.stepDown();
   const isNext = (): boolean => (lab.electors.leaderships.current()?.epoch ?? 0n) > epoch;
   await eventually('the observer to know the next', async () => isNext() && allName(), { signal });
@@ -128,7 +134,10 @@ async function watchEvent(
   });
 }
 
-/** Brings back all that an event may have taken away, and waits until everybody is in place. */
+/**
+ * Restores everything that an event may have taken away, and waits until all electors are
+ * candidates again.
+ */
 async function heal({ lab, signal }: EventSetup): Promise<void> {
   for (const { worker } of lab.nodes.groups) worker.resume();
   for (const member of lab.etcd.members) member.resume();

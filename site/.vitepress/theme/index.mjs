@@ -1,4 +1,4 @@
-/** The usual look, with the fonts of the reader's system. */
+/** The default theme, with the fonts of the reader's system. */
 import './style.css';
 
 export { default } from 'vitepress/theme-without-fonts';
