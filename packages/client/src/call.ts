@@ -2,6 +2,8 @@
 import { AttemptLog } from './attempts.ts';
 import type { Requirement } from './belief.ts';
 import type { Clock } from './clock.ts';
+import { HeraldClientError } from './errors.ts';
+import type { ClientErrorCode } from './errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import { abort, onAbort } from './on-abort.ts';
 import type { LeaderResult } from './results.ts';
@@ -25,7 +27,7 @@ export interface CallPlan {
 export interface WorkProgress {
   /** How often it was begun. */
   runs: number;
-  /** It may have run, wholly or in part. */
+  /** It may have run, wholly or in part. Only `runAt` sets this, and the call's error reports it. */
   mayHaveRun: boolean;
   /** The last error after which it was to be repeated. */
   lastFailure: unknown;
@@ -100,6 +102,13 @@ export class PendingCall implements Disposable {
   reportLeader(leader: LeaderResult): LeaderResult {
     this.#leader = leader;
     return leader;
+  }
+
+  /** An error of this call, with what it has done so far. */
+  error(code: ClientErrorCode, message: string, cause?: unknown): HeraldClientError {
+    const { attempts, redirects, retries } = this.log;
+    const details = { cause, attempts, redirects, retries, mayHaveRun: this.work.mayHaveRun };
+    return new HeraldClientError(code, message, details);
   }
 
   /** Does what the call is for, and tells its observer how it ended. */

@@ -76,6 +76,14 @@ export class HeraldClientError extends Error {
   }
 }
 
+/**
+ * Reports that work ran before the call that failed with `error`: the work that made this nested call, or the request
+ * that was redirected. The error stays the same object, because callers compare it and may have subclassed it.
+ */
+export function afterWorkRan(error: HeraldClientError): HeraldClientError {
+  return error.mayHaveRun ? error : Object.assign(error, { mayHaveRun: true });
+}
+
 /** An option breaks its rule. */
 export function invalid(field: string, rule: string, cause?: unknown): HeraldClientError {
   return new HeraldClientError('INVALID_ARGUMENT', `${field}: ${rule}`, { cause });

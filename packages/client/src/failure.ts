@@ -9,8 +9,7 @@ import { shortfall } from './belief.ts';
 import type { KnownRecord } from './belief.ts';
 import type { Attempt } from './attempts.ts';
 import type { PendingCall } from './call.ts';
-import { HeraldClientError } from './errors.ts';
-import type { ClientErrorCode } from './errors.ts';
+import type { ClientErrorCode, HeraldClientError } from './errors.ts';
 
 export interface FailureContext {
   readonly election: ElectionName;
@@ -24,11 +23,7 @@ export interface FailureContext {
 type Judgement = readonly [code: ClientErrorCode, message: string, cause?: unknown];
 
 export function failureOf(context: FailureContext): HeraldClientError {
-  const [code, message, cause] = judge(context);
-  const { log, work } = context.call;
-  const { mayHaveRun } = work;
-  const { attempts, redirects, retries } = log;
-  return new HeraldClientError(code, message, { cause, attempts, redirects, retries, mayHaveRun });
+  return context.call.error(...judge(context));
 }
 
 function judge(context: FailureContext): Judgement {

@@ -153,7 +153,11 @@ export type FailureReader = (thrown: unknown, address: string) => WorkFailure | 
  * A failure as Herald's own readers report it. With `peers`, a refusal proves that the work did not run only
  * if they are the leader; an empty list proves nothing. Without, the reader vouches for it.
  */
-export type Reading = WorkFailure & { readonly peers?: readonly Peer[] };
+export type Reading = WorkFailure & {
+  readonly peers?: readonly Peer[];
+  /** The error that ends the call, if the work cannot be done again. */
+  readonly final?: HeraldClientError;
+};
 
 export type Reader = (thrown: unknown, address: string) => Reading | undefined;
 

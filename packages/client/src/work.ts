@@ -15,7 +15,7 @@ import type { TryEnd } from './retry-policy.ts';
 import type { KnownRecord } from './belief.ts';
 import type { AttemptOutcome } from './attempts.ts';
 import type { PendingCall } from './call.ts';
-import { checked, HeraldClientError } from './errors.ts';
+import { afterWorkRan, checked, HeraldClientError } from './errors.ts';
 import type { Followed } from './monitor.ts';
 import { areAllAt } from './peers.ts';
 import type { LeaderResult } from './results.ts';
@@ -84,18 +84,18 @@ export async function runAt<T>(
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
   if (failure === undefined) {
     // The caller reads the error of a nested call as this call's, and this work has run up to that call.
-    if (error instanceof HeraldClientError) Reflect.set(error, 'mayHaveRun', true);
-    throw error;
+    throw error instanceof HeraldClientError ? afterWorkRan(error) : error;
   }
   call.work.lastFailure = error;
   const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
+  const mayHaveRun = !(await provesNothingRan(call, failure, leader));
+  call.work.mayHaveRun ||= mayHaveRun;
+  const { final } = failure;
+  if (final !== undefined) throw call.error(final.code, final.message, final.cause);
   counters.repeats++;
-  if (!(await provesNothingRan(call, failure, leader))) {
-    call.work.mayHaveRun = true;
-    // If the call has ended meanwhile, it reports that instead.
-    if (!idempotent && call.endReason === undefined)
-      throw notRepeated(followed, call, leader, failure, error);
-  }
+  // If the call has ended meanwhile, it reports that instead.
+  if (mayHaveRun && !idempotent && call.endReason === undefined)
+    throw notRepeated(followed, call, leader, failure, error);
   if (failure.kind !== 'not-leader')
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
@@ -214,7 +214,7 @@ function readFailure(
       return causes.some(mentionsAbort) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
       // Who leads in another election is what the work asked for on its own.
-      return (failure.election ?? name) === name ? failure : undefined;
+      return (failure.election ?? name) === name || failure.final ? failure : undefined;
     case 'cancelled':
       // Unless the leader was overtaken, it was given up for a reason of its own.
       return term.isOver ? failure : undefined;
@@ -238,7 +238,6 @@ function notRepeated(
   failure: WorkFailure,
   cause: unknown,
 ): HeraldClientError {
-  const { attempts, redirects, retries } = call.log;
   const isOvertaken = failure.kind === 'cancelled';
   const who = `the leader of ${name} at ${address} (epoch ${String(epoch)})`;
   const lost = `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
@@ -250,10 +249,10 @@ function notRepeated(
     'not-sent': refused,
     'not-leader': refused,
   }[failure.kind];
-  return new HeraldClientError(
+  return call.error(
     isOvertaken ? 'ABORTED' : 'UNREACHABLE',
     `${what}; the work may have run and is not declared idempotent, so that it is not repeated: find out whether it ran`,
-    { cause, attempts, redirects, retries, mayHaveRun: true },
+    cause,
   );
 }
 

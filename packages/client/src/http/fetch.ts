@@ -4,11 +4,11 @@
  */
 import { messageOf } from '@herald/core';
 import type { Election } from '../election.ts';
-import { HeraldClientError } from '../errors.ts';
+import { afterWorkRan, HeraldClientError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type { ClientParts } from '../parts.ts';
-import { NotLeaderError } from '../work-failure.ts';
-import type { FailureReader, WorkFailure } from '../work-failure.ts';
+import { NotLeaderError, readSocketFailure } from '../work-failure.ts';
+import type { Reader, Reading } from '../work-failure.ts';
 import type { Work, WorkContext } from '../work.ts';
 import { DispatchWatch } from './dispatch-watch.ts';
 import { ReplayBody } from './replay-body.ts';
@@ -50,83 +50,86 @@ export function createFetch(election: Election, parts: ClientParts): LeaderFetch
       if (first.body instanceof ReplayBody) first.body.cancel(error);
       // Libraries recognise their own aborts by the reason, which the standard `fetch` rejects with.
       first.signal?.throwIfAborted();
-      throw response !== undefined && error instanceof HeraldClientError ? afterRun(error) : error;
+      if (response === undefined || !(error instanceof HeraldClientError)) throw error;
+      error.message += '; the request before the redirect ran';
+      throw afterWorkRan(error);
     }
   };
 }
 
 /** A request whose fate is known, so that `withLeader` need not infer it from the error. */
 class RequestFailure extends Error {
-  readonly failure: WorkFailure;
+  readonly failure: Reading;
 
-  constructor(kind: 'not-sent' | 'lost', thrown: unknown) {
-    super(messageOf(causeOf(thrown)), { cause: thrown });
+  constructor(failure: Reading, thrown?: unknown) {
+    super(failure.final?.message ?? messageOf(causeOf(thrown)), { cause: thrown });
     this.name = 'RequestFailure';
-    this.failure = kind === 'lost' ? { kind, retryAfterMs: 0 } : { kind };
+    this.failure = failure;
   }
 }
 
-export const readRequestFailure: FailureReader = (thrown) =>
+const notSent = { kind: 'not-sent' } as const;
+const lost = { kind: 'lost', retryAfterMs: 0 } as const;
+
+export const readRequestFailure: Reader = (thrown) =>
   thrown instanceof RequestFailure ? thrown.failure : undefined;
 
-async function sendToLeader(
+function sendToLeader(
   election: Election,
   request: LeaderRequest,
   timeoutMs: number,
 ): Promise<Response> {
   const { body, idempotent, signal } = request;
-  let mayHaveRun = false;
-  let thrown: unknown;
-
-  const tryAt = async (address: string, context: WorkContext): Promise<Response> => {
-    const url = urlAt(address, request);
-    const watch = new DispatchWatch(request.dispatcher);
-    let response: Response;
-    try {
-      response = await send(request, url, context, watch.dispatcher);
-    } catch (error) {
-      mayHaveRun ||= watch.progress !== 'connecting';
-      if (watch.progress === 'unknown' || isMistake(error)) throw error;
-      if (watch.progress === 'sent') throw new RequestFailure('lost', error);
-      // Without the signal's reason, which `withLeader` takes for work that was cut off.
-      const reason = context.signal.aborted ? 'no connection was made in time' : error;
-      throw new RequestFailure('not-sent', reason);
-    }
-    try {
-      NotLeaderError.throwIfRefused(response);
-    } catch (refusal) {
-      discard(response);
-      throw refusal;
-    }
-    return response;
-  };
-
   const work: Work<Response> = async ({ address }, context) => {
     try {
-      return await tryAt(address, context);
+      return await tryAt(address, request, context);
     } catch (error) {
-      thrown = body instanceof ReplayBody ? afterTry(body, address, error) : error;
-      throw thrown;
+      throw body instanceof ReplayBody ? afterTry(body, address, error) : error;
     }
   };
+  return election.withLeader(work, { idempotent, timeoutMs, ...(signal && { signal }) });
+}
 
-  try {
-    return await election.withLeader(work, { idempotent, timeoutMs, ...(signal && { signal }) });
-  } catch (error) {
-    // `withLeader` has to assume that work which throws such an error has run. Here that is known.
-    if (error === thrown && error instanceof HeraldClientError)
-      Reflect.set(error, 'mayHaveRun', mayHaveRun);
-    throw error;
+async function tryAt(
+  address: string,
+  request: LeaderRequest,
+  context: WorkContext,
+): Promise<Response> {
+  const url = urlAt(address, request);
+  if (url === undefined) {
+    const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
+    throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
+  const watch = new DispatchWatch(request.dispatcher);
+  let response: Response;
+  try {
+    response = await send(request, url, context, watch.dispatcher);
+  } catch (error) {
+    if (watch.progress === 'unknown' || isMistake(error)) throw error;
+    if (watch.progress === 'sent') throw new RequestFailure(lost, error);
+    // Without the signal's reason, which `withLeader` takes for work that was cut off.
+    const reason = context.signal.aborted ? 'no connection was made in time' : error;
+    throw new RequestFailure(notSent, reason);
+  }
+  try {
+    NotLeaderError.throwIfRefused(response);
+  } catch (refusal) {
+    discard(response);
+    throw refusal;
+  }
+  return response;
 }
 
 /** Ends a failed try of `body`. Returns `error`, or a final one if no other try is possible. */
 function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
   body.detach();
   if (body.obstacle === undefined) return error;
-  const code = error instanceof NotLeaderError ? 'NOT_LEADER' : 'UNREACHABLE';
+  const isRefused = error instanceof NotLeaderError;
+  const fate = isRefused ? readSocketFailure(error, address) : readRequestFailure(error, address);
   const message = `the request to ${address} failed (${messageOf(error)}) and is not repeated, because ${body.obstacle}`;
-  return new HeraldClientError(code, message, { cause: error });
+  const code = isRefused ? 'NOT_LEADER' : 'UNREACHABLE';
+  const final = new HeraldClientError(code, message, { cause: error });
+  return new RequestFailure({ ...(fate ?? lost), final });
 }
 
 /** Follows a redirect that leads away from the leader, once and within the call's deadline. */
@@ -228,13 +231,6 @@ function badRedirect(response: Response, reason: string): TypeError {
   discard(response);
   const message = `the redirect of ${response.url} (HTTP ${response.status}) is not followed: ${reason}`;
   return Object.assign(new TypeError(message), { mayHaveRun: true });
-}
-
-/** The leader has answered the first request, whatever became of a later one. */
-function afterRun(error: HeraldClientError): HeraldClientError {
-  const { attempts, cause, code, message, redirects, retries } = error;
-  const details = { attempts, cause, redirects, retries, mayHaveRun: true };
-  return new HeraldClientError(code, `${message}; the request before the redirect ran`, details);
 }
 
 /** Node's `fetch` reports only "fetch failed", and has the reason as the cause. */

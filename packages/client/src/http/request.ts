@@ -1,7 +1,7 @@
 /** The arguments of `client.fetch` as a request that can be sent more than once, and what a redirect makes of it. */
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseYesNo } from '../client-options.ts';
-import { checked, HeraldClientError, invalid } from '../errors.ts';
+import { checked, invalid } from '../errors.ts';
 import type { Delays } from '../tuning.ts';
 import type { FetchDispatcher } from './dispatch-watch.ts';
 import { type HttpOptions, takeDispatcher } from './http-options.ts';
@@ -86,12 +86,10 @@ export function parseRequest(
 
 const redirectModes = ['follow', 'manual', 'error'] as const;
 
-/** @throws HeraldClientError `REJECTED` if the address would change more of the URL than its host. */
-export function urlAt(address: string, { url }: LeaderRequest): string {
-  if (/^[^\s/\\?#@]+$/.test(address))
-    return `${url.protocol}//${address}${url.pathname}${url.search}`;
-  const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
-  throw new HeraldClientError('REJECTED', message);
+/** `undefined` if the address would change more of the URL than its host. */
+export function urlAt(address: string, { url }: LeaderRequest): string | undefined {
+  if (!/^[^\s/\\?#@]+$/.test(address)) return undefined;
+  return `${url.protocol}//${address}${url.pathname}${url.search}`;
 }
 
 /**
