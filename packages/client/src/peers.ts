@@ -30,14 +30,28 @@ export function peerAt(address: string): Peer {
 export function peersIn(url: string): Peer[] {
   if (!URL.canParse(url)) return [];
   const { hostname, port, protocol } = new URL(url);
-  const defaultPort = protocol === 'https:' ? 443 : 80;
+  const defaultPort = protocol === 'https:' || protocol === 'wss:' ? 443 : 80;
   return [peerOf(hostname, port === '' ? defaultPort : Number(port))];
+}
+
+/** The server that a leader's address names: `host:port` or a host, alone or in a URL. */
+function serversAt(address: string): Peer[] {
+  const url = address.includes('://')
+    ? address.replace(/^dns:\/\/[^/]*\//, 'dns://')
+    : `any://${address}`;
+  if (!URL.canParse(url)) return [peerAt(address)];
+  const { hostname, port, protocol } = new URL(url);
+  if (port !== '' || protocol !== 'any:') return peersIn(url);
+  return [peerOf(hostname, 80), peerOf(hostname, 443)];
 }
 
 /** Whether there are peers, and each is the server at `address`. False when in doubt; never rejects. */
 export async function areAllAt(peers: readonly Peer[], address: string): Promise<boolean> {
-  const { host, port } = peerAt(address);
-  if (peers.length === 0 || peers.some((peer) => (peer.port ?? port) !== port)) return false;
+  const server = serversAt(address).find(({ port }) =>
+    peers.every((peer) => (peer.port ?? port) === port),
+  );
+  if (peers.length === 0 || server === undefined) return false;
+  const { host } = server;
   const others = peers.map((peer) => peer.host).filter((other) => other !== host);
   if (others.length === 0) return true;
   if (isIP(host) !== 0 || others.some((other) => isIP(other) === 0)) return false;
