@@ -66,6 +66,8 @@ export class HeraldClientError extends Error {
     this.retries = details.retries ?? 0;
     this.mayHaveRun = details.mayHaveRun ?? false;
     this.retryAfterMs = details.retryAfterMs ?? 0;
+    foldAway(this, 'attempts');
+    foldAway(this, 'cause');
   }
 
   /** `thrown` itself when it is a HeraldClientError, else one with `code` that has it as its cause. */
@@ -74,6 +76,21 @@ export class HeraldClientError extends Error {
     const message = messageOf(thrown);
     return new HeraldClientError(code, message, { cause: thrown });
   }
+}
+
+/**
+ * Node prints an uncaught error with all its fields, and ignores a custom `inspect` then. It prints an accessor as one
+ * line, while JSON and loggers read it like any field.
+ */
+function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
+  if (!Object.hasOwn(error, field)) return;
+  let value = error[field];
+  Object.defineProperty(error, field, {
+    get: () => value,
+    set: (given: unknown) => {
+      value = given;
+    },
+  });
 }
 
 /**

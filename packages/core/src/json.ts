@@ -4,9 +4,10 @@
  * `deepStrictEqual` and `structuredClone` do not see it.
  */
 
-/** A `toJSON` method: the object's own fields, with each bigint as a decimal text. */
+/** A `toJSON` method: the object's own fields, with each bigint as a decimal text, unless the program has its own form. */
 export function fieldsToJson(this: object): Record<string, unknown> {
   const fields = Object.entries(this).filter(([, value]) => typeof value !== 'function');
+  if ('toJSON' in BigInt.prototype) return Object.fromEntries(fields);
   return Object.fromEntries(
     fields.map(([key, value]) => [key, typeof value === 'bigint' ? String(value) : value]),
   );
