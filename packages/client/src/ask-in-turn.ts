@@ -30,7 +30,7 @@ export async function askInTurn<Answer extends object>(
       what,
       signal: call.signal,
       log: call.log,
-      timeoutMs: isLast ? call.timeoutMs : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
+      timeoutMs: isLast ? call.limit.ms : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
       ask: (sent) => send(endpoint, sent),
     });
     if (end.kind === 'answered') return end.answer;

@@ -7,6 +7,7 @@ import type { ClientErrorCode } from './errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import { abort, onAbort } from './on-abort.ts';
 import type { LeaderResult } from './results.ts';
+import type { TimeLimit } from './time-limit.ts';
 
 /** Why a call ended without a result. */
 export type EndReason = 'deadline' | 'aborted' | 'closed';
@@ -18,7 +19,7 @@ export interface CallPlan {
   readonly closing: AbortSignal;
   readonly start: CallStart;
   readonly requirement: Requirement;
-  readonly timeoutMs: number;
+  readonly limit: TimeLimit;
   /** The caller's. */
   readonly signal: AbortSignal | undefined;
 }
@@ -37,7 +38,7 @@ export interface WorkProgress {
 
 export class PendingCall implements Disposable {
   readonly requirement: Requirement;
-  readonly timeoutMs: number;
+  readonly limit: TimeLimit;
   readonly startedAtMs: number;
   readonly log: AttemptLog;
   readonly callerSignal: AbortSignal | undefined;
@@ -62,13 +63,14 @@ export class PendingCall implements Disposable {
     this.log = new AttemptLog(hooks.onAttempt);
     this.observer = hooks.onCall?.(plan.start);
     this.requirement = plan.requirement;
-    this.timeoutMs = plan.timeoutMs;
+    this.limit = plan.limit;
     this.callerSignal = signal;
     this.startedAtMs = clock.nowMs();
     const endWith = (reason: EndReason) => () => {
       this.#end(reason);
     };
-    this.#cleanups = [clock.startTimer(plan.timeoutMs, endWith('deadline'))];
+    this.#cleanups = [];
+    this.#awaitDeadline(this.startedAtMs);
     this.#cleanups.push(onAbort(closing, endWith('closed')));
     if (signal !== undefined) this.#cleanups.push(onAbort(signal, endWith('aborted')));
   }
@@ -131,6 +133,15 @@ export class PendingCall implements Disposable {
   /** Frees timer and listeners; must follow every call. */
   [Symbol.dispose](): void {
     for (const cleanUp of this.#cleanups) cleanUp();
+  }
+
+  #awaitDeadline(nowMs: number): void {
+    const { ms } = this.limit;
+    const cancel = this.#clock.startTimer(Math.max(1, this.limit.leftMs(nowMs)), () => {
+      if (this.limit.ms === ms) this.#end('deadline');
+      else this.#awaitDeadline(this.#clock.nowMs());
+    });
+    this.#cleanups.push(cancel);
   }
 
   #end(reason: EndReason): void {

@@ -30,7 +30,7 @@ export interface ClientOptions extends SecurityOptions {
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
-  /** Default time limit of a call, in milliseconds. Default: 5000. */
+  /** Default time limit of a call, in milliseconds. Default: 5000, and up to 15000 while the leader hands over. */
   readonly timeoutMs?: number;
   /**
    * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
@@ -163,15 +163,16 @@ export function parseDelays(options: Partial<Delays>): Delays {
  *
  * @throws HeraldClientError `INVALID_ARGUMENT`
  */
-export function parseCall(
+export function parseCall<Default extends number | undefined>(
   options: CallOptions,
-  defaultTimeoutMs: number,
-): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number } {
+  defaultTimeoutMs: Default,
+): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number | Default } {
   return checked(() => {
     const { signal, timeoutMs } = takeObject(options, 'options');
+    const ms = timeoutMs ?? defaultTimeoutMs;
     return {
       signal: ifAny(signal, 'signal', takeSignal),
-      timeoutMs: takeDuration(timeoutMs ?? defaultTimeoutMs, 'timeoutMs', 1),
+      timeoutMs: ms === undefined ? defaultTimeoutMs : takeDuration(ms, 'timeoutMs', 1),
     };
   });
 }

@@ -2,7 +2,7 @@
 import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
-import { parseDelays, parseElection, parseSeeds } from './client-options.ts';
+import { parseCall, parseDelays, parseElection, parseSeeds } from './client-options.ts';
 import type { CallOptions, ClientOptions } from './client-options.ts';
 import { systemClock } from './clock.ts';
 import type { Election } from './election.ts';
@@ -161,6 +161,7 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     ...given,
     closing,
     delays,
+    givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
     pace: new Pace(delays, options, random),
     endpoints: new EndpointPool(seeds, random),
     targets: new Targets(seeds, parseAllowTargets(options.allowTargets)),

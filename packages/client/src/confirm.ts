@@ -12,6 +12,7 @@ import { ask } from './question.ts';
 import type { PendingCall } from './call.ts';
 import { HeraldClientError } from './errors.ts';
 import type { Followed } from './monitor.ts';
+import { announcesHandOver } from './time-limit.ts';
 
 /** The leader, as confirmed by its elector. */
 export interface Confirmed {
@@ -62,8 +63,11 @@ export async function confirm(
     const receivedAtMs = clock.nowMs();
     belief.observe({ carried, receivedAtMs, transitMs: transitMs(roundTripMs, 0), source });
   }
-  const newest = belief.known ?? known;
   const best = carried?.sealed.record.version;
+  const epoch = answer.best.status === 'current' ? best?.epoch : undefined;
+  if (announcesHandOver({ epoch, retryAfterMs: answer.retryAfterMs }, version.epoch))
+    call.limit.onHandOver(clock.nowMs());
+  const newest = belief.known ?? known;
   const isAboutNewest = best !== undefined && isSameChange(best, newest.sealed.record.version);
   const isEnough = shortfall(newest, call.requirement, clock.nowMs()) === undefined;
   const leadingForMs = answer.leadingForMs - roundTripMs;

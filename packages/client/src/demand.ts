@@ -89,7 +89,7 @@ export class Demand {
   /** The time limit of the most hurried call; infinite if none waits. */
   get shortestTimeoutMs(): number {
     let shortestMs = Infinity;
-    for (const { timeoutMs } of this.#waiting.keys()) shortestMs = Math.min(shortestMs, timeoutMs);
+    for (const { limit } of this.#waiting.keys()) shortestMs = Math.min(shortestMs, limit.ms);
     return shortestMs;
   }
 

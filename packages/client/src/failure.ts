@@ -173,8 +173,8 @@ function ofLineage(lineage = 0): string {
   return lineage === 0 ? '' : ` of lineage ${String(lineage)}`;
 }
 
-function withinOf({ timeoutMs }: PendingCall): string {
-  return `within ${String(timeoutMs)} ms`;
+function withinOf({ limit }: PendingCall): string {
+  return `within ${String(limit.ms)} ms`;
 }
 
 function detailOf({ detail }: Attempt): string {

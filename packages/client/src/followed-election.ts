@@ -29,6 +29,7 @@ import { onAbort } from './on-abort.ts';
 import type { ClientParts } from './parts.ts';
 import { fromCache, leaderResult, leaderUpdate } from './results.ts';
 import type { LeaderResult, LeaderUpdate } from './results.ts';
+import { TimeLimit } from './time-limit.ts';
 import type { TransportCall } from './transport.ts';
 import { clientLimits, countTuning, defaults } from './tuning.ts';
 import { reportTrouble, warnOfSilence } from './watch-trouble.ts';
@@ -38,7 +39,15 @@ import { checkNames } from './option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
 
+/** The `timeoutMs` that the user has set for the client of an election. */
+export let givenTimeoutMs: (election: Election) => number | undefined;
+
 export class FollowedElection implements Election {
+  static {
+    givenTimeoutMs = (election) =>
+      #parts in election ? election.#parts.givenTimeoutMs : undefined;
+  }
+
   readonly fetch: LeaderFetch;
   readonly #followed: Followed;
   readonly #parts: ClientParts;
@@ -49,7 +58,7 @@ export class FollowedElection implements Election {
   constructor(name: ElectionName, parts: ClientParts) {
     const belief = new Belief(name, parts);
     this.#parts = parts;
-    this.fetch = createFetch(this, parts);
+    this.fetch = createFetch((work, options, limit) => this.#work(work, options, limit), parts);
     this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief) };
     belief.onChange(changeReporter(belief, parts));
     onAbort(parts.closing, () => {
@@ -110,10 +119,7 @@ export class FollowedElection implements Election {
   async withLeader<T>(work: Work<T>, options: WithLeaderOptions = {}): Promise<T> {
     checked(() => takeFunction(work, 'work'));
     checkNames.withLeader(options);
-    const idempotent = parseYesNo(options.idempotent, 'idempotent');
-    return this.#lead('withLeader', options, (call, leader, known) =>
-      runAt(this.#followed, call, work, idempotent, leader, known),
-    );
+    return this.#work(work, options);
   }
 
   follow(listener: () => void): () => void {
@@ -207,6 +213,17 @@ export class FollowedElection implements Election {
     });
   }
 
+  /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
+  #work<T>(work: Work<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+    const idempotent = parseYesNo(options.idempotent, 'idempotent');
+    return this.#lead(
+      'withLeader',
+      options,
+      (call, leader, known) => runAt(this.#followed, call, work, idempotent, leader, known),
+      limit,
+    );
+  }
+
   /** A call that is led to the leader, where `act` is done. */
   async #lead<T>(
     what: CallStart['what'],
@@ -216,12 +233,18 @@ export class FollowedElection implements Election {
       leader: LeaderResult,
       known: KnownRecord,
     ) => TryEnd<T> | Promise<TryEnd<T>>,
+    limit?: TimeLimit,
   ): Promise<T> {
     try {
       const asked = this.#requirementOf(options);
       const verify = parseYesNo(options.verify, 'verify');
       // Whether a record has expired is a guess about its elector, who is going to be asked.
-      using call = this.#begin(what, options, verify ? { ...asked, allowExpired: true } : asked);
+      using call = this.#begin(
+        what,
+        options,
+        verify ? { ...asked, allowExpired: true } : asked,
+        limit,
+      );
       const first = this.#fresh(call.requirement, call.startedAtMs);
       return await call.observe(() =>
         atLeader(this.#followed, call, verify, first, (leader, known) => act(call, leader, known)),
@@ -232,19 +255,26 @@ export class FollowedElection implements Election {
     }
   }
 
-  #begin(what: CallStart['what'], options: CallOptions, requirement: Requirement): PendingCall {
-    const { clock, closing, delays, hooks } = this.#parts;
+  #begin(
+    what: CallStart['what'],
+    options: CallOptions,
+    requirement: Requirement,
+    limit?: TimeLimit,
+  ): PendingCall {
+    const { clock, closing, hooks } = this.#parts;
     const { waitingCallsMax } = clientLimits;
     if (this.#followed.monitor.waiting >= waitingCallsMax) {
       throw new HeraldClientError('REJECTED', `too many pending calls (limit ${waitingCallsMax})`);
     }
+    const { signal, timeoutMs } = parseCall(options, this.#parts.givenTimeoutMs);
     return new PendingCall({
       clock,
       closing,
       hooks,
       requirement,
       start: { what, election: this.electionName },
-      ...parseCall(options, delays.timeoutMs),
+      signal,
+      limit: limit ?? new TimeLimit(clock.nowMs(), timeoutMs),
     });
   }
 

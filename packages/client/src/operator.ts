@@ -12,7 +12,7 @@ import {
   takeText,
   withJson,
 } from '@herald/core';
-import type { Address, WholeNumber } from '@herald/core';
+import type { Address, ElectionName, WholeNumber } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type {
   JobInfo,
@@ -25,15 +25,17 @@ import type {
 } from '@herald/wire';
 import { AttemptLog } from './attempts.ts';
 import { ask } from './question.ts';
+import type { Question } from './question.ts';
 import type { Attempt } from './attempts.ts';
 import { parseCall, parseElection, parseYesNo } from './client-options.ts';
 import type { CallOptions } from './client-options.ts';
-import { systemClock } from './clock.ts';
+import { sleep, systemClock } from './clock.ts';
 import type { Clock } from './clock.ts';
 import { checkTrusted } from './confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';
-import { defaults } from './tuning.ts';
+import { defaults, handOverTuning } from './tuning.ts';
+import { abort } from './on-abort.ts';
 import { callNames } from './option-names.ts';
 
 export interface OperatorOptions {
@@ -83,12 +85,13 @@ export interface Operator extends AsyncDisposable {
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
    * Ends the elector's leadership, if it leads, and makes it the last standby. With `to`, the response names the new
-   * leader, which is the first standby if `to` failed at that moment.
+   * leader, which is the first standby if `to` failed at that moment. Without `timeoutMs`, the call waits for as long
+   * as the elector reports that it waits for its work, and 5 s more.
    */
   stepDown(options: StepDownOptions): Promise<StepDownResponse>;
   /**
    * Keeps the elector out of all its elections, even after a restart. If it leads, a standby takes over. The response
-   * names the current leaders. Idempotent.
+   * names the current leaders. Waits as `stepDown` does. Idempotent.
    */
   pause(options?: CallOptions): Promise<StatusResponse>;
   /** Ends a pause. The elector becomes the last standby. Idempotent. */
@@ -134,6 +137,8 @@ const checkNames: Partial<Record<Attempt['what'], OptionCheck>> = {
   }),
 };
 
+type Send<Answer> = Question<Answer>['ask'];
+
 /** `createOperator` without a default transport. */
 export function createOperatorOver(options: OperatorOptions): Operator {
   const elector = checked(() => takeAddress(takeObject(options, 'options').elector, 'elector'));
@@ -143,10 +148,36 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     for (const { best } of status.elections) checkTrusted(best, trustedKeys);
     return status;
   };
-  const setPaused = (paused: boolean, call: CallOptions): Promise<StatusResponse> =>
-    askOnce(question, paused ? 'pause' : 'resume', call, async (sent) =>
-      checkedStatus(await transport.setPaused(elector, { paused }, sent)),
-    );
+  /** For an order that is answered after a hand-over. The elector's own limits bound that, and only it knows them. */
+  const patiently =
+    <Answer>(
+      { timeoutMs }: CallOptions,
+      election: ElectionName | undefined,
+      send: (sent: TransportCall) => Promise<Answer>,
+    ): Send<Answer> =>
+    async (sent, restart) => {
+      if (typeof timeoutMs === 'number') return send(sent);
+      const watching = new AbortController();
+      const { signal } = watching;
+      const watch = async (): Promise<void> => {
+        await sleep(clock, handOverTuning.askEveryMs, signal);
+        if (signal.aborted) return;
+        // If the elector is gone, the order fails too, and reports why.
+        const status = await transport
+          .status(elector, { election }, { signal })
+          .catch(() => undefined);
+        if (status?.elections.some(({ handOver }) => handOver !== undefined)) restart();
+        void watch();
+      };
+      void watch();
+      try {
+        return await send(sent);
+      } finally {
+        abort(watching);
+      }
+    };
+  const setPaused = (paused: boolean) => async (sent: TransportCall) =>
+    checkedStatus(await transport.setPaused(elector, { paused }, sent));
   const askAboutJob = (what: 'getJob' | 'forgetRuns', call: JobOptions): Promise<JobInfo> => {
     const election = parseElection(call.election);
     return askOnce(
@@ -194,12 +225,25 @@ export function createOperatorOver(options: OperatorOptions): Operator {
         reason: takeText(call.reason ?? '', 'reason'),
         to: ifGiven(call.to, 'to', (to, field) => takeName(to, field, parseNodeId)),
       }));
-      return askOnce(question, 'step-down', call, (sent) =>
-        transport.stepDown(elector, request, sent),
+      return askOnce(
+        question,
+        'step-down',
+        call,
+        patiently(call, election, (sent) => transport.stepDown(elector, request, sent)),
       );
     },
-    pause: (call = {}) => setPaused(true, call),
-    resume: (call = {}) => setPaused(false, call),
+    pause: async (call = {}) =>
+      askOnce(
+        question,
+        'pause',
+        call,
+        patiently(
+          checked(() => takeObject(call, 'options')),
+          undefined,
+          setPaused(true),
+        ),
+      ),
+    resume: (call = {}) => askOnce(question, 'resume', call, setPaused(false)),
     raiseLineage: async (call = {}) => {
       const lineage = (field: 'knownLineage' | 'atLeast'): number =>
         checked(() => parseLineage(call[field] ?? 0, field));
@@ -224,7 +268,7 @@ async function askOnce<Answer>(
   { clock, elector }: { readonly clock: Clock; readonly elector: Address },
   what: Attempt['what'],
   call: CallOptions,
-  send: (call: TransportCall) => Promise<Answer>,
+  send: Send<Answer>,
 ): Promise<Answer> {
   checkNames[what]?.(call);
   const log = new AttemptLog();

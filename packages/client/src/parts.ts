@@ -9,6 +9,8 @@ import type { Reader } from './work-failure.ts';
 /** What all elections that one client follows have in common. */
 export interface ClientParts extends ListParts, BeliefParts {
   readonly random: Random;
+  /** The client's `timeoutMs`, if the user has set it. */
+  readonly givenTimeoutMs: number | undefined;
   readonly lists: MemberLists;
   readonly opinions: SecondOpinions;
   readonly counters: ClientCounters;

@@ -13,7 +13,8 @@ export interface Question<Answer> {
   /** Ends the question early. */
   readonly signal: AbortSignal;
   readonly log: AttemptLog;
-  readonly ask: (call: { readonly signal: AbortSignal }) => Promise<Answer>;
+  /** @param restart Starts the time-out again. */
+  readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
   /** What the log says of an answer. Default: `answered`. */
   readonly judge?: (answer: Answer) => AttemptOutcome;
   /** What it says of a question that `signal` ended. Default: `pending`. */
@@ -54,10 +55,15 @@ export async function ask<Answer>(question: Question<Answer>): Promise<QuestionE
     abort(asking);
   };
   log.open.add(pending);
-  const cancelTimeout = startPatientTimer(clock, question.timeoutMs, endWith('timeout'));
+  const startTimeout = () => startPatientTimer(clock, question.timeoutMs, endWith('timeout'));
+  let cancelTimeout = startTimeout();
+  const restart = (): void => {
+    cancelTimeout();
+    if (log.open.has(pending)) cancelTimeout = startTimeout();
+  };
   const stopListening = onAbort(signal, endWith(whenEnded));
   try {
-    const answer = await question.ask({ signal: asking.signal });
+    const answer = await question.ask({ signal: asking.signal }, restart);
     // Too late, however it was answered.
     asking.signal.throwIfAborted();
     write(question.judge?.(answer) ?? 'answered');

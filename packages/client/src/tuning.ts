@@ -56,7 +56,7 @@ export const clientLimits = {
   durationMsMax: 86_400_000,
   /** Back-off never waits less: a generator that draws zeros must not make a busy loop. */
   backoffMinMs: 2,
-  /** Bytes that `fetch` keeps of a stream or of a `Request`'s body, to send them to the next leader. */
+  /** Bytes that `fetch` keeps of a stream, to send them to the next leader. */
   fetchBodyBytesMax: 1_048_576,
   /** Connections that a shared transport keeps open. A client's own transport keeps two to members. */
   channelsMax: 64,
@@ -67,6 +67,13 @@ export const clientLimits = {
  * leader's last answer or its refusal, and to abort would fail a call that is about to succeed. Covers one lost packet.
  */
 export const lastAnswerMs = 500;
+
+export const handOverTuning = {
+  /** The longest that a call without `timeoutMs` takes: the leader's default stop timeout of 8 s, and the successor's start. */
+  timeoutMaxMs: 15_000,
+  /** How often an operator that waits for a hand-over asks whether it goes on. */
+  askEveryMs: 1_000,
+} as const;
 
 export const countTuning = {
   /** A node waits up to 5 s for members that do not answer. */

@@ -9,6 +9,7 @@ import type { CancelTimer } from './clock.ts';
 import type { ClientErrorCode, HeraldClientError } from './errors.ts';
 import { harmless } from './hooks.ts';
 import type { Followed } from './monitor.ts';
+import { TimeLimit } from './time-limit.ts';
 
 /** Longer than a first connection or a change of leader usually takes. */
 const patienceMs = 2_000;
@@ -62,7 +63,7 @@ function troubleOf(followed: Followed): HeraldClientError {
     requirement: anyLeader,
     start: { what: 'getLeader', election: name },
     signal: undefined,
-    timeoutMs: patienceMs,
+    limit: new TimeLimit(parts.clock.nowMs(), patienceMs),
   });
   monitor.copySearchesTo(call.log);
   return failedCall(followed, call);

@@ -21,6 +21,7 @@ import { areAllAt } from './peers.ts';
 import type { LeaderResult } from './results.ts';
 import { causesOf } from './thrown.ts';
 import type { Fields } from './thrown.ts';
+import { announcesHandOver } from './time-limit.ts';
 import { lastAnswerMs } from './tuning.ts';
 import type { Reading, WorkFailure } from './work-failure.ts';
 
@@ -100,8 +101,12 @@ export async function runAt<T>(
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
   if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
-  // Nobody knows when within the run the refusal was made.
   const { known: carried } = failure;
+  const named = carried?.sealed.record;
+  const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
+  if (leader.status === 'current' && announcesHandOver(refusal, leader.epoch))
+    call.limit.onHandOver(clock.nowMs());
+  // Nobody knows when within the run the refusal was made.
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
   return { kind: 'retry', retryAfterMs, isPushback: false };

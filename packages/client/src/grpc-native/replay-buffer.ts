@@ -15,30 +15,36 @@ export const replayMessagesMax = 32;
 export type LowerCall = ReturnType<NextCall>;
 export type MessageContext = Parameters<LowerCall['sendMessageWithContext']>[0];
 
-interface Outgoing {
+/** Where messages go: one attempt of a call. */
+export interface Receiver<Message> {
+  sendMessageWithContext(context: MessageContext, message: Message): void;
+  halfClose(): void;
+}
+
+interface Outgoing<Message> {
   readonly context: MessageContext;
-  readonly message: unknown;
+  readonly message: Message;
   /** Tells the writer, once, that the next message may come. */
   readonly written: (error?: Error | null) => void;
 }
 
-export class ReplayBuffer {
+export class ReplayBuffer<Message> {
   /** All messages while they are kept; afterwards those that were not handed over. */
-  #messages: Outgoing[] = [];
+  #messages: Outgoing<Message>[] = [];
   /** How many of `#messages` the present call was handed. */
   #sentCount = 0;
   #canReplay = true;
   #isClosed = false;
   #isCloseSent = false;
   #isWriting = false;
-  #call: LowerCall | undefined;
+  #call: Receiver<Message> | undefined;
 
   /** Everything that was sent can be sent again. */
   get canReplay(): boolean {
     return this.#canReplay;
   }
 
-  push(context: MessageContext, message: unknown): void {
+  push(context: MessageContext, message: Message): void {
     this.#messages.push({ context, message, written: once(context.callback) });
     if (this.#messages.length > replayMessagesMax) this.stopKeeping();
     this.#pump();
@@ -51,7 +57,7 @@ export class ReplayBuffer {
   }
 
   /** Sends all there is, from the first message on, and what comes later. */
-  attach(call: LowerCall): void {
+  attach(call: Receiver<Message>): void {
     this.#call = call;
     this.#sentCount = 0;
     this.#isCloseSent = false;

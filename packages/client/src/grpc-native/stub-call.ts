@@ -17,14 +17,17 @@ import type {
   NextCall,
   StatusObject,
 } from '@grpc/grpc-js';
+import type { Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
 import { systemClock } from '../clock.ts';
 import type { Election } from '../election.ts';
+import { givenTimeoutMs } from '../followed-election.ts';
 import { abort } from '../on-abort.ts';
 import { clientLimits, defaults } from '../tuning.ts';
 import { NotLeaderError } from '../work-failure.ts';
 import type { Work } from '../work.ts';
 import { timeLeftMs } from './deadline.ts';
+import { KeptMessage } from './kept-message.ts';
 import { ReplayBuffer } from './replay-buffer.ts';
 import type { LowerCall, MessageContext } from './replay-buffer.ts';
 import { explainUnresolved, isOfAnotherCopy } from './second-copy.ts';
@@ -38,11 +41,22 @@ export interface StubCallSettings {
 
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 
+/** Only an epoch that the client has accepted may be passed on, because nodes are asked for a newer one. */
+function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
+  return leader?.epoch === epoch && leader.version.lineage === lineage;
+}
+
+/** `undefined` leaves the default, which waits out a hand-over. A short `timeoutMs` is meant for lookups, and not for stubs. */
+function limitWithoutDeadline(election: Election): number | undefined {
+  const givenMs = givenTimeoutMs(election);
+  return givenMs === undefined ? undefined : Math.max(givenMs, defaults.timeoutMs);
+}
+
 export class StubCall implements LowerCall {
   readonly #options: InterceptorOptions;
   readonly #nextCall: NextCall;
   readonly #settings: StubCallSettings;
-  readonly #messages = new ReplayBuffer();
+  readonly #messages = new ReplayBuffer<KeptMessage>();
   #state: State = 'new';
   /** The present call, or the last one while there is none. */
   #call: LowerCall;
@@ -65,20 +79,26 @@ export class StubCall implements LowerCall {
   #report: (refusal?: NotLeaderError) => void = () => undefined;
 
   constructor(options: InterceptorOptions, nextCall: NextCall, settings: StubCallSettings) {
-    this.#options = options;
+    const { deadline } = options;
+    // The caller may reuse its `Date`, as it may its metadata and messages.
+    this.#options =
+      deadline instanceof Date ? { ...options, deadline: new Date(deadline) } : options;
     this.#nextCall = nextCall;
     this.#settings = settings;
     this.#call = nextCall(options);
   }
 
   start(metadata: Metadata, listener: Partial<InterceptingListener> = {}): void {
-    this.#metadata = metadata;
+    this.#metadata = metadata.clone();
+    this.#metadata.setOptions({ ...metadata.getOptions() });
     this.#listener = listener;
     this.#run();
   }
 
   sendMessageWithContext(context: MessageContext, message: unknown): void {
-    this.#messages.push(context, message);
+    const kept = new KeptMessage(message, this.#options.method_definition, this.#call);
+    this.#messages.push(context, kept);
+    kept.release();
   }
 
   sendMessage(message: unknown): void {
@@ -120,7 +140,10 @@ export class StubCall implements LowerCall {
     this.#sentAtMs = systemClock.nowMs();
     call.start(this.#callerMetadata(), this.#listenerOf(call));
     if (this.#isReadDue) call.startRead();
-    this.#messages.attach(call);
+    this.#messages.attach({
+      sendMessageWithContext: (context, message) => message.sendTo(call, context),
+      halfClose: () => call.halfClose(),
+    });
   }
 
   /** The caller's, and what the client knows: a leader that has been followed refuses by that. */
@@ -182,8 +205,11 @@ export class StubCall implements LowerCall {
       this.#end(ended);
       return;
     }
-    const { retryAfterMs = 0 } = refusal;
-    const error = new NotLeaderError(ended.details, { retryAfterMs });
+    const { known, retryAfterMs = 0 } = refusal;
+    const record = known?.sealed.record;
+    const epoch =
+      record?.kind === 'leader' && isKnown(election, record.version) ? record.version.epoch : null;
+    const error = new NotLeaderError(ended.details, { retryAfterMs, epoch });
     this.#state = 'refused';
     this.#refused = ended;
     this.#messages.detach();
@@ -196,6 +222,7 @@ export class StubCall implements LowerCall {
   async #search(election: Election, refusedBy: string, refusal: NotLeaderError): Promise<void> {
     const leftMs = timeLeftMs(this.#options);
     const hasDeadline = leftMs <= clientLimits.durationMsMax;
+    const timeoutMs = hasDeadline ? Math.max(1, leftMs) : limitWithoutDeadline(election);
     const searching = new AbortController();
     this.#searching = searching;
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
@@ -212,7 +239,7 @@ export class StubCall implements LowerCall {
         // The work fails only by refusals, and needs its signal at once.
         idempotent: true,
         signal: searching.signal,
-        timeoutMs: hasDeadline ? Math.max(1, leftMs) : defaults.timeoutMs,
+        ...(timeoutMs !== undefined && { timeoutMs }),
       });
     } catch {
       // The error of `withLeader` is not passed on: it takes an attempt that is under way for one that may have run.

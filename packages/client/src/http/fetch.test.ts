@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
+import { promisify } from 'node:util';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { refuse, serve } from '../test-support/http-service.ts';
@@ -87,6 +93,83 @@ for (const [name, send] of Object.entries(bodies)) {
   });
 }
 
+test('P5.6: each leader gets the same bytes, as they were at the call', async (t) => {
+  const form = new FormData();
+  form.append('note', 'order');
+  form.append('file', new Blob(['order']), 'a.txt');
+  const bytes = new TextEncoder().encode('order');
+  const foreign = runInNewContext('new Uint8Array(5)') as Uint8Array<ArrayBuffer>;
+  foreign.set(bytes);
+  const query = new URLSearchParams({ note: 'order' });
+  const list = ['order'];
+  for (const [body, change] of [
+    [form, () => form.set('note', 'changed')],
+    [new DataView(bytes.buffer), () => bytes.fill(0)],
+    [foreign.buffer, () => foreign.fill(0)],
+    [query, () => query.set('note', 'changed')],
+    [list as never, () => list.fill('changed')],
+  ] as const) {
+    let refused = '';
+    const { failOver, fetch, requests } = await setUp(t, (_request, response, got) => {
+      refused = got.toString();
+      failOver();
+      refuse(response, 425);
+    });
+    const [url, referrer] = [new URL('http://payments/a'), new URL('http://shop.test/')];
+    const headers = new Headers({ user: 'ann' });
+    const answer = fetch(url, { method: 'POST', body, headers, referrer: referrer as never });
+    change();
+    url.pathname = '/b';
+    referrer.host = 'other.test';
+    headers.set('user', 'bob');
+    assert.equal(await (await answer).text(), refused);
+    assert.match(refused, /order/);
+    assert.doesNotMatch(refused, /changed/);
+    const sent = requests.map((each) => [each.url, each.headers['user'], each.headers.referer]);
+    assert.deepEqual(sent, Array(2).fill(['/a', 'ann', 'http://shop.test/']));
+  }
+});
+
+test('the first request of a process is watched like any other', async () => {
+  const program = `
+    import { createTestTier } from '${new URL('../memory/index.js', import.meta.url).href}';
+    const tier = createTestTier({ election: 'payments' });
+    tier.elect({ address: 'leader.test:80' });
+    const client = tier.createClient();
+    globalThis.fetch = async (_url, { dispatcher }) => new Response(typeof dispatcher);
+    process.stdout.write(await (await client.fetch('/')).text());
+    await client.close();`;
+  const words = ['--input-type=module', '--eval', program];
+  assert.equal((await promisify(execFile)(process.execPath, words)).stdout, 'object');
+});
+
+test('a streamed upload is not held in memory', async (t) => {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  const server = createServer((request, response) =>
+    request.resume().on('end', () => response.end()),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => server.close().closeAllConnections());
+  const { client, tier } = await setUp(t, () => undefined);
+  tier.elect({ address: `127.0.0.1:${(server.address() as AddressInfo).port}` });
+  const megabyte = 2 ** 20;
+  const heldMegabytes = (): number => {
+    // The second collection waits until the first one has freed its buffers.
+    collect();
+    collect();
+    return process.memoryUsage().arrayBuffers / megabyte;
+  };
+  const before = heldMegabytes();
+  let grown = Infinity;
+  function* upload(): Generator<Buffer> {
+    for (let count = 0; count < 48; count++) yield Buffer.alloc(megabyte);
+    grown = heldMegabytes() - before;
+  }
+  await client.fetch('/', { method: 'POST', body: Readable.from(upload(), { highWaterMark: 1 }) });
+  assert.ok(grown < 24, `${grown} MiB of 48 are held`);
+});
+
 test('a 425 or 503 that is not the guard’s is returned', async (t) => {
   const { fetch } = await setUp(t, ({ url }, response) =>
     response.writeHead(Number(url?.slice(1))).end(),
@@ -111,7 +194,7 @@ test('P5.5: a body above the limit is sent once in full, and never again', async
     failOver();
     refuse(response);
   });
-  const send = () => fetch(new Request('http://payments/', { ...post, body }));
+  const send = () => fetch('/', { ...post, body: streamOf(body) });
   await assert.rejects(send(), { code: 'NOT_LEADER', mayHaveRun: false, message: /pass a Blob/ });
   assert.deepEqual(seen, ['first POST /']);
   assert.equal(await (await send()).text(), body.toString());

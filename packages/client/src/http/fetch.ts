@@ -3,33 +3,40 @@
  * behind a redirect can never repeat the request that was answered with it.
  */
 import { messageOf } from '@herald/core';
-import type { Election } from '../election.ts';
+import type { WithLeaderOptions } from '../client-options.ts';
 import { afterWorkRan, HeraldClientError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type { ClientParts } from '../parts.ts';
+import { TimeLimit } from '../time-limit.ts';
 import { NotLeaderError, readSocketFailure } from '../work-failure.ts';
 import type { Reader, Reading } from '../work-failure.ts';
 import type { Work, WorkContext } from '../work.ts';
-import { DispatchWatch } from './dispatch-watch.ts';
+import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
 import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
 import type { LeaderFetch, LeaderRequest } from './request.ts';
 
-const redirectStatuses: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 /** As in the standard. */
 const redirectsMax = 20;
 
 /** Codes of Node's `fetch` for a request or a dispatcher that no leader would make valid. */
 const mistakes: ReadonlySet<unknown> = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_NOT_SUPPORTED']);
 
-export function createFetch(election: Election, parts: ClientParts): LeaderFetch {
+/** `withLeader`, within a limit that a request shares with its redirects. */
+type WithLeader = (
+  work: Work<Response>,
+  options: WithLeaderOptions,
+  limit: TimeLimit,
+) => Promise<Response>;
+
+export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderFetch {
   return async (input, init) => {
     const first = parseRequest(input, init ?? {}, parts);
-    const deadlineMs = parts.clock.nowMs() + first.timeoutMs;
+    const limit = new TimeLimit(parts.clock.nowMs(), first.timeoutMs);
     let response: Response | undefined;
     try {
       let request = first;
-      response = await sendToLeader(election, request, first.timeoutMs);
+      response = await sendToLeader(withLeader, request, limit);
       for (let count = 1; redirectStatuses.has(response.status); count++) {
         if (request.redirect === 'manual') break;
         if (request.redirect === 'error') throw badRedirect(response, "redirect is 'error'");
@@ -39,10 +46,9 @@ export function createFetch(election: Election, parts: ClientParts): LeaderFetch
         if (next === undefined) break;
         discard(response);
         request = next;
-        const leftMs = Math.max(1, deadlineMs - parts.clock.nowMs());
         response = await (request.isForLeader
-          ? sendToLeader(election, request, leftMs)
-          : sendElsewhere(parts, request, leftMs));
+          ? sendToLeader(withLeader, request, limit)
+          : sendElsewhere(parts, request, limit));
         Object.defineProperty(response, 'redirected', { value: true });
       }
       return response;
@@ -75,9 +81,9 @@ export const readRequestFailure: Reader = (thrown) =>
   thrown instanceof RequestFailure ? thrown.failure : undefined;
 
 function sendToLeader(
-  election: Election,
+  withLeader: WithLeader,
   request: LeaderRequest,
-  timeoutMs: number,
+  limit: TimeLimit,
 ): Promise<Response> {
   const { body, idempotent, signal } = request;
   const work: Work<Response> = async ({ address }, context) => {
@@ -87,7 +93,7 @@ function sendToLeader(
       throw body instanceof ReplayBody ? afterTry(body, address, error) : error;
     }
   };
-  return election.withLeader(work, { idempotent, timeoutMs, ...(signal && { signal }) });
+  return withLeader(work, { idempotent, ...(signal && { signal }) }, limit);
 }
 
 async function tryAt(
@@ -100,10 +106,10 @@ async function tryAt(
     const message = `the leader's address ${JSON.stringify(address)} is not host:port: use withLeader`;
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
-  const watch = new DispatchWatch(request.dispatcher);
+  const watch = watchOf(request);
   let response: Response;
   try {
-    response = await send(request, url, context, watch.dispatcher);
+    response = await send(request, url, context, watch);
   } catch (error) {
     if (watch.progress === 'unknown' || isMistake(error)) throw error;
     if (watch.progress === 'sent') throw new RequestFailure(lost, error);
@@ -136,7 +142,7 @@ function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
 async function sendElsewhere(
   { clock, closing }: ClientParts,
   request: LeaderRequest,
-  timeoutMs: number,
+  limit: TimeLimit,
 ): Promise<Response> {
   const { href, origin } = request.url;
   const ending = new AbortController();
@@ -144,11 +150,14 @@ async function sendElsewhere(
     ending.abort(new HeraldClientError(code, `${what} during the redirect to ${origin}`));
   };
   const cleanups = [
-    clock.startTimer(timeoutMs, end('DEADLINE_EXCEEDED', 'the deadline passed')),
+    clock.startTimer(
+      Math.max(1, limit.leftMs(clock.nowMs())),
+      end('DEADLINE_EXCEEDED', 'the deadline passed'),
+    ),
     onAbort(closing, end('CLOSED', 'the client was closed')),
   ];
   try {
-    return await send(request, href, { signal: ending.signal, headers: {} }, request.dispatcher);
+    return await send(request, href, { signal: ending.signal, headers: {} }, watchOf(request));
   } catch (error) {
     if (error === ending.signal.reason) throw error;
     const message = `the leader redirected to ${origin}, which failed: ${messageOf(causeOf(error))}`;
@@ -163,24 +172,27 @@ const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
+function watchOf({ body, dispatcher }: LeaderRequest): DispatchWatch {
+  return new DispatchWatch(dispatcher, body instanceof ReplayBody);
+}
+
 async function send(
   request: LeaderRequest,
   url: string,
   context: Pick<WorkContext, 'headers' | 'signal'>,
-  dispatcher: LeaderRequest['dispatcher'],
+  watch: DispatchWatch,
 ): Promise<Response> {
   const { body, method } = request;
   const init = {
     ...request.rest,
     method,
-    body: body instanceof ReplayBody ? await body.open() : body,
+    body: body instanceof ReplayBody ? body.open() : await body,
     duplex: 'half',
     headers: withHeaders(request.headers, context.headers),
-    redirect: 'manual',
     signal: context.signal,
-    dispatcher,
+    ...watch.init,
   } as RequestInit;
-  if (request.signal === undefined) return fetch(url, init);
+  if (request.signal === undefined) return watch.reveal(await fetch(url, init));
 
   // Not `AbortSignal.any`: on Node 20 each use leaves an entry in a signal that outlives the call.
   const either = new AbortController();
@@ -190,7 +202,7 @@ async function send(
     const response = await fetch(url, { ...init, signal: either.signal });
     if (response.body === null) stopListening();
     else heldBodies.register(response.body, stopListening);
-    return response;
+    return watch.reveal(response);
   } catch (error) {
     stopListening();
     throw error;
@@ -202,11 +214,7 @@ function abortWith(request: LeaderRequest, controller: AbortController): () => v
   return () => controller.abort(request.signal?.reason);
 }
 
-function withHeaders(
-  own: Headers | undefined,
-  added: WorkContext['headers'],
-): Headers | WorkContext['headers'] {
-  if (own === undefined) return added;
+function withHeaders(own: Headers, added: WorkContext['headers']): Headers {
   const headers = new Headers(own);
   for (const [name, value] of Object.entries(added)) headers.set(name, value);
   return headers;
@@ -219,8 +227,10 @@ function discard(response: Response): void {
 }
 
 function locationOf(response: Response): URL | undefined {
-  const location = response.headers.get('location');
-  if (location === null) return undefined;
+  const header = response.headers.get('location');
+  if (header === null) return undefined;
+  // Headers are read as Latin-1, but servers write a location in UTF-8.
+  const location = Buffer.from(header, 'latin1').toString();
   const url = URL.canParse(location, response.url) ? new URL(location, response.url) : undefined;
   if (url?.protocol === 'http:' || url?.protocol === 'https:') return url;
   throw badRedirect(response, 'its location is no HTTP URL');

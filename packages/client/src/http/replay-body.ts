@@ -11,21 +11,18 @@ export class ReplayBody {
   /** Why the body cannot be sent again; `undefined` while it can. */
   obstacle: string | undefined;
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
-  readonly #isReadAhead: boolean;
   /** Promises, because a read that one try began may end during the next. `undefined` marks the end. */
   #kept: Promise<Chunk>[] = [];
   #keptBytes = 0;
   /** Only the newest try may read. */
   #tries = 0;
 
-  /** @param isReadAhead Reads up to the limit before sending, so that a short body has a `content-length`. */
-  constructor(source: ReadableStream<Uint8Array>, isReadAhead: boolean) {
-    this.#isReadAhead = isReadAhead;
+  constructor(source: ReadableStream<Uint8Array>) {
     this.#reader = source.getReader();
   }
 
   /** The body for one more try, from its first byte. */
-  async open(): Promise<Uint8Array | ReadableStream<Uint8Array>> {
+  open(): ReadableStream<Uint8Array> {
     if (this.obstacle !== undefined) throw new TypeError(this.obstacle);
     const own = ++this.#tries;
     const chunkAt = async (index: number): Promise<Chunk> => {
@@ -33,12 +30,6 @@ export class ReplayBody {
       if (own !== this.#tries) throw new Error('this try has ended');
       return chunk;
     };
-    const chunks: Uint8Array[] = [];
-    while (this.#isReadAhead && this.#keptBytes <= clientLimits.fetchBodyBytesMax) {
-      const chunk = await chunkAt(chunks.length);
-      if (chunk === undefined) return Buffer.concat(chunks);
-      chunks.push(chunk);
-    }
     let index = 0;
     const pull = async (stream: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
       const chunk = await chunkAt(index++);
@@ -66,7 +57,7 @@ export class ReplayBody {
     const { fetchBodyBytesMax } = clientLimits;
     if (this.#keptBytes <= fetchBodyBytesMax) return (this.#kept[index] = this.#next());
     this.#kept = [];
-    this.obstacle ??= `its body is a stream or a Request's, and longer than the ${fetchBodyBytesMax} bytes that are kept: pass a Blob, bytes or text as \`body\``;
+    this.obstacle ??= `its body is a stream, and longer than the ${fetchBodyBytesMax} bytes that are kept: pass a Blob, bytes or text as \`body\``;
     return this.#next();
   }
 

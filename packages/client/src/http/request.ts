@@ -2,7 +2,10 @@
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseYesNo } from '../client-options.ts';
 import { checked, invalid } from '../errors.ts';
-import type { Delays } from '../tuning.ts';
+import type { ClientParts } from '../parts.ts';
+import { takeBody, takeBodyOf } from './body.ts';
+import type { Body } from './body.ts';
+import { fieldsOf } from '../thrown.ts';
 import type { FetchDispatcher } from './dispatch-watch.ts';
 import { type HttpOptions, takeDispatcher } from './http-options.ts';
 import { ReplayBody } from './replay-body.ts';
@@ -25,18 +28,17 @@ export type LeaderFetch = (
   init?: LeaderRequestInit,
 ) => Promise<Response>;
 
-type Body = Exclude<RequestInit['body'], undefined>;
-
 export interface LeaderRequest {
   readonly url: URL;
   /** The leader's address replaces the host of `url`. False after a redirect to another origin. */
   readonly isForLeader: boolean;
   readonly method: string;
-  readonly headers: Headers | undefined;
-  readonly body: Body | ReplayBody;
+  readonly headers: Headers;
+  readonly body: Body;
   readonly redirect: 'follow' | 'manual' | 'error';
   readonly idempotent: boolean;
-  readonly timeoutMs: number;
+  /** `undefined` if neither the call nor the client sets it. */
+  readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
   readonly dispatcher: FetchDispatcher | undefined;
   /** Options that are passed on as they are. */
@@ -56,7 +58,7 @@ const originHeaders = ['authorization', 'cookie', 'host', 'proxy-authorization']
 export function parseRequest(
   input: string | URL | Request,
   init: LeaderRequestInit,
-  { delays, http }: { readonly delays: Delays; readonly http: HttpOptions },
+  { givenTimeoutMs, http }: Pick<ClientParts, 'givenTimeoutMs' | 'http'>,
 ): LeaderRequest {
   // By its fields, because a `Request` may come from another copy of undici.
   const source =
@@ -65,21 +67,24 @@ export function parseRequest(
     const { body, dispatcher, headers, idempotent, method, redirect, signal, timeoutMs, ...rest } =
       takeObject(init, 'init');
     const verb = takeText(method ?? source?.method ?? 'GET', 'method');
-    const givenHeaders = headers ?? source?.headers;
+    const ownHeaders = new Headers(headers ?? source?.headers);
+    const hasOptions =
+      [body, headers, method, redirect, signal].some((each) => each !== undefined) ||
+      Object.keys(optionsOf(init)).length > 0;
     const call = { signal: signal === undefined ? source?.signal : signal, timeoutMs };
     return {
       url: parseUrl(takeText(source?.url ?? input, 'input'), http),
       isForLeader: true,
       method: verb,
-      headers: givenHeaders && new Headers(givenHeaders),
+      headers: ownHeaders,
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
       idempotent: parseYesNo(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
-      ...parseCall(call as Parameters<typeof parseCall>[0], delays.timeoutMs),
+      ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
-      rest: source === undefined ? rest : { ...optionsOf(source), ...rest },
+      rest: { ...rest, ...optionsOf(source), ...(hasOptions && noReferrer), ...optionsOf(init) },
       source,
       // Last, because it locks a stream.
-      body: body === undefined || body === null ? bodyOf(source) : snapshot(body),
+      body: body === undefined || body === null ? takeBodyOf(source) : takeBody(body, ownHeaders),
     };
   });
 }
@@ -89,7 +94,7 @@ const redirectModes = ['follow', 'manual', 'error'] as const;
 /** `undefined` if the address would change more of the URL than its host. */
 export function urlAt(address: string, { url }: LeaderRequest): string | undefined {
   if (!/^[^\s/\\?#@]+$/.test(address)) return undefined;
-  return `${url.protocol}//${address}${url.pathname}${url.search}`;
+  return `${url.protocol}//${address}${targetOf(url)}`;
 }
 
 /**
@@ -118,7 +123,7 @@ export function redirected(
   return {
     ...request,
     ...(becomesGet && { method: 'GET', body: null, idempotent: true }),
-    url: isForLeader ? new URL(url.origin + location.pathname + location.search) : location,
+    url: isForLeader ? new URL(url.origin + targetOf(location)) : location,
     isForLeader,
     headers,
   };
@@ -138,29 +143,18 @@ function parseUrl(text: string, { scheme }: HttpOptions): URL {
   return url;
 }
 
-function optionsOf({ cache, credentials, integrity, mode, referrer, referrerPolicy }: Request) {
-  return { cache, credentials, integrity, mode, referrer, referrerPolicy };
+/** All that follows the host. Unlike `search`, it keeps the `?` of an empty query. */
+function targetOf({ href, protocol }: URL): string {
+  return href.slice(href.indexOf('/', `${protocol}//`.length));
 }
 
-function bodyOf(source: Request | undefined): ReplayBody | null {
-  if (source?.bodyUsed === true) throw new TypeError('the body of the Request was already used');
-  return source?.body ? new ReplayBody(source.body, true) : null;
-}
+const textOptions = ['cache', 'credentials', 'integrity', 'mode', 'referrer', 'referrerPolicy'];
+/** The standard drops the referrer of a `Request` that comes with options. */
+const noReferrer = { referrer: undefined, referrerPolicy: undefined };
 
-/** The standard takes the body at the moment of the call, so the caller may change it afterwards. */
-function snapshot(body: NonNullable<Body>): Body | ReplayBody {
-  if (typeof body !== 'object') return body;
-  if (body instanceof ArrayBuffer) return body.slice(0);
-  if (ArrayBuffer.isView(body))
-    return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
-  if (body instanceof URLSearchParams) return new URLSearchParams(body);
-  if (body instanceof FormData) {
-    const copy = new FormData();
-    for (const [name, value] of body) copy.append(name, value);
-    return copy;
-  }
-  if (!(Symbol.asyncIterator in body)) return body;
-  // Throws the standard's TypeError for a stream that was read before, which would arrive in part or empty.
-  const stream = new Response(body).body;
-  return stream && new ReplayBody(stream, false);
+/** By name, because those of a `Request` are inherited. As texts, because a referrer may be a `URL` that changes. */
+function optionsOf(given: object | undefined): Record<string, string> {
+  const fields = fieldsOf(given);
+  const names = textOptions.filter((name) => fields[name] !== undefined);
+  return Object.fromEntries(names.map((name) => [name, String(fields[name])]));
 }

@@ -1,0 +1,101 @@
+/**
+ * A message of a stub's call, as it was when the caller wrote it. grpc-js serializes a message at once, so callers and
+ * serializers reuse their objects and buffers. A call that follows the leader sends a message late, or several times.
+ */
+import { status } from '@grpc/grpc-js';
+import type { InterceptorOptions } from '@grpc/grpc-js';
+import { messageOf } from '@herald/core';
+import type { LowerCall, MessageContext } from './replay-buffer.ts';
+
+type Method = InterceptorOptions['method_definition'];
+
+/** The last call of the chain. It has the serializer in a protected field, and no public way to send bytes. */
+type SerializingCall = LowerCall & { methodDefinition?: Method };
+
+export class KeptMessage {
+  readonly #method: Method;
+  readonly #message: unknown;
+  /** A serializer may reject a message that a later interceptor would have converted. */
+  readonly #bytes: Buffer | Error;
+  /** For later interceptors, which expect a message and not its bytes. */
+  readonly #copy: unknown;
+  /** The caller has had the chance to change the message. */
+  #isLate = false;
+
+  /** @param call Any attempt of the call, because all have the same interceptors. */
+  constructor(message: unknown, method: Method, call: LowerCall) {
+    this.#method = method;
+    this.#message = message;
+    this.#bytes = this.#serialize(message);
+    this.#copy = takesBytes(call) ? undefined : copyOf(message);
+  }
+
+  /** Must be called before the caller's write returns. */
+  release(): void {
+    this.#isLate = true;
+  }
+
+  /** Sends what the caller wrote, or cancels `call`. */
+  sendTo(call: SerializingCall, context: MessageContext): void {
+    const bytes = this.#bytes;
+    const fail = (reason: string): void => {
+      call.cancelWithStatus(status.INTERNAL, `Request message serialization failure: ${reason}`);
+    };
+    if (takesBytes(call)) {
+      call.methodDefinition = { ...call.methodDefinition, requestSerialize: asItIs };
+      if (bytes instanceof Error) fail(bytes.message);
+      else call.sendMessageWithContext(context, bytes);
+    } else if (!this.#isLate) {
+      call.sendMessageWithContext(context, this.#message);
+    } else {
+      // A new copy each time, because an interceptor may change it. Private fields are not copied.
+      const intact = [copyOf(this.#copy), this.#message].filter((each) => this.#isIntact(each));
+      if (intact.length === 0) fail('the message was changed before it reached the leader');
+      else call.sendMessageWithContext(context, intact[0]);
+    }
+  }
+
+  #isIntact(message: unknown): boolean {
+    const [kept, bytes] = [this.#bytes, this.#serialize(message)];
+    return kept instanceof Error || (!(bytes instanceof Error) && bytes.equals(kept));
+  }
+
+  #serialize(message: unknown): Buffer | Error {
+    try {
+      return Buffer.from(this.#method.requestSerialize(message));
+    } catch (error) {
+      return new Error(messageOf(error));
+    }
+  }
+}
+
+function takesBytes(call: SerializingCall): call is LowerCall & { methodDefinition: Method } {
+  return typeof call.methodDefinition?.requestSerialize === 'function';
+}
+
+function asItIs(bytes: Buffer): Buffer {
+  return bytes;
+}
+
+/** A deep copy. Unlike `structuredClone` it keeps prototypes, which generated serializers need. */
+function copyOf(value: unknown, copies = new Map<object, object>()): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (copies.has(value)) return copies.get(value);
+  if (Buffer.isBuffer(value)) return Buffer.from(value);
+  if (ArrayBuffer.isView(value) || value instanceof Date) return structuredClone(value);
+  if (value instanceof Map) {
+    const map = new Map<unknown, unknown>();
+    copies.set(value, map);
+    for (const [key, each] of value) map.set(key, copyOf(each, copies));
+    return map;
+  }
+  const prototype = Reflect.getPrototypeOf(value);
+  const copy = Array.isArray(value) ? [] : (Object.create(prototype) as object);
+  copies.set(value, copy);
+  for (const key of Reflect.ownKeys(value)) {
+    const field = { ...Reflect.getOwnPropertyDescriptor(value, key) };
+    if ('value' in field) field.value = copyOf(field.value, copies);
+    Reflect.defineProperty(copy, key, field);
+  }
+  return copy;
+}

@@ -1,0 +1,91 @@
+/**
+ * The body of a request, taken at the moment of the call as the standard does. The caller may change its objects
+ * afterwards, and each leader gets the same bytes.
+ */
+import { randomUUID } from 'node:crypto';
+import { ReplayBody } from './replay-body.ts';
+
+type Given = NonNullable<RequestInit['body']>;
+
+/** A promise stands for a body of known length that is still being encoded. */
+export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
+
+/** Adds the body's `content-type` to `headers`, unless the kept form implies it. */
+export function takeBody(body: Given, headers: Headers): Body {
+  if (ArrayBuffer.isView(body))
+    return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
+  // By tag, because the object may come from another realm or another copy of undici.
+  const tag = Object.prototype.toString.call(body).slice('[object '.length, -1);
+  if (tag === 'ArrayBuffer') return new Uint8Array(body as ArrayBuffer).slice();
+  if (tag === 'Blob' || tag === 'File') return body as Blob;
+  if (tag === 'FormData') return handled(encodeForm(body as FormData, headers));
+  if (Symbol.asyncIterator in Object(body)) {
+    // Throws the standard's TypeError for a stream that was read before, which would arrive in part or empty.
+    const stream = new Response(body).body;
+    return stream && new ReplayBody(stream);
+  }
+  if (tag === 'URLSearchParams')
+    suggestType(headers, 'application/x-www-form-urlencoded;charset=UTF-8');
+  // eslint-disable-next-line @typescript-eslint/no-base-to-string -- the standard sends all else as its text
+  return String(body);
+}
+
+export function takeBodyOf(source: Request | undefined): Body {
+  if (source?.bodyUsed === true) throw new TypeError('the body of the Request was already used');
+  if (!source?.body) return null;
+  const sized = unlessStreamed(source);
+  return sized === undefined ? new ReplayBody(source.body) : handled(sized.arrayBuffer());
+}
+
+/**
+ * A `Request` that has taken over the body, unless that was made from a stream. Only other bodies are sent with their
+ * length. No field shows the difference, but the standard refuses a stream in the mode `no-cors`.
+ */
+function unlessStreamed(source: Request): Request | undefined {
+  const Copy =
+    source instanceof Request ? Request : ((source as object).constructor as typeof Request);
+  try {
+    return new Copy(source, {
+      method: 'POST',
+      mode: 'no-cors',
+      cache: 'default',
+      signal: null,
+    } as RequestInit);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Encodes a form once, because each encoding has another boundary. Its files may be large and on disk, so a marker
+ * stands for each while the platform encodes the rest.
+ */
+function encodeForm(form: FormData, headers: Headers): Promise<Blob> {
+  const marker = randomUUID();
+  const files: Blob[] = [];
+  const outline = new FormData();
+  for (const [name, value] of form) {
+    if (value instanceof Blob) {
+      files.push(value);
+      outline.append(name, new Blob([marker], { type: value.type }), value.name);
+    } else {
+      outline.append(name, value);
+    }
+  }
+  const encoded = new Response(outline);
+  suggestType(headers, encoded.headers.get('content-type') ?? '');
+  return encoded.arrayBuffer().then((bytes) => {
+    const texts = Buffer.from(bytes).toString('latin1').split(marker);
+    return new Blob(texts.flatMap((text, at) => [Buffer.from(text, 'latin1'), files[at] ?? '']));
+  });
+}
+
+function suggestType(headers: Headers, type: string): void {
+  if (!headers.has('content-type')) headers.set('content-type', type);
+}
+
+/** The first try reports a failure, and a call may end without any try. */
+function handled<Value>(promise: Promise<Value>): Promise<Value> {
+  promise.catch(() => undefined);
+  return promise;
+}
