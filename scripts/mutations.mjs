@@ -375,6 +375,119 @@ export const mutations = [
     ],
   ),
   editsOf(
+    'packages/client/src/http/fetch.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'a request that was sent counts as not sent',
+        'new RequestFailure(lost, error)',
+        'new RequestFailure(notSent, error)',
+      ],
+      [
+        'P5.5',
+        'a failure behind a redirect hides that the first request ran',
+        'throw afterWorkRan(error);',
+        'throw error;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/request.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'every method counts as idempotent',
+        'idempotent ?? idempotentMethod.test(verb)',
+        'idempotent ?? true',
+      ],
+      [
+        'P5.5',
+        'a redirect repeats a POST',
+        'if (!becomesGet && !isRepeatable) return undefined;',
+        '',
+      ],
+      [
+        'P5.5',
+        'credentials follow a redirect to another origin',
+        '!isForLeader && !isSameOrigin',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/replay-body.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'a stream that fails is sent as complete',
+        '      throw error;',
+        '      return undefined;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/body.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.6',
+        'fetch repeats bytes that the caller has changed',
+        'body.byteLength).slice()',
+        'body.byteLength)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/kept-message.ts',
+    ['packages/client/src/grpc-native/kept-message'],
+    [
+      [
+        'P5.6',
+        "a stub keeps the serializer's buffer",
+        'Buffer.from(this.#method.requestSerialize(message))',
+        'this.#method.requestSerialize(message)',
+      ],
+      ['P5.6', 'a later interceptor gets a message that was changed', 'this.#isLate = true;', ''],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/stub-call.ts',
+    [
+      'packages/client/src/grpc-native/kept-message',
+      'packages/client/src/grpc-native/leader-streams',
+    ],
+    [
+      [
+        'P5.6',
+        "a stub keeps the caller's metadata",
+        'this.#metadata = metadata.clone();',
+        'this.#metadata = metadata;',
+      ],
+      [
+        'P5.4',
+        'a stream is repeated although its first messages are gone',
+        ' && this.#messages.canReplay',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/time-limit.ts',
+    ['packages/client/src/time-limit'],
+    [
+      [
+        'P5.7',
+        'a hand-over extends a limit that the user has set',
+        'givenMs ?? handOverTuning.timeoutMaxMs',
+        'handOverTuning.timeoutMaxMs',
+      ],
+      ['P5.7', 'any refusal extends the limit', 'refusal.epoch === epoch && ', ''],
+    ],
+  ),
+  editsOf(
     'packages/client/src/work.ts',
     ['packages/client/src/work'],
     [
