@@ -16,6 +16,9 @@ export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 30
 /** Multiple Choices, which `fetch` returns as it is. */
 const inertStatus = 300;
 
+/** What a handler gets before the first write, to abort the request with. */
+type Exchange = ((reason: unknown) => void) | { abort(reason: unknown): void };
+
 type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
 
 /**
@@ -45,6 +48,8 @@ export class DispatchWatch {
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
+  /** Weak, because the caller's signal holds this watch, and must not hold the response. */
+  #exchange: WeakRef<Exchange> | undefined;
 
   /** Node makes its default dispatcher on the first use of a class of `fetch`, so the request must have its `Headers`. */
   constructor(given: FetchDispatcher | undefined, isStreamed: boolean) {
@@ -54,8 +59,9 @@ export class DispatchWatch {
       // `fetch` dispatches a second time only after a 421, so the first request did not run.
       this.progress = known.length === 0 ? 'sent' : 'connecting';
       for (const { beforeWrite, onHead, statusAt } of known) {
-        intercept(handler, beforeWrite, () => {
+        intercept(handler, beforeWrite, ([exchange]) => {
           this.progress = 'sent';
+          if (isStreamed && exchange) this.#exchange = new WeakRef(exchange as Exchange);
         });
         if (!isStreamed) continue;
         intercept(handler, onHead, (args) => {
@@ -75,6 +81,13 @@ export class DispatchWatch {
       fallback === undefined
         ? { redirect: 'manual' }
         : { dispatcher, redirect: isStreamed ? 'error' : 'manual' };
+  }
+
+  /** Ends the response to a stream. If `redirect` is `error`, Node 20 and 22 forget the signal at a garbage collection. */
+  abort(reason: unknown): void {
+    const exchange = this.#exchange?.deref();
+    if (typeof exchange === 'function') exchange(reason);
+    else exchange?.abort(reason);
   }
 
   /** The response with the status that the server sent. */

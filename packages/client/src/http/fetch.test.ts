@@ -7,9 +7,11 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { patienceMs } from '@herald/testbed';
 import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { refuse, serve } from '../test-support/http-service.ts';
@@ -17,6 +19,9 @@ import type { Handler } from '../test-support/http-service.ts';
 import { clientLimits } from '../tuning.ts';
 import type { FetchDispatcher } from './dispatch-watch.ts';
 import type { LeaderFetch } from './request.ts';
+
+setFlagsFromString('--expose-gc');
+const collect = runInNewContext('gc') as () => void;
 
 const post = { method: 'POST', body: 'order' };
 
@@ -144,8 +149,6 @@ test('the first request of a process is watched like any other', async () => {
 });
 
 test('a streamed upload is not held in memory', async (t) => {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as () => void;
   const server = createServer((request, response) =>
     request.resume().on('end', () => response.end()),
   );
@@ -324,6 +327,20 @@ test('a body stays readable after a change of leader, until the caller’s signa
   caller.abort();
   await assert.rejects(aborted.text(), { name: 'AbortError' });
 });
+
+test(
+  'the response to a stream can be aborted after a garbage collection',
+  { timeout: patienceMs },
+  async (t) => {
+    const { fetch } = await setUp(t, (_request, response) => response.write('a'));
+    const caller = new AbortController();
+    const response = await fetch('/', { ...post, body: streamOf('order'), signal: caller.signal });
+    await nextTurn();
+    collect();
+    caller.abort();
+    await assert.rejects(response.text());
+  },
+);
 
 test('an abort rejects with the reason of the signal', async (t) => {
   const caller = new AbortController();

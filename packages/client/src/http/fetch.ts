@@ -197,7 +197,7 @@ async function send(
   // Not `AbortSignal.any`: on Node 20 each use leaves an entry in a signal that outlives the call.
   const either = new AbortController();
   onAbort(context.signal, () => either.abort(context.signal.reason));
-  const stopListening = onAbort(request.signal, abortWith(request, either));
+  const stopListening = onAbort(request.signal, abortWith(request, either, watch));
   try {
     const response = await fetch(url, { ...init, signal: either.signal });
     if (response.body === null) stopListening();
@@ -210,8 +210,15 @@ async function send(
 }
 
 /** A function of its own, so that the listener holds the request and not the response. */
-function abortWith(request: LeaderRequest, controller: AbortController): () => void {
-  return () => controller.abort(request.signal?.reason);
+function abortWith(
+  request: LeaderRequest,
+  controller: AbortController,
+  watch: DispatchWatch,
+): () => void {
+  return () => {
+    controller.abort(request.signal?.reason);
+    watch.abort(controller.signal.reason);
+  };
 }
 
 function withHeaders(own: Headers, added: WorkContext['headers']): Headers {

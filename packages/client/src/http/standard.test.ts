@@ -97,7 +97,9 @@ for (const [name, bodyOf] of Object.entries(bodies)) {
 test('methods, URLs, headers and options are sent as the standard sends them', async () => {
   const headers = { 'X-Own': 'a', Accept: 'text/csv', 'Content-Type': 'text/csv' };
   const options = { headers, cache: 'no-store', referrer: 'http://shop.test/a' } as const;
-  const put = () => new Request(at('/'), { ...options, method: 'PUT', body: 'order' });
+  // Without a referrer, because Node 24 drops that of a Request.
+  const put = () =>
+    new Request(at('/'), { ...options, referrer: '', method: 'PUT', body: 'order' });
   const table: Record<string, () => Arguments> = {
     'no options': () => [at('/ä b?c=ä#d')],
     'an empty query': () => [new URL(at('/a?'))],
@@ -111,6 +113,7 @@ test('methods, URLs, headers and options are sent as the standard sends them', a
     'a clone': () => [put().clone()],
     'a Request with other headers': () => [put(), { headers: { other: 'b' } }],
     'a Request with another body': () => [put(), { method: 'POST', body: 'other' }],
+    'a referrer that options reset': () => [new Request(at('/'), options), { method: 'GET' }],
     'a Request as options': () => [at('/a'), new Request(at('/'), options)],
     'a GET with a body': () => [at('/'), { body: 'order' }],
   };
