@@ -39,13 +39,12 @@ import { checkNames } from './option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
 
-/** The `timeoutMs` that the user has set for the client of an election. */
-export let givenTimeoutMs: (election: Election) => number | undefined;
+/** Whether the user has set `timeoutMs` for the client of an election. */
+export let setsTimeout: (election: Election) => boolean;
 
 export class FollowedElection implements Election {
   static {
-    givenTimeoutMs = (election) =>
-      #parts in election ? election.#parts.givenTimeoutMs : undefined;
+    setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
   }
 
   readonly fetch: LeaderFetch;

@@ -21,7 +21,7 @@ import type { Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
 import { systemClock } from '../clock.ts';
 import type { Election } from '../election.ts';
-import { givenTimeoutMs } from '../followed-election.ts';
+import { setsTimeout } from '../followed-election.ts';
 import { abort } from '../on-abort.ts';
 import { clientLimits, defaults } from '../tuning.ts';
 import { NotLeaderError } from '../work-failure.ts';
@@ -46,10 +46,9 @@ function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
   return leader?.epoch === epoch && leader.version.lineage === lineage;
 }
 
-/** `undefined` leaves the default, which waits out a hand-over. A short `timeoutMs` is meant for lookups, and not for stubs. */
+/** `undefined` leaves the default, which waits out a hand-over. A client that sets `timeoutMs` wants a fixed limit. */
 function limitWithoutDeadline(election: Election): number | undefined {
-  const givenMs = givenTimeoutMs(election);
-  return givenMs === undefined ? undefined : Math.max(givenMs, defaults.timeoutMs);
+  return setsTimeout(election) ? defaults.timeoutMs : undefined;
 }
 
 export class StubCall implements LowerCall {
