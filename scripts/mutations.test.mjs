@@ -18,8 +18,10 @@ test('an edit is refused if its text is missing or ambiguous', () => {
   assert.throws(() => mutate({ ...mutation, from: '"' }), /occurs \d\d+ times/);
 });
 
-test('each safety rule of the elector, and of batches, has an edit', () => {
+test('each safety rule of the elector, of batches, of overload and of repeated calls has an edit', () => {
   const spec = readFileSync('docs/SPEC.md', 'utf8');
-  const rules = spec.match(/(?<=^- \*\*)P(?:(?:1|8|11|12)\.\d+|2\.4|4\.3|7\.[28])(?=\*\*)/gm);
+  const rules = spec.match(
+    /(?<=^- \*\*)P(?:(?:1|8|11|12)\.\d+|2\.4|3\.[56]|4\.3|5\.[4-7]|7\.[28]|13\.[1-6]|14\.[1-3])(?=\*\*)/gm,
+  );
   assert.deepEqual(new Set(mutations.map(({ rule }) => rule)), new Set(rules));
 });
