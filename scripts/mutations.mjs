@@ -363,8 +363,8 @@ export const mutations = [
     ],
   ),
   editsOf(
-    'linger.ts',
-    ['linger'],
+    'term/linger.ts',
+    ['term/linger'],
     [
       [
         'P12.4',
@@ -624,7 +624,7 @@ export const mutations = [
     ],
   ),
   editsOf(
-    'close-on-signal.ts',
+    'term/signals.ts',
     ['create-elector'],
     [
       [
@@ -858,7 +858,7 @@ export const mutations = [
       '...life, askedAtMs: clock.nowMs(),',
     ],
   ]),
-  editsOf('campaign/term.ts', handOvers, [
+  editsOf('term/term.ts', handOvers, [
     ['P12.1', 'a run is not let finish', 'if (this.#work.has(isOfJob))', 'if (false)'],
     ['P12.1', "a run's own limit is ignored", 'this.#work.list(isRun)[0]?.finishMs ?? ', ''],
     ['P12.1', 'the result is not waited for', " || kind === 'result';", ';'],
@@ -880,7 +880,7 @@ export const mutations = [
     ['P12.5', 'a run waits for itself', '? callingWork() :', '? undefined :'],
     ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
   ]),
-  editsOf('campaign/leadership-loops.ts', handOvers, [
+  editsOf('term/leadership-loops.ts', handOvers, [
     ['P12.3', 'the body of a loop is no work', 'left = term;', 'left = term; work.end();'],
   ]),
   editsOf('campaign/campaign.ts', handOvers, [
@@ -988,8 +988,8 @@ export const mutations = [
     ],
   ),
   editsOf(
-    'campaign/hand-over.ts',
-    [...simulation, 'campaign/hand-over'],
+    'term/hand-over.ts',
+    [...simulation, 'term/hand-over'],
     [
       [
         'P1.9',

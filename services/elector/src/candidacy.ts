@@ -18,13 +18,13 @@ import type { Campaign, CampaignOptions, CampaignState } from './campaign/campai
 import { candidateKey, checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
 import type { ControlLoop } from './campaign/control-loop.ts';
-import { candidatesBefore, moveToFront, successorOf } from './campaign/hand-over.ts';
+import { candidatesBefore, moveToFront, successorOf } from './term/hand-over.ts';
 import { healthOf } from './campaign/health.ts';
-import type { Leadership } from './campaign/leadership.ts';
-import { LeadershipLoops } from './campaign/leadership-loops.ts';
+import type { Leadership } from './term/leadership.ts';
+import { LeadershipLoops } from './term/leadership-loops.ts';
 import { handOverToPreferred } from './campaign/priority.ts';
-import { Term } from './campaign/term.ts';
-import type { HandOverRequest, Patience } from './campaign/term.ts';
+import { Term } from './term/term.ts';
+import type { HandOverRequest, Patience } from './term/term.ts';
 
 /** What `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;

@@ -14,7 +14,7 @@ import type { Credentials } from '@herald/wire';
 import { onAnyPort } from './any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './clock.ts';
-import { closeOnSignal } from './close-on-signal.ts';
+import { closeOnSignal } from './term/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';

@@ -10,7 +10,7 @@ import { processClock } from './clock.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
-import { linger } from './linger.ts';
+import { linger } from './term/linger.ts';
 import type { ElectorServices } from './service.ts';
 
 export interface CloseOptions extends GracefulOptions {

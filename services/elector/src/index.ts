@@ -11,7 +11,7 @@ export type {
   ProfileChange,
   StepDownOptions,
 } from './candidacy.ts';
-export type { Leadership } from './campaign/leadership.ts';
+export type { Leadership } from './term/leadership.ts';
 export type { Profile } from './campaign/candidate.ts';
 export type { DueRun, ScheduleOptions } from './jobs/index.ts';
 export type { HealthCheck } from './campaign/health.ts';

@@ -29,7 +29,7 @@ import type { LeaderRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { callerMetadata, encodeRecord, readNotLeader } from '@herald/wire';
 import type { Caller } from '@herald/wire';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Leadership } from '../term/leadership.ts';
 import { ElectorError } from '../errors.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';

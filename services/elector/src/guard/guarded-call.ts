@@ -6,9 +6,9 @@
  * - A stream of answers has no end to wait for. It is ended when nothing new may begin, or else left alone.
  */
 import type { Caller, NotLeader } from '@herald/wire';
-import type { Leadership } from '../campaign/leadership.ts';
-import type { Term } from '../campaign/term.ts';
-import type { Work } from '../campaign/work.ts';
+import type { Leadership } from '../term/leadership.ts';
+import type { Term } from '../term/term.ts';
+import type { Work } from '../term/work.ts';
 
 /** What calls ask of a `LeaderGuard`. */
 export interface Door {

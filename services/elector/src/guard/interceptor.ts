@@ -15,7 +15,7 @@ import type { ServerInterceptor } from '@grpc/grpc-js';
 import { takeFunction, takeYesNo } from '@herald/core';
 import { notLeaderStatus, readCaller } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
 import type { Door } from './guarded-call.ts';

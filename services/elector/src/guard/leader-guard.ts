@@ -11,8 +11,8 @@ import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@he
 import { optionCheck } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import type { Candidacy } from '../candidacy.ts';
-import type { Leadership } from '../campaign/leadership.ts';
-import { Term } from '../campaign/term.ts';
+import type { Leadership } from '../term/leadership.ts';
+import { Term } from '../term/term.ts';
 import { checked } from '../errors.ts';
 import { retryAfterMs } from '../retry-after.ts';
 import type { Gossip } from '../gossip.ts';

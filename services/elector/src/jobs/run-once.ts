@@ -4,7 +4,7 @@
  * operator can start it for a manual run instead.
  */
 import type { ElectionName } from '@herald/core';
-import type { Term } from '../campaign/term.ts';
+import type { Term } from '../term/term.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';

@@ -13,7 +13,7 @@ import {
 import type { Profile } from '../campaign/candidate.ts';
 import { versionOf } from '../campaign/decide.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Leadership } from '../term/leadership.ts';
 import { Lease } from '../campaign/lease.ts';
 import { Candidacy, planned } from '../candidacy.ts';
 import type { CandidacyOptions } from '../candidacy.ts';

@@ -4,7 +4,7 @@ import type { NodeId } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import { toLeader } from '../campaign/candidate.ts';
 import type { Profile } from '../campaign/candidate.ts';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Leadership } from '../term/leadership.ts';
 import { PauseKey } from '../campaign/pause-key.ts';
 import { processClock } from '../clock.ts';
 import { warnerOf } from '../create-elector.ts';

@@ -6,7 +6,7 @@
 import type { Candidacy } from '../candidacy.ts';
 import { healthOf } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
-import type { Term } from '../campaign/term.ts';
+import type { Term } from '../term/term.ts';
 import { processClock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';

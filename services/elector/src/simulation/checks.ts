@@ -6,7 +6,7 @@ import { formatVersion } from '@herald/core';
 import type { ElectionName, FencingToken, LeaderRecord, NodeId } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { PromiseCode } from '@herald/simulator';
-import type { Leadership } from '../campaign/leadership.ts';
+import type { Leadership } from '../term/leadership.ts';
 import { compareTokens } from '../guard/index.ts';
 import { nameOf } from './lines.ts';
 import type { Lines } from './lines.ts';

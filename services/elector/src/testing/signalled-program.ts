@@ -7,7 +7,7 @@ import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
-import type * as CloseOnSignal from '../close-on-signal.ts';
+import type * as CloseOnSignal from '../term/signals.ts';
 
 type OnExit = (hook: () => void) => void;
 
@@ -52,7 +52,7 @@ const parts: Readonly<Record<string, () => unknown>> = {
     }),
   // Another copy of the module, with an elector that closes long before the leader does.
   'second-copy': async () => {
-    const url = new URL('../close-on-signal.js?copy', import.meta.url).href;
+    const url = new URL('../term/signals.js?copy', import.meta.url).href;
     const copy = (await import(url)) as typeof CloseOnSignal;
     const release = copy.closeOnSignal({
       stop: () => Promise.resolve().then(release),

@@ -14,7 +14,7 @@ import { defaults } from '../config.ts';
 import { isAborted } from '../wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';
-import type { Ending, Ticket } from './lease.ts';
+import type { Ending, Ticket } from '../campaign/lease.ts';
 import { callingWork, WorkInProgress } from './work.ts';
 import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
 

@@ -1,7 +1,7 @@
 /** One leadership, as a program holds it. */
 import { fieldsToJson, printableToken } from '@herald/core';
 import type { FencingToken } from '@herald/core';
-import type { Ticket } from './lease.ts';
+import type { Ticket } from '../campaign/lease.ts';
 
 /** One leadership, from its start to its end. */
 export interface Leadership {

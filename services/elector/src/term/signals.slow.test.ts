@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program, ProgramExit } from '@herald/testbed';
 
-const script = fileURLToPath(new URL('testing/signalled-program.js', import.meta.url));
+const script = fileURLToPath(new URL('../testing/signalled-program.js', import.meta.url));
 
 describe('P12: signals', { concurrency: 2 }, () => {
   let etcd: EtcdServer;

@@ -9,8 +9,8 @@ import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import { hasSuccessor } from './decide.ts';
-import type { CandidateKey } from './election-cache.ts';
+import { hasSuccessor } from '../campaign/decide.ts';
+import type { CandidateKey } from '../campaign/election-cache.ts';
 
 /**
  * Makes `to` the first standby.

@@ -4,10 +4,10 @@
  * leaves them in doubt whether the call ran.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
-import { hasSuccessor } from './campaign/decide.ts';
-import type { Clock } from './clock.ts';
-import { pace } from './config.ts';
-import type { Gossip } from './gossip.ts';
+import { hasSuccessor } from '../campaign/decide.ts';
+import type { Clock } from '../clock.ts';
+import { pace } from '../config.ts';
+import type { Gossip } from '../gossip.ts';
 
 /** A standby takes over in milliseconds. One that has died must not hold up the exit. */
 export const successorWaitMs = 1_000;

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
-import { Clock, processClock } from './clock.ts';
+import { Clock, processClock } from '../clock.ts';
 import { linger, newsMs, successorWaitMs } from './linger.ts';
-import { MemoryGossip } from './testing/memory-gossip.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
 
 const election = parseElectionName('payments');
 const id = parseNodeId('b');
