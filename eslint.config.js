@@ -269,8 +269,8 @@ export default defineConfig([
   },
   {
     // The simulator runs these in virtual time.
-    files: ['services/elector/src/{campaign,etcd,history,jobs}/*.ts'],
-    ignores: ['**/*.test.ts', '**/grpc-channel.ts'],
+    files: ['services/elector/src/{campaign,etcd,history,jobs,term}/*.ts'],
+    ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts'],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -369,8 +369,8 @@ export const mutations = [
       [
         'P12.4',
         'a former leader exits before its successor is known',
-        '!ended.every(isSucceeded)',
-        'false',
+        'successorWaitMs, hurry)',
+        '0, hurry)',
       ],
     ],
   ),
@@ -886,11 +886,11 @@ export const mutations = [
   editsOf('campaign/campaign.ts', handOvers, [
     ['P12.4', 'a failed check cuts a hand-over short', ' && !isHandingOver', ''],
   ]),
-  editsOf('runtime.ts', handOvers, [
+  editsOf('term/term.ts', handOvers, [
     [
       'P12.5',
       'close() does not join a planned change',
-      "term?.isPlanned === true ? { ...manner, patience: 'all' } : manner",
+      "this.isPlanned ? { ...manner, patience: 'all' } : manner",
       'manner',
     ],
   ]),

@@ -15,27 +15,21 @@ import type {
 } from './jobs/index.ts';
 import { TroubleLog } from './trouble.ts';
 import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
-import { candidateKey, checkProfile } from './campaign/candidate.ts';
+import { checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
 import type { ControlLoop } from './campaign/control-loop.ts';
-import { candidatesBefore, moveToFront, successorOf } from './term/hand-over.ts';
 import { healthOf } from './campaign/health.ts';
 import type { Leadership } from './term/leadership.ts';
 import { LeadershipLoops } from './term/leadership-loops.ts';
 import { handOverToPreferred } from './campaign/priority.ts';
-import { Term } from './term/term.ts';
-import type { HandOverRequest, Patience } from './term/term.ts';
+import { applyPause, leave, stepDown } from './term/hand-over.ts';
+import type { EndedLeadership } from './term/hand-over.ts';
+import { ownManner, planned } from './term/manner.ts';
+import type { Manner } from './term/manner.ts';
+import type { Term } from './term/term.ts';
 
 /** What `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
-
-/** A leadership that was given up. */
-export interface EndedLeadership {
-  /** Epoch of the leadership that ended. */
-  readonly epoch: bigint;
-  /** The elector that leads now, if a successor was named; undefined: none yet. */
-  readonly successor?: NodeId | undefined;
-}
 
 /** How the program gives up a leadership. */
 export interface GracefulOptions {
@@ -52,21 +46,12 @@ export interface StepDownOptions extends GracefulOptions {
   readonly to?: string | undefined;
 }
 
-/** Who gives a leadership up, and what that waits for. */
-export type Manner = Pick<HandOverRequest, 'isOwn' | 'patience' | 'resultMs'>;
-
-/** A planned change that the program has not asked for. */
-export const planned: Manner = { patience: 'all' };
-
 /** @throws ElectorError `INVALID_ARGUMENT` */
 export function mannerOf({ graceful }: GracefulOptions): Manner {
-  const patience: Patience = checked(() => takeYesNo(graceful, 'graceful')) ? 'all' : 'none';
-  return { patience, isOwn: true };
+  return ownManner(checked(() => takeYesNo(graceful, 'graceful')));
 }
 
 export interface CandidacyOptions extends CampaignOptions {
-  /** How long a planned change waits for work in progress. */
-  readonly stopTimeoutMs: number;
   readonly warn: Warn;
   /** @internal */
   readonly orderWatch?: OrderWatch;
@@ -99,9 +84,6 @@ export class Candidacy {
   readonly #healthTrouble: TroubleLog;
   readonly #job: ElectionJob;
   readonly #loops: LeadershipLoops;
-  #lastTerm: Term | undefined;
-  /** Aborts when the elector is resumed. */
-  #pause = new AbortController();
 
   /** Use `createElector`. */
   constructor(campaign: Campaign, loop: Pick<ControlLoop, 'troubleIn'>, options: CandidacyOptions) {
@@ -120,7 +102,7 @@ export class Candidacy {
       election,
       id: campaign.profile.id,
       line: () => campaign.candidates,
-      terms: (signal) => this.terms(signal),
+      terms: (signal) => campaign.terms(signal),
     });
     this.#loops = new LeadershipLoops(options.clock, (text) => options.warn(election, text));
   }
@@ -165,7 +147,7 @@ export class Candidacy {
 
   /** Version of the record that names it as the leader, without renewals; undefined while it does not lead. */
   get version(): Version | undefined {
-    return withJson(this.#openTerm?.ticket.version);
+    return withJson(this.#campaign.openTerm?.ticket.version);
   }
 
   /** The address and metadata that clients see while it leads. */
@@ -178,14 +160,14 @@ export class Candidacy {
    * It turns false when a hand-over lets nothing new begin. To write safely, also use the leadership's token.
    */
   isLeader(): boolean {
-    return this.#openTerm !== undefined;
+    return this.currentLeadership() !== undefined;
   }
 
   /**
    * Time left if no further renewal succeeds, in milliseconds; 0 while it does not lead. `ledForMs` is the time so far.
    */
   leadingForMs(): number {
-    return this.term?.open.leadingForMs() ?? 0;
+    return this.currentLeadership()?.leadingForMs() ?? 0;
   }
 
   /** For how long it has led, in milliseconds; 0 while it does not lead. */
@@ -202,23 +184,7 @@ export class Candidacy {
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Leadership, void, undefined> {
     checkNames.leadership(options);
-    return this.#loops.over(this.terms(options.signal));
-  }
-
-  /** @internal Each leadership, for Herald's own work, which tells the term what a hand-over has to wait for. */
-  async *terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
-    let last: Term | undefined;
-    while (signal?.aborted !== true) {
-      const term = this.#openTerm;
-      if (term !== undefined && term !== last) {
-        last = term;
-        yield term;
-      } else if (this.state === 'stopped') {
-        return;
-      } else {
-        await this.#campaign.changed(signal);
-      }
-    }
+    return this.#loops.over(this.#campaign.terms(options.signal));
   }
 
   /**
@@ -242,31 +208,9 @@ export class Candidacy {
     });
   }
 
-  /** @internal For metrics. */
-  get jobProgress(): JobProgress | undefined {
-    return this.#job.current?.progress;
-  }
-
-  /** @internal Sees to one due time: for a process that ends then. */
-  runOnce(options: OnceOptions): Promise<void> {
-    return this.#job.runOnce(options);
-  }
-
   /** The present leadership; undefined while it does not lead. */
   currentLeadership(): Leadership | undefined {
-    return this.#openTerm?.open;
-  }
-
-  /** @internal The present leadership, also while it is handed over. */
-  get term(): Term | undefined {
-    const { ticket } = this.#campaign;
-    if (ticket?.isLeading() !== true) return undefined;
-    if (this.#lastTerm?.ticket !== ticket) {
-      const { clock, logger, stopTimeoutMs } = this.#options;
-      const options = { clock, stopTimeoutMs, logger: logger.child({ election: this.election }) };
-      this.#lastTerm = new Term(ticket, options);
-    }
-    return this.#lastTerm;
+    return this.#campaign.openTerm?.open;
   }
 
   /**
@@ -282,30 +226,6 @@ export class Candidacy {
     return this.handOver(reason, mannerOf(options), options.to);
   }
 
-  /** @internal `stepDown`, whoever asks. */
-  async handOver(
-    reason: string,
-    manner: Manner,
-    to?: string,
-  ): Promise<EndedLeadership | undefined> {
-    const term = manner.patience === 'none' ? this.#openTerm : this.term;
-    if (term === undefined) return undefined;
-    const { epoch, lease } = term.ticket;
-    const key = candidateKey(this.#options.clusterPath, this.election, lease.id);
-    const own = { key, createRevision: epoch };
-    // The caller learns of a wrong name now, and not after a run of an hour.
-    if (to !== undefined) candidatesBefore(this.#campaign.candidates, own, to);
-    const prepare =
-      to === undefined
-        ? undefined
-        : () => moveToFront(this.#options, this.#campaign.candidates, own, to);
-    await term.handOver({ ...manner, ending: 'stepped-down', reason, prepare });
-    await this.#campaign.untilLeft(term.ticket);
-    if (to === undefined) return withJson({ epoch });
-    const successor = await successorOf(this.#options, this.election, term.held.token);
-    return withJson({ epoch, successor });
-  }
-
   /**
    * Changes address or metadata. While it leads, all clients learn the change.
    *
@@ -317,6 +237,37 @@ export class Candidacy {
     const profile = { ...this.profile, ...change, metadata };
     checkProfile(profile);
     await this.#campaign.proclaim(profile);
+  }
+
+  // What follows is for the programs that Herald ships: `herald elector`, `run` and `once`.
+
+  /** @internal The present leadership, also while it is handed over. */
+  get term(): Term | undefined {
+    return this.#campaign.term;
+  }
+
+  /** @internal Each leadership, for work that tells the term what a hand-over has to wait for. */
+  terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
+    return this.#campaign.terms(signal);
+  }
+
+  /** @internal `stepDown`, in any manner. */
+  async handOver(
+    reason: string,
+    manner: Manner,
+    to?: string,
+  ): Promise<EndedLeadership | undefined> {
+    return withJson(await stepDown(this.#campaign, this.#options, { ...manner, reason, to }));
+  }
+
+  /** @internal For metrics. */
+  get jobProgress(): JobProgress | undefined {
+    return this.#job.current?.progress;
+  }
+
+  /** @internal Sees to one due time: for a process that ends then. */
+  runOnce(options: OnceOptions): Promise<void> {
+    return this.#job.runOnce(options);
   }
 
   /**
@@ -332,33 +283,11 @@ export class Candidacy {
     await this.#campaign.proclaim({ ...profile, address, electorAddress });
   }
 
-  /**
-   * @internal Applies `Elector.pause` and `resume`. After a pause this resolves when its key was given back and, if it led and others
-   * wait, when one of them leads.
-   */
-  async reconsider(manner: Manner = planned): Promise<void> {
-    const { pauseKey } = this.#options;
-    const { term } = this;
-    if (!pauseKey.isSet) {
-      this.#pause.abort();
-      this.#pause = new AbortController();
-    } else if (term !== undefined) {
-      await term.handOver({ ...manner, ending: 'paused', signal: this.#pause.signal });
-      // It was resumed meanwhile. A later pause has a request of its own.
-      if (term.held.isLeader()) return;
-    }
-    this.#campaign.reconsider();
-    while (pauseKey.isSet && this.state === 'joining') await this.#campaign.changed();
-    if (term?.held.isLeader() === false && this.line.length > 0) {
-      await successorOf(this.#options, this.election, term.held.token);
-    }
-  }
-
   /** @internal For a check that is made outside of the elector. It stays out of the election while there is a problem. */
   reportHealth(problem: ElectorError | undefined): void {
     if (problem === undefined) this.#healthTrouble.clear();
     else this.#healthTrouble.report(problem);
-    this.#campaign.setHealth(problem, this.term?.isHandingOver === true);
+    this.#campaign.setHealth(problem);
   }
 
   /** @internal Starts to campaign; it goes on until `close`. */
@@ -377,11 +306,16 @@ export class Candidacy {
     void handOverToPreferred(candidacy, this.#options.preemptDelayMs, this.#options);
   }
 
-  /** @internal Hands over if it leads, and leaves this election for good. Resolves before its key is given back. */
-  async leave(manner: Manner): Promise<void> {
-    const { term } = this;
-    if (term !== undefined) await term.handOver({ ...manner, ending: 'closing' });
-    void this.close();
+  // Herald does not call the next three. They stay because released builds had them.
+
+  /** @internal Applies a pause or its end. */
+  reconsider(manner: Manner = planned): Promise<void> {
+    return applyPause(this.#campaign, this.#options, manner);
+  }
+
+  /** @internal Hands over if it leads, and leaves this election for good. */
+  leave(manner: Manner): Promise<void> {
+    return leave(this.#campaign, manner);
   }
 
   /** @internal Steps down at once if it leads, and leaves this election for good. Resolves when its key was given back. */
@@ -395,12 +329,7 @@ export class Candidacy {
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;
     for await (const problem of healthOf(health, service, { clock, trouble }, closing)) {
-      this.#campaign.setHealth(problem, this.term?.isHandingOver === true);
+      this.#campaign.setHealth(problem);
     }
-  }
-
-  get #openTerm(): Term | undefined {
-    const { term } = this;
-    return term?.open.signal.aborted === false ? term : undefined;
   }
 }

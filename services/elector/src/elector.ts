@@ -3,15 +3,16 @@ import { takeText } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
 import { optionCheck } from '@herald/wire';
-import { planned, mannerOf } from './candidacy.ts';
-import type { Candidacy, GracefulOptions, Manner } from './candidacy.ts';
+import { mannerOf } from './candidacy.ts';
+import type { Candidacy, GracefulOptions } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
-import { processClock } from './clock.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { History } from './history/index.ts';
-import { linger } from './term/linger.ts';
 import type { ElectorServices } from './service.ts';
+import { ownManner, planned } from './term/manner.ts';
+import type { Manner } from './term/manner.ts';
+import type { Listener } from './term/shutdown.ts';
 
 export interface CloseOptions extends GracefulOptions {
   /** How long to wait for etcd, in milliseconds. If it does not answer, the leases expire. Default: 2000. */
@@ -26,9 +27,7 @@ export class Elector implements AsyncDisposable {
   /** This elector as a member of the gossip tier. */
   readonly member: Member;
   readonly #runtime: ElectorRuntime;
-  readonly #services: Pick<ElectorServices, 'stop'>;
-  readonly #onClosed: () => void;
-  readonly #hurry = new AbortController();
+  readonly #listener: Listener;
   #closing: Promise<void> | undefined;
 
   /** Use `createElector`. */
@@ -40,8 +39,10 @@ export class Elector implements AsyncDisposable {
   ) {
     this.member = member;
     this.#runtime = runtime;
-    this.#services = services;
-    this.#onClosed = onClosed;
+    this.#listener = {
+      reportNotServing: () => services.stop(),
+      close: () => member.close().then(onClosed),
+    };
   }
 
   /** Its name, unique in the cluster. */
@@ -121,7 +122,7 @@ export class Elector implements AsyncDisposable {
     checkCloseNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
-    return this.#close({ patience: graceful === true ? 'all' : 'none', isOwn: true }, timeoutMs);
+    return this.#close(ownManner(graceful === true), timeoutMs);
   }
 
   /** @internal Leaves all elections in a planned change, and goes on answering calls until `close`. */
@@ -136,7 +137,6 @@ export class Elector implements AsyncDisposable {
 
   /** @internal Ends the waits of planned changes, for a second signal. */
   hurry(): void {
-    this.#hurry.abort();
     this.#runtime.hurry();
   }
 
@@ -145,23 +145,8 @@ export class Elector implements AsyncDisposable {
   }
 
   #close(manner: Manner, timeoutMs?: number): Promise<void> {
-    if (this.#closing === undefined) this.#closing = this.#shutDown(manner, timeoutMs);
     // The first call may be waiting for the run that makes this one.
-    else void this.#runtime.leave(manner);
-    return this.#closing;
-  }
-
-  async #shutDown(manner: Manner, timeoutMs?: number): Promise<void> {
-    const handedOver = this.elections.flatMap(({ election, line, term }) =>
-      term !== undefined && line.length > 1 && (manner.patience === 'all' || term.isPlanned)
-        ? [{ election, token: term.held.token }]
-        : [],
-    );
-    this.#services.stop();
-    await this.#runtime.close(timeoutMs, manner);
-    const surroundings = { clock: processClock, gossip: this.member };
-    await linger(handedOver, surroundings, this.#hurry.signal);
-    await this.member.close();
-    this.#onClosed();
+    if (this.#closing !== undefined) void this.#runtime.leave(manner);
+    return (this.#closing ??= this.#runtime.close(timeoutMs, manner, this.#listener));
   }
 }

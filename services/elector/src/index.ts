@@ -5,12 +5,8 @@ export { Elector } from './elector.ts';
 export type { CloseOptions } from './elector.ts';
 export { Candidacy } from './candidacy.ts';
 export type { CampaignState } from './campaign/campaign.ts';
-export type {
-  EndedLeadership,
-  GracefulOptions,
-  ProfileChange,
-  StepDownOptions,
-} from './candidacy.ts';
+export type { GracefulOptions, ProfileChange, StepDownOptions } from './candidacy.ts';
+export type { EndedLeadership } from './term/hand-over.ts';
 export type { Leadership } from './term/leadership.ts';
 export type { Profile } from './campaign/candidate.ts';
 export type { DueRun, ScheduleOptions } from './jobs/index.ts';

@@ -5,8 +5,9 @@
 import type { Address, ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob, RaiseLineageRequest } from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
-import { Candidacy, planned } from './candidacy.ts';
-import type { CandidacyOptions, Manner } from './candidacy.ts';
+import type { Campaign } from './campaign/campaign.ts';
+import { Candidacy } from './candidacy.ts';
+import type { CandidacyOptions } from './candidacy.ts';
 import { ControlLoop } from './campaign/control-loop.ts';
 import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
@@ -28,15 +29,21 @@ import { LastWill } from './last-will/index.ts';
 import { noMeter } from './meter.ts';
 import type { ElectorExtras, ElectorSettings } from './settings.ts';
 import type { Gossip } from './gossip.ts';
+import { applyPause, leave } from './term/hand-over.ts';
+import { planned } from './term/manner.ts';
+import type { Manner } from './term/manner.ts';
+import { shutDown } from './term/shutdown.ts';
+import type { Listener } from './term/shutdown.ts';
 import { waitForEtcd } from './wait-for-etcd.ts';
 
-type Loop = Pick<ControlLoop, 'close' | 'start'>;
+type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
 
 export class ElectorRuntime implements AsyncDisposable {
   readonly candidacies: ReadonlyMap<ElectionName, Candidacy>;
   readonly lastWill: LastWill | undefined;
   readonly #loop: Loop;
   readonly #options: CandidacyOptions;
+  readonly #hurry = new AbortController();
 
   constructor(
     loop: Loop,
@@ -67,13 +74,13 @@ export class ElectorRuntime implements AsyncDisposable {
   /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
   async pause(by?: string, manner: Manner = planned): Promise<void> {
     await this.#options.pauseKey.write(true, by);
-    await Promise.all(this.#all.map((each) => each.reconsider(manner)));
+    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, manner)));
   }
 
   /** See `Elector.resume`. */
   async resume(by?: string): Promise<void> {
     await this.#options.pauseKey.write(false, by);
-    await Promise.all(this.#all.map((each) => each.reconsider()));
+    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, planned)));
   }
 
   /**
@@ -113,61 +120,41 @@ export class ElectorRuntime implements AsyncDisposable {
    * that is under way.
    */
   async leave(manner: Manner): Promise<void> {
-    await Promise.all(this.#all.map((each) => each.leave(joined(each, manner))));
+    await Promise.all(this.#campaigns.map((each) => leave(each, manner)));
   }
 
   /** Ends the waits of planned changes. */
   hurry(): void {
-    for (const { term } of this.#all) {
+    this.#hurry.abort();
+    for (const { term } of this.#campaigns) {
       if (term?.isPlanned === true) void term.handOver({ ending: 'closing', patience: 'none' });
     }
   }
 
-  /**
-   * Leaves all elections, and waits until etcd has taken all keys back.
-   *
-   * @param timeoutMs For etcd. It counts from the end of a planned change's waits.
-   */
-  async close(
+  /** See `shutDown`. */
+  close(
     timeoutMs: number = defaults.closeTimeoutMs,
     manner: Manner = { patience: 'none' },
+    listener?: Listener,
   ): Promise<void> {
-    const { clock } = this.#options;
-    let leftMs = timeoutMs;
-    // Without work all tickets end at once, and one call gives all keys back.
-    if (this.#all.some(({ term }) => term?.has() === true)) {
-      const isPlanned = this.#all.some((each) => joined(each, manner).patience !== 'none');
-      const startMs = clock.nowMs();
-      await this.leave({ ...manner, resultMs: timeoutMs });
-      if (!isPlanned) leftMs -= clock.nowMs() - startMs;
-    }
-    const closed = new AbortController();
-    const closing = this.#loop.close().then(() => {
-      closed.abort();
-    });
-    await Promise.race([closing, clock.sleep(leftMs, closed.signal)]);
-    if (!closed.signal.aborted) {
-      // What is still under way ends by its own deadline, and changes nothing any more.
-      this.#options.logger.warn(
-        { timeoutMs },
-        'etcd was not told in time: leases will run out by themselves',
-      );
-    }
-    this.#options.etcd[Symbol.dispose]();
-    await this.lastWill?.[Symbol.asyncDispose]();
+    const parts = {
+      ...this.#options,
+      campaigns: this.#campaigns,
+      hurry: this.#hurry.signal,
+      lastWill: this.lastWill,
+      listener,
+      loop: this.#loop,
+    };
+    return shutDown(parts, manner, timeoutMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  get #all(): readonly Candidacy[] {
-    return [...this.candidacies.values()];
+  get #campaigns(): readonly Campaign[] {
+    return [...this.#loop.campaigns.values()];
   }
-}
-
-function joined({ term }: Candidacy, manner: Manner): Manner {
-  return term?.isPlanned === true ? { ...manner, patience: 'all' } : manner;
 }
 
 /**

@@ -13,6 +13,7 @@ import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
 import type { Gossip } from '../gossip.ts';
+import { Term } from '../term/term.ts';
 import { Changes, Turns } from '../wait.ts';
 import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
@@ -32,6 +33,8 @@ export interface CampaignOptions {
   /** What all keys of the cluster lie under. */
   readonly clusterPath: string;
   readonly ttlSeconds: number;
+  /** How long a planned change waits for work in progress. */
+  readonly stopTimeoutMs: number;
   readonly etcd: Etcd;
   readonly history: History;
   readonly pauseKey: PauseKey;
@@ -60,6 +63,7 @@ export class Campaign {
   readonly #duplicates = new DuplicateDetector();
   readonly #changes = new Changes();
   readonly #closing = new AbortController();
+  #resumed = new AbortController();
   #isStopped = false;
   #isHealthy: boolean;
   #profile: Profile;
@@ -73,6 +77,7 @@ export class Campaign {
   #isRepairing = false;
   /** Stays after its end until its key was given back, or etcd did not answer. */
   #ticket: Ticket | undefined;
+  #lastTerm: Term | undefined;
   /** The last key that a ticket had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
   #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
   /** A ticket whose epoch is on its way to the state folder: it must not lead with one that a crash could make it forget. */
@@ -114,6 +119,32 @@ export class Campaign {
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
   }
 
+  /** Its present leadership, also while that is handed over. */
+  get term(): Term | undefined {
+    return this.#lastTerm?.held.isLeader() === true ? this.#lastTerm : undefined;
+  }
+
+  /** Its present leadership, while new work may begin. */
+  get openTerm(): Term | undefined {
+    return this.#lastTerm?.open.isLeader() === true ? this.#lastTerm : undefined;
+  }
+
+  /** Each leadership, until the campaign has stopped or `signal` aborts. */
+  async *terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
+    let last: Term | undefined;
+    while (signal?.aborted !== true) {
+      const term = this.openTerm;
+      if (term !== undefined && term !== last) {
+        last = term;
+        yield term;
+      } else if (this.#isStopped) {
+        return;
+      } else {
+        await this.changed(signal);
+      }
+    }
+  }
+
   get profile(): Profile {
     return this.#profile;
   }
@@ -131,6 +162,17 @@ export class Campaign {
   /** Aborts when it is closed. */
   get closing(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** Aborts at the next `resume`. */
+  get resumed(): AbortSignal {
+    return this.#resumed.signal;
+  }
+
+  /** Withdraws the hand-overs that a pause has asked for. */
+  resume(): void {
+    this.#resumed.abort();
+    this.#resumed = new AbortController();
   }
 
   /** Resolves at the next change of the state. */
@@ -162,11 +204,10 @@ export class Campaign {
     this.#loop.wake(this.election);
   }
 
-  /**
-   * @param problem Why its service cannot lead. It stays out of the election until there is none.
-   * @param isHandingOver Then its ticket goes on, because a service that stops closes its port before its work has ended.
-   */
-  setHealth(problem: ElectorError | undefined, isHandingOver: boolean): void {
+  /** @param problem Why its service cannot lead. It stays out of the election until there is none. */
+  setHealth(problem: ElectorError | undefined): void {
+    // A hand-over goes on, because a service that stops closes its port before its work has ended.
+    const isHandingOver = this.term?.isHandingOver === true;
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
     if (problem !== undefined && !isHandingOver) this.#ticket?.end('unhealthy', problem.message);
@@ -226,6 +267,9 @@ export class Campaign {
   lead(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
+    const { clock, stopTimeoutMs } = this.#options;
+    const logger = this.#options.logger.child({ election: this.election });
+    this.#lastTerm = new Term(ticket, { clock, logger, stopTimeoutMs });
     this.#log('leadership started', ticket);
     this.publishRenewal();
     this.#changes.notify();
@@ -234,7 +278,7 @@ export class Campaign {
   /** Publishes that it leads on, if it does. */
   publishRenewal(): void {
     const ticket = this.#ticket;
-    if (ticket?.isLeading() !== true) return;
+    if (ticket?.isLeader() !== true) return;
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
 

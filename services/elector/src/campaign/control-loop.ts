@@ -228,7 +228,7 @@ export class ControlLoop implements LoopHandle {
     const isRenewed =
       lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
 
-    const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeading()) : [];
+    const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeader()) : [];
     await clock.inSlices(due, (reconciler) => {
       reconciler.act();
       const { election } = reconciler;

@@ -35,13 +35,13 @@ test('the margin is a tenth of the lease, but 100 ms at least and 1 s at most', 
 test('P1.1: it leads from its verification to its deadline, and says so by the clock', (t) => {
   const { place, clock, ends } = hold(t);
   place.enter(0, key);
-  assert.equal(place.isLeading(), false);
+  assert.equal(place.isLeader(), false);
   assert.ok(place.lead());
   clock.atMs = 2_699;
-  assert.ok(place.isLeading());
+  assert.ok(place.isLeader());
   clock.atMs = 2_700;
   // No timer has fired: the question itself ends it, with its signal.
-  assert.equal(place.isLeading(), false);
+  assert.equal(place.isLeader(), false);
   assert.ok(place.signal.aborted);
   assert.deepEqual(ends, ['leading: own deadline passed without a renewal']);
 });
@@ -53,7 +53,7 @@ test('P1.1: once it was false it is never true again, whatever arrives late', (t
   clock.atMs = 2_701;
   assert.equal(lease.renewed({ sentAtMs: 2_600, ttlMs: 3_000 }), false);
   clock.atMs = 100;
-  assert.deepEqual([place.isLeading(), place.lead(), ends.length], [false, false, 1]);
+  assert.deepEqual([place.isLeader(), place.lead(), ends.length], [false, false, 1]);
 });
 
 test('P1.1: it does not begin to lead after the deadline', (t) => {

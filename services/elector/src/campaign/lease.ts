@@ -185,7 +185,7 @@ export class Ticket {
   }
 
   /** Whether it leads at this moment, also while it hands over (`term.ts`). Once it was false after true, it is false for ever. */
-  isLeading(): boolean {
+  isLeader(): boolean {
     return this.#phase === 'leading' && this.lease.isHeld();
   }
 

@@ -23,7 +23,7 @@ import type { Proposal } from '../campaign/candidate.ts';
 import { processClock } from '../clock.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
-import { planned } from '../candidacy.ts';
+import { planned } from '../term/manner.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
 import {

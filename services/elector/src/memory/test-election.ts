@@ -15,11 +15,12 @@ import { versionOf } from '../campaign/decide.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Lease } from '../campaign/lease.ts';
-import { Candidacy, planned } from '../candidacy.ts';
+import { Candidacy } from '../candidacy.ts';
 import type { CandidacyOptions } from '../candidacy.ts';
 import { invalidArgument } from '../errors.ts';
 import { jobKey, readJob, Schedule } from '../jobs/index.ts';
 import type { Run } from '../jobs/index.ts';
+import { planned } from '../term/manner.ts';
 import type { MemoryKeys } from './stand-ins.ts';
 import { nextTurn } from './still-clock.ts';
 import type { StillClock } from './still-clock.ts';
@@ -45,7 +46,7 @@ const history = { lineage: 0 };
 
 export class TestElection {
   readonly candidacy: Candidacy;
-  readonly #campaign: Campaign;
+  readonly campaign: Campaign;
   readonly #lease: Lease;
   readonly #options: TestElectionOptions;
 
@@ -54,11 +55,11 @@ export class TestElection {
     this.#options = options;
     this.#lease = new Lease({ leaseId: 1n, ttlMs: ttlSeconds * 1_000 }, clock.nowMs(), clock);
     const cache = { of: () => ({ candidates: this.#line, strays: [], deletedAt: 0n }) };
-    this.#campaign = new Campaign(election, profile, cache, options, {
+    this.campaign = new Campaign(election, profile, cache, options, {
       wake: () => void Promise.resolve().then(() => this.#pass()),
       inBackground: () => undefined,
     });
-    this.candidacy = new Candidacy(this.#campaign, { troubleIn: () => '' }, options);
+    this.candidacy = new Candidacy(this.campaign, { troubleIn: () => '' }, options);
     this.#pass();
   }
 
@@ -69,7 +70,7 @@ export class TestElection {
       // Those before it leave, and come back as standbys.
       const before = this.#line.slice(0, candidacy.place - 1);
       for (const { key } of before) this.#options.keys.remove(key);
-      this.#campaign.lead();
+      this.campaign.lead();
       this.#pass();
     }
     const leadership = candidacy.currentLeadership();
@@ -120,21 +121,21 @@ export class TestElection {
 
   get #runs(): readonly Run[] {
     const { clusterPath, keys } = this.#options;
-    const held = keys.get(jobKey(clusterPath, this.#campaign.election));
+    const held = keys.get(jobKey(clusterPath, this.campaign.election));
     return readJob(held?.value ?? '')?.runs ?? [];
   }
 
   get #line(): readonly CandidateKey[] {
     const { clusterPath, keys } = this.#options;
     return keys
-      .below(candidatesPrefix(clusterPath, this.#campaign.election))
+      .below(candidatesPrefix(clusterPath, this.campaign.election))
       .map((key) => ({ ...key, proposal: readProposal(key.value, key.leaseId) }));
   }
 
   /** Gives back the key of a ticket that has ended, and lets all candidates without a key join the line. */
   #pass(): void {
     const { clusterPath, keys, pauseKey, standbys } = this.#options;
-    const campaign = this.#campaign;
+    const campaign = this.campaign;
     const keyOn = (leaseId: bigint) => candidateKey(clusterPath, campaign.election, leaseId);
     if (campaign.isLeaving) {
       keys.remove(keyOn(this.#lease.id));
@@ -153,7 +154,7 @@ export class TestElection {
 
   /** The first standby leads; if there is none, nobody does. */
   #publishSuccessor(): void {
-    const { election, profile, publisher } = this.#campaign;
+    const { election, profile, publisher } = this.campaign;
     const { gossip, keys } = this.#options;
     const first = this.#line.find(({ leaseId }) => leaseId !== this.#lease.id);
     const known = gossip.leader(election)?.sealed.record;

@@ -92,9 +92,10 @@ export class TestElector implements AsyncDisposable {
     });
     const candidacies = all.map(({ candidacy }) => candidacy);
     const loop = {
+      campaigns: new Map(all.map(({ campaign }) => [campaign.election, campaign])),
       start: () => undefined,
       close: async () => {
-        await Promise.all(candidacies.map((each) => each.close()));
+        await Promise.all(all.map(({ campaign }) => campaign.close()));
       },
     };
     const runtime = new ElectorRuntime(loop, candidacies, options, undefined);

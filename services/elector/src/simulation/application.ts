@@ -2,7 +2,7 @@
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
-import type { Patience } from '../term/term.ts';
+import type { Patience } from '../term/manner.ts';
 import type { Candidacy } from '../candidacy.ts';
 import { defaults } from '../config.ts';
 import type { DueRun } from '../jobs/index.ts';

@@ -1,7 +1,7 @@
 /** All that can happen to electors, and all that their applications can do. Each fault ends by itself. */
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import type { Manner } from '../candidacy.ts';
+import type { Manner } from '../term/manner.ts';
 import { defaults } from '../config.ts';
 import type { Application } from './application.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
-import { planned } from '../candidacy.ts';
+import { planned } from '../term/manner.ts';
 import type { DueRun, ScheduleOptions } from '../jobs/index.ts';
 import { jobKey, readJob } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';

@@ -1,25 +1,96 @@
-/**
- * Hands a leadership over to a named candidate. In etcd the lowest create revision leads, so the candidates in between have to
- * give up their keys and create new ones. The leader deletes those keys while its own still exists, so none of these
- * candidates can lead. They notice it as they notice every loss of their key. Then the leader steps down.
- */
-import type { ElectionName, FencingToken, NodeId } from '@herald/core';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
-import { ElectorError } from '../errors.ts';
-import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { Gossip } from '../gossip.ts';
-import { hasSuccessor } from '../campaign/decide.ts';
+/** The reasons for which an elector gives a leadership up: a step-down, a pause, its end. `term.ts` waits for the work. */
+import type { NodeId } from '@herald/core';
+import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
+import { candidateKey } from '../campaign/candidate.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
+import { ElectorError } from '../errors.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
+import { isPlanned } from './manner.ts';
+import type { Manner } from './manner.ts';
+import { successorOf } from './successor.ts';
+
+/** A leadership that was given up. */
+export interface EndedLeadership {
+  /** Epoch of the leadership that ended. */
+  readonly epoch: bigint;
+  /** The elector that leads now, if a successor was named; undefined: none yet. */
+  readonly successor?: NodeId | undefined;
+}
+
+export interface StepDown extends Manner {
+  readonly reason: string;
+  /** The successor. Default: the first standby. */
+  readonly to: string | undefined;
+}
 
 /**
- * Makes `to` the first standby.
+ * Ends the leadership, and makes this elector the last standby.
+ *
+ * @returns undefined if it did not lead
+ * @throws ElectorError `HAND_OVER_REFUSED` if `to` cannot lead next
+ */
+export async function stepDown(
+  campaign: Campaign,
+  options: CampaignOptions,
+  { to, ...request }: StepDown,
+): Promise<EndedLeadership | undefined> {
+  const { election } = campaign;
+  const term = isPlanned(request) ? campaign.term : campaign.openTerm;
+  if (term === undefined) return undefined;
+  const { epoch, lease } = term.ticket;
+  const own = { key: candidateKey(options.clusterPath, election, lease.id), createRevision: epoch };
+  // The caller learns of a wrong name now, and not after a run of an hour.
+  if (to !== undefined) candidatesBefore(campaign.candidates, own, to);
+  const prepare =
+    to === undefined ? undefined : () => moveToFront(options, campaign.candidates, own, to);
+  await term.handOver({ ...request, ending: 'stepped-down', prepare });
+  await campaign.untilLeft(term.ticket);
+  if (to === undefined) return { epoch };
+  return { epoch, successor: await successorOf(options, election, term.held.token) };
+}
+
+/**
+ * Applies a pause or its end. After a pause this resolves when the key was given back and, if this elector led and has a
+ * standby, when a successor leads.
+ */
+export async function applyPause(
+  campaign: Campaign,
+  options: CampaignOptions,
+  manner: Manner,
+): Promise<void> {
+  const { pauseKey } = options;
+  const { election, term } = campaign;
+  if (pauseKey.isSet && term !== undefined) {
+    await term.handOver({ ...manner, ending: 'paused', signal: campaign.resumed });
+    // It was resumed meanwhile. A later pause has a request of its own.
+    if (term.held.isLeader()) return;
+  } else if (!pauseKey.isSet) {
+    campaign.resume();
+  }
+  campaign.reconsider();
+  while (pauseKey.isSet && campaign.state === 'joining') await campaign.changed();
+  if (term?.held.isLeader() === false && campaign.candidates.length > 0) {
+    await successorOf(options, election, term.held.token);
+  }
+}
+
+/** Hands over if this elector leads, and leaves the election for good. Resolves before its key is given back. */
+export async function leave(campaign: Campaign, manner: Manner): Promise<void> {
+  const { term } = campaign;
+  if (term !== undefined) await term.handOver({ ...term.join(manner), ending: 'closing' });
+  void campaign.close();
+}
+
+/**
+ * Makes `to` the first standby. In etcd the lowest create revision leads, so the candidates in between have to give up their
+ * keys and create new ones. The leader deletes those keys while its own still exists, so none of these candidates can lead.
+ * They notice it as they notice every loss of their key.
  *
  * @param leader The own key, which is the lowest.
  * @throws ElectorError `HAND_OVER_REFUSED` that says why `to` cannot follow; then nothing was changed
  */
-export async function moveToFront(
-  { etcd, gossip }: { readonly etcd: Etcd; readonly gossip: Gossip },
+async function moveToFront(
+  { etcd, gossip }: CampaignOptions,
   line: readonly CandidateKey[],
   leader: Pick<EtcdKey, 'key' | 'createRevision'>,
   to: string,
@@ -33,7 +104,7 @@ export async function moveToFront(
 }
 
 /** The candidates that would lead before `to` does, without the leader. */
-export function candidatesBefore(
+function candidatesBefore(
   line: readonly CandidateKey[],
   leader: Pick<EtcdKey, 'createRevision'>,
   to: string,
@@ -49,21 +120,6 @@ export function candidatesBefore(
   const foreign = between.find(({ proposal }) => proposal.kind === 'foreign');
   if (foreign === undefined) return between;
   throw refused(`${foreign.proposal.leader.id} is ahead of ${to}, and is not Herald's`);
-}
-
-/** Who leads after that leadership, as soon as the tier knows; undefined: nobody within 4 s. */
-export async function successorOf(
-  { clock, gossip }: { readonly clock: Clock; readonly gossip: Gossip },
-  election: ElectionName,
-  ended: FencingToken,
-): Promise<NodeId | undefined> {
-  using late = clock.timeout(pace.successorMs);
-  while (!late.signal.aborted) {
-    const record = gossip.leader(election)?.sealed.record;
-    if (record?.kind === 'leader' && hasSuccessor(ended, record.version)) return record.leader.id;
-    await clock.sleep(pace.successorPollMs, late.signal);
-  }
-  return undefined;
 }
 
 function refused(why: string): ElectorError {

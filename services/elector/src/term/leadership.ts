@@ -24,7 +24,7 @@ export interface Leadership {
 /** @param signal Ends it, at the latest with the ticket. */
 export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
   const { epoch, lease, lineage } = ticket;
-  const isLeader = (): boolean => ticket.isLeading() && !signal.aborted;
+  const isLeader = (): boolean => ticket.isLeader() && !signal.aborted;
   const leadership = {
     token: printableToken({ lineage, epoch }),
     epoch,

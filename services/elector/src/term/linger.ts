@@ -4,10 +4,8 @@
  * leaves them in doubt whether the call ran.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
-import { hasSuccessor } from '../campaign/decide.ts';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
-import type { Gossip } from '../gossip.ts';
+import { successorOf } from './successor.ts';
+import type { Surroundings } from './successor.ts';
 
 /** A standby takes over in milliseconds. One that has died must not hold up the exit. */
 export const successorWaitMs = 1_000;
@@ -22,17 +20,14 @@ export interface FormerLeadership {
 /** @param ended Leaderships that had a standby. */
 export async function linger(
   ended: readonly FormerLeadership[],
-  { clock, gossip }: { readonly clock: Clock; readonly gossip: Pick<Gossip, 'leader'> },
+  surroundings: Surroundings,
   hurry: AbortSignal,
 ): Promise<void> {
   if (ended.length === 0) return;
-  const isSucceeded = ({ election, token }: FormerLeadership): boolean => {
-    const version = gossip.leader(election)?.sealed.record.version;
-    return version !== undefined && hasSuccessor(token, version);
-  };
-  using late = clock.timeout(successorWaitMs, hurry);
-  while (!late.signal.aborted && !ended.every(isSucceeded)) {
-    await clock.sleep(pace.successorPollMs, late.signal);
-  }
-  await clock.sleep(newsMs, hurry);
+  await Promise.all(
+    ended.map(({ election, token }) =>
+      successorOf(surroundings, election, token, successorWaitMs, hurry),
+    ),
+  );
+  await surroundings.clock.sleep(newsMs, hurry);
 }

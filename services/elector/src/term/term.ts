@@ -15,26 +15,14 @@ import { isAborted } from '../wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';
 import type { Ending, Ticket } from '../campaign/lease.ts';
+import { isPlanned } from './manner.ts';
+import type { Manner } from './manner.ts';
 import { callingWork, WorkInProgress } from './work.ts';
 import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
 
-/**
- * What a hand-over waits for.
- *
- * - `all`: a planned change.
- * - `work`: the same without step 1, because the lease is running out.
- * - `none`: only for the record of a run that has just returned, and for work that it kills.
- */
-export type Patience = 'all' | 'work' | 'none';
-
-export interface HandOverRequest {
+export interface HandOverRequest extends Manner {
   readonly ending: Ending;
   readonly reason?: string;
-  readonly patience: Patience;
-  /** With `none`: how long etcd may take to record a result. */
-  readonly resultMs?: number | undefined;
-  /** Whether the program made it, perhaps from the very work that it waits for. */
-  readonly isOwn?: boolean;
   /** Called before step 2. If it rejects, the request is withdrawn. */
   readonly prepare?: (() => Promise<void>) | undefined;
   /** Withdraws the request, unless step 2 has come. */
@@ -95,7 +83,12 @@ export class Term {
 
   /** Whether a hand-over has begun that waits for work. */
   get isPlanned(): boolean {
-    return [...this.#requests.keys()].some(({ patience }) => patience !== 'none');
+    return [...this.#requests.keys()].some(isPlanned);
+  }
+
+  /** The manner in which an elector closes: it joins a planned change that is under way, instead of cutting it short. */
+  join(manner: Manner): Manner {
+    return this.isPlanned ? { ...manner, patience: 'all' } : manner;
   }
 
   get progress(): HandOverProgress | undefined {
@@ -141,11 +134,11 @@ export class Term {
    * this returns.
    */
   async handOver(request: HandOverRequest): Promise<void> {
-    const { ending, patience, prepare, reason, signal } = request;
+    const { ending, prepare, reason, signal } = request;
     const caller = request.isOwn === true ? callingWork() : undefined;
     const isRun: WorkFilter = (work) => work !== caller && isOfJob(work);
     const isAwaited: WorkFilter = (work) =>
-      patience === 'none' ? work.kind === 'result' : work !== caller;
+      isPlanned(request) ? work !== caller : work.kind === 'result';
     this.#requests.set(request, Infinity);
     try {
       if (this.#work.has(isOfJob)) await this.#letRunFinish(request, isRun);
@@ -172,8 +165,8 @@ export class Term {
   }
 
   async #letWorkEnd(request: HandOverRequest, isAwaited: WorkFilter): Promise<void> {
-    const { patience, resultMs = defaults.closeTimeoutMs } = request;
-    const limitMs = patience === 'none' ? resultMs : this.#options.stopTimeoutMs;
+    const { resultMs = defaults.closeTimeoutMs } = request;
+    const limitMs = isPlanned(request) ? this.#options.stopTimeoutMs : resultMs;
     if (await this.#wait(request, isAwaited, limitMs, this.held.signal)) return;
     const mayWaitForItself = this.has('loop', 'call') && this.#hasOwnRequest;
     this.#log('warn', 'handing over although work is still in progress', {
@@ -199,7 +192,7 @@ export class Term {
   ): Promise<boolean> {
     const { clock } = this.#options;
     if (over.aborted) return true;
-    if (request.patience !== 'none' && this.progress === undefined) {
+    if (isPlanned(request) && this.progress === undefined) {
       const waitingFor = this.#work.describe(filter);
       this.#log('info', 'waiting before the hand-over', { waitingFor, limitMs });
     }

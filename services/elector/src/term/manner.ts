@@ -1,0 +1,31 @@
+/** How a leadership is given up: who asks for it, and what that waits for. */
+
+/**
+ * What a hand-over waits for.
+ *
+ * - `all`: a planned change.
+ * - `work`: the same, but a run is not let finish, because the lease is running out.
+ * - `none`: only for the record of a run that has just returned, and for work that it kills.
+ */
+export type Patience = 'all' | 'work' | 'none';
+
+export interface Manner {
+  readonly patience: Patience;
+  /** With `none`: how long etcd may take to record a result. */
+  readonly resultMs?: number | undefined;
+  /** Whether the program asks, perhaps from the very work that is waited for. */
+  readonly isOwn?: boolean;
+}
+
+/** A planned change that the program has not asked for. */
+export const planned: Manner = { patience: 'all' };
+
+/** The program's own `stepDown`, `pause` or `close`. */
+export function ownManner(isGraceful: boolean): Manner {
+  return { patience: isGraceful ? 'all' : 'none', isOwn: true };
+}
+
+/** Whether it waits for work in progress. */
+export function isPlanned({ patience }: Manner): boolean {
+  return patience !== 'none';
+}

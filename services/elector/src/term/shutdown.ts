@@ -1,0 +1,76 @@
+/** How an elector ends, whether by a signal (`signals.ts`), by `close()` or with its command. */
+import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
+import { leave } from './hand-over.ts';
+import { linger } from './linger.ts';
+import { isPlanned } from './manner.ts';
+import type { Manner } from './manner.ts';
+
+/** What callers reach of an elector. `herald once` and the simulation have none. */
+export interface Listener {
+  /** Lets load balancers go elsewhere. Calls are still answered. */
+  reportNotServing(): void;
+  close(): Promise<void>;
+}
+
+/** All that a shutdown ends. */
+export interface ElectorParts extends Pick<
+  CampaignOptions,
+  'clock' | 'etcd' | 'gossip' | 'logger'
+> {
+  readonly campaigns: readonly Campaign[];
+  /** Resolves when all keys were given back, or etcd did not answer. */
+  readonly loop: { close(): Promise<void> };
+  readonly lastWill: AsyncDisposable | undefined;
+  readonly listener: Listener | undefined;
+  /** Aborts at a second signal. */
+  readonly hurry: AbortSignal;
+}
+
+/** @param timeoutMs For etcd. It counts from the end of a planned change's waits. */
+export async function shutDown(
+  parts: ElectorParts,
+  manner: Manner,
+  timeoutMs: number,
+): Promise<void> {
+  const { campaigns, clock, etcd, hurry, lastWill, listener, logger } = parts;
+  const plannedTerms = campaigns.flatMap(({ candidates, election, term }) =>
+    term !== undefined && isPlanned(term.join(manner))
+      ? [{ election, token: term.held.token, hasStandby: candidates.length > 1 }]
+      : [],
+  );
+
+  // 1. Health checks fail from now on.
+  listener?.reportNotServing();
+
+  // 2. Each leadership is handed over when its own work has ended (`term.ts`). Without any work, step 3 ends them together.
+  let leftMs = timeoutMs;
+  if (campaigns.some(({ term }) => term?.has() === true)) {
+    const startMs = clock.nowMs();
+    await Promise.all(campaigns.map((each) => leave(each, { ...manner, resultMs: timeoutMs })));
+    if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
+  }
+
+  // 3. etcd takes the keys back, so successors lead. A call that is late ends by its own deadline, and changes nothing.
+  if (!(await closesWithin(parts, leftMs))) {
+    logger.warn({ timeoutMs }, 'etcd was not told in time: leases will run out by themselves');
+  }
+  etcd[Symbol.dispose]();
+  await lastWill?.[Symbol.asyncDispose]();
+  if (listener === undefined) return;
+
+  // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
+  const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby);
+  await linger(succeeded, parts, hurry);
+
+  // 5. The member leaves the cluster. The program may now close its server, and end.
+  await listener.close();
+}
+
+async function closesWithin({ clock, loop }: ElectorParts, limitMs: number): Promise<boolean> {
+  const closed = new AbortController();
+  const closing = loop.close().then(() => {
+    closed.abort();
+  });
+  await Promise.race([closing, clock.sleep(limitMs, closed.signal)]);
+  return closed.signal.aborted;
+}
