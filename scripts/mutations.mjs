@@ -351,6 +351,25 @@ export const mutations = [
     ],
   ),
   editsOf(
+    'guard/http-exchange.ts',
+    ['guard/hand-over'],
+    [
+      [
+        'P12.2',
+        'a hand-over waits for a WebSocket',
+        'return isDetached(request) && !offers',
+        'return false && !offers',
+      ],
+      [
+        'P12.3',
+        'a call that offers an upgrade is cut',
+        'return upgrade ?? headers',
+        'return headers',
+      ],
+      ['P12.3', 'a call that offers h2c is cut', '/^(h2c|', '/^('],
+    ],
+  ),
+  editsOf(
     'guard/leader-guard.ts',
     ['guard/hand-over'],
     [
@@ -877,6 +896,12 @@ export const mutations = [
     ],
     ['P12.4', 'the wait has no limit', 'clock.timeout(limitMs, over)', 'clock.timeout(1e9, over)'],
     ['P1.10', 'killed work is not waited for', 'if (this.#work.has(isKillable))', 'if (false)'],
+    [
+      'P12.3',
+      'abandoned work is forgotten early',
+      'Math.max(abandonedMs, stopTimeoutMs)',
+      'stopTimeoutMs',
+    ],
     ['P12.5', 'a run waits for itself', '? callingWork() :', '? undefined :'],
     ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
   ]),

@@ -31,7 +31,8 @@ export function describeGiven(value: unknown): string {
     return JSON.stringify(isLong ? `${redacted.slice(0, charactersShownMax)}…` : redacted);
   }
   if (typeof value === 'function') return 'a function';
-  return typeof value === 'object' && value !== null ? 'an object' : String(value);
+  if (typeof value !== 'object' || value === null) return String(value);
+  return typeof Reflect.get(value, 'then') === 'function' ? 'a promise: await it' : 'an object';
 }
 
 /** The message of any thrown value. */

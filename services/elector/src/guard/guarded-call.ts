@@ -2,7 +2,7 @@
  * One call behind the guard, whatever its protocol, and what a hand-over does with it (P12):
  *
  * - A call with one answer is work in progress until its handler has answered and the answer has left.
- * - If its caller is gone first, the handler may still take effect. It counts until it answers, or for the stop timeout.
+ * - If its caller is gone first, the handler may still take effect. It counts until it answers, or for a minute (`Term.abandon`).
  * - A stream of answers has no end to wait for. It is ended when nothing new may begin, or else left alone.
  */
 import type { Caller, NotLeader } from '@herald/wire';

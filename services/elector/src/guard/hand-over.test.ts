@@ -1,18 +1,22 @@
 /** Guarded calls of HTTP and gRPC during a planned change, with a real elector and real sockets. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { IncomingMessage, Server as HttpServer, ServerResponse } from 'node:http';
+import { createServer, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { connect } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
-import { after, afterEach, before, describe, it } from 'node:test';
+import { after, afterEach, before, describe, it as test } from 'node:test';
+import websocket from '@fastify/websocket';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
 import { parseNodeId } from '@herald/core';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import Fastify from 'fastify';
+import { Clock, processClock } from '../clock.ts';
+import { abandonedMs } from '../term/term.ts';
 import { election, newContestant } from '../testing/contest.ts';
+import type { ContestantOptions } from '../testing/contest.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { leaderGuard } from './leader-guard.ts';
@@ -30,13 +34,30 @@ afterEach(async () => {
 });
 after(() => etcd[Symbol.asyncDispose]());
 
+/** If a rule is broken, an event that a test awaits never comes. Then the test fails, and its servers are closed. */
+function it(title: string, body: () => Promise<void>): void {
+  void test(title, { timeout: patienceMs }, body);
+}
+
+/** The process's clock, on which the time of abandoned work passes at once. */
+class ForgetfulClock extends Clock {
+  nowMs = () => processClock.nowMs();
+  dayMs = () => processClock.dayMs();
+  after = (delayMs: number, then: () => void) =>
+    processClock.after(delayMs === abandonedMs ? 0 : delayMs, then);
+}
+
 /** A leader with its guard. By default no limit ends a wait before the test has failed. */
-async function newLeader(stopTimeoutMs = 600_000) {
+async function newLeader(limits: Partial<ContestantOptions> = {}) {
   const id = parseNodeId('a');
   const member = new MemoryGossip(id);
   const prefix = `guard-${++prefixCount}`;
-  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, stopTimeoutMs };
-  const { candidacy, runtime } = await newContestant(given);
+  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint };
+  const { candidacy, runtime } = await newContestant({
+    ...given,
+    stopTimeoutMs: 600_000,
+    ...limits,
+  });
   const term = await eventually('it leads', () => candidacy.term);
   disposals.push(() => {
     runtime.hurry();
@@ -57,8 +78,11 @@ async function listen(server: HttpServer): Promise<number> {
 }
 
 /** A server whose handlers leave the answer to the test. */
-async function newHttpLeader(options?: GuardMiddlewareOptions, stopTimeoutMs?: number) {
-  const leader = await newLeader(stopTimeoutMs);
+async function newHttpLeader(
+  options?: GuardMiddlewareOptions,
+  limits?: Partial<ContestantOptions>,
+) {
+  const leader = await newLeader(limits);
   const guarded = leader.guard.middleware(options);
   const begun: ServerResponse[] = [];
   const server = createServer((request, response) => {
@@ -129,8 +153,11 @@ describe('P12: behind the middleware', () => {
     await untilHandedOver();
   });
 
-  it('a call whose caller is gone is forgotten after the stop timeout', async () => {
-    const { next, port, term } = await newHttpLeader({}, 20);
+  it('a call whose caller is gone is forgotten in the end', async () => {
+    const { next, port, term } = await newHttpLeader(
+      {},
+      { clock: new ForgetfulClock(), stopTimeoutMs: 8_000 },
+    );
     const socket = send(port, get);
     await next();
     socket.destroy();
@@ -233,6 +260,131 @@ describe('P12: behind the middleware', () => {
     assert.equal(await (await answer).text(), 'paid');
     await untilHandedOver();
   });
+});
+
+const upgrade = (protocol: string, method = 'GET'): string =>
+  `${method} / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: ${protocol}\r\n` +
+  'sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n';
+
+/** Guards upgrades as docs/HANDOVER.md shows it. */
+async function newUpgradingLeader(options?: GuardMiddlewareOptions) {
+  const leader = await newHttpLeader(options);
+  const guarded = leader.guard.middleware(options);
+  leader.server.on('upgrade', (request, socket: Socket) => {
+    disposals.push(() => socket.destroy());
+    const response = new ServerResponse(request);
+    response.assignSocket(socket);
+    guarded(request, response, () => leader.begun.push(response));
+  });
+  return leader;
+}
+
+async function newFastifyLeader() {
+  const leader = await newLeader();
+  const guarded = leader.guard.middleware();
+  const app = Fastify({ forceCloseConnections: true });
+  disposals.push(() => app.close());
+  await app.register(websocket);
+  app.addHook('preHandler', (request, reply, next) => guarded(request.raw, reply.raw, next));
+  app.get('/', { websocket: true }, () => undefined);
+  app.post('/', () => 'paid');
+  await app.listen({ host: '127.0.0.1', port: 0 });
+  return { ...leader, app, port: (app.server.address() as AddressInfo).port };
+}
+
+const untilClosed = (socket: Socket) =>
+  eventually('the connection has ended', () => socket.resume().destroyed);
+
+describe('P12: an upgraded connection', () => {
+  it('is not waited for, and ends when nothing new may begin', async () => {
+    const { handOver, next, port, term } = await newUpgradingLeader();
+    const socket = send(port, upgrade('websocket'));
+    await next();
+    assert.equal(term.has('call'), false);
+    term.begin('loop');
+    void handOver();
+    await untilClosed(socket);
+  });
+
+  it('stays with endStreams: false', async () => {
+    const { handOver, next, port } = await newUpgradingLeader({ endStreams: false });
+    send(port, upgrade('websocket'));
+    const { socket } = await next();
+    await handOver();
+    assert.equal(socket?.destroyed, false);
+  });
+
+  it('is closed after its refusal', async () => {
+    const { handOver, port, term } = await newUpgradingLeader();
+    term.begin('loop');
+    void handOver();
+    const socket = send(port, upgrade('websocket'));
+    assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 421 /);
+    await untilClosed(socket);
+  });
+
+  for (const [server, start, protocol] of [
+    ['ignores upgrades', newHttpLeader, 'h2c'],
+    ['ignores upgrades', newHttpLeader, 'websocket'],
+    ['has a listener for them', newUpgradingLeader, 'h2c'],
+  ] as const) {
+    it(`is not a POST that offers ${protocol} to a server that ${server}`, async () => {
+      const { handOver, next, port, term, untilHandedOver } = await start();
+      const socket = send(port, upgrade(protocol, 'POST'));
+      const response = await next();
+      void handOver();
+      assert.equal(term.progress?.waitingFor, 'a guarded call');
+      response.end('paid');
+      assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 200 /);
+      await untilHandedOver();
+    });
+  }
+
+  it('of @fastify/websocket ends with the leadership, and the next one is refused', async () => {
+    const { handOver, port, term } = await newFastifyLeader();
+    const socket = send(port, upgrade('websocket'));
+    assert.match(String(await once(socket, 'data')), /^HTTP\/1.1 101 /);
+    assert.equal(term.has('call'), false);
+    term.begin('loop');
+    void handOver();
+    await untilClosed(socket);
+    assert.match(String(await once(send(port, upgrade('websocket')), 'data')), /^HTTP\/1.1 421 /);
+  });
+});
+
+describe('a request that a test injects', () => {
+  it('is answered by a leader, and leaves no work behind', async () => {
+    const { app, term } = await newFastifyLeader();
+    assert.equal((await app.inject({ method: 'POST', url: '/', payload: {} })).body, 'paid');
+    await app.injectWS('/');
+    await eventually('no call is left', () => !term.has('call'));
+  });
+
+  it('is refused before the middleware returns', async () => {
+    const { guard, handOver, term } = await newLeader();
+    term.begin('loop');
+    void handOver();
+    const guarded = guard.middleware();
+    const app = Fastify();
+    disposals.push(() => app.close());
+    await app.register(websocket);
+    const hasEnded: boolean[] = [];
+    app.addHook('preHandler', (request, reply, next) => {
+      guarded(request.raw, reply.raw, next);
+      hasEnded.push(reply.raw.writableEnded);
+    });
+    app.get('/', { websocket: true }, () => undefined).post('/', () => 'paid');
+    assert.equal((await app.inject({ method: 'POST', url: '/', payload: {} })).statusCode, 421);
+    await assert.rejects(app.injectWS('/'), /421/);
+    assert.deepEqual(hasEnded, [true, true]);
+  });
+});
+
+it('a guard for an elector that was not awaited asks for the await', async () => {
+  const elector = Promise.resolve();
+  const wanted = { code: 'INVALID_ARGUMENT', message: /^elector: .*got a promise: await it$/ };
+  assert.throws(() => leaderGuard(elector as never, election), wanted);
+  await elector;
 });
 
 const same = (value: Buffer): Buffer => value;

@@ -209,11 +209,11 @@ describe('P12.4: the wait', () => {
     assertAbout(await successionMs(), 8_500);
   });
 
-  test('ends for abandoned work after the stop timeout', async () => {
+  test('waits for abandoned work until 60 s after its caller left', async () => {
     const { world, a, successionMs } = await pair();
     const term = candidacyOf(a).term!;
     term.abandon(term.begin('call'));
-    await world.run(6_000);
+    await world.run(58_000);
     a.call(changes['a signal']!);
     assertAbout(await successionMs(), 2_000);
   });

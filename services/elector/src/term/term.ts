@@ -46,6 +46,9 @@ export interface TermOptions {
   readonly stopTimeoutMs: number;
 }
 
+/** How long abandoned work counts. Without a limit, one handler that returns without an answer would stall every hand-over. */
+export const abandonedMs = 60_000;
+
 const isOfJob: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
 const isKillable: WorkFilter = ({ kill }) => kill !== undefined;
 const isAny: WorkFilter = () => true;
@@ -113,8 +116,8 @@ export class Term {
   }
 
   /**
-   * Ends work whose end may never be reported, such as a call whose caller is gone, after the stop timeout. Until then it may
-   * still take effect.
+   * Ends work whose end may never be reported, such as a call whose caller is gone, after `abandonedMs` or a longer stop
+   * timeout. Until then it may still take effect.
    */
   abandon({ end }: Work): void {
     const { clock, stopTimeoutMs } = this.#options;
@@ -122,7 +125,7 @@ export class Term {
       end();
       return;
     }
-    const cancel = clock.after(stopTimeoutMs, () => {
+    const cancel = clock.after(Math.max(abandonedMs, stopTimeoutMs), () => {
       this.#abandoned.delete(cancel);
       end();
     });

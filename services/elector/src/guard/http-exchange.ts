@@ -1,0 +1,102 @@
+/**
+ * What the guard has to know of an HTTP request and its response, and Node does not tell directly. Tests inject requests
+ * that only resemble Node's, as `fastify.inject()` and `injectWS()` do, so fields may be missing.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+
+type AnyRequest = Partial<IncomingMessage> & { readonly upgrade?: boolean };
+
+/** Clients offer these with ordinary requests, and expect an ordinary answer from a server that ignores the offer. */
+const offers = /^(h2c|TLS\/)/i;
+
+/** Whether Node has passed the connection to an `upgrade` or `connect` listener, and will not close it any more. */
+function isDetached({ headers, upgrade }: AnyRequest): boolean {
+  return upgrade ?? headers?.upgrade !== undefined;
+}
+
+/** Whether the connection goes on in another protocol, such as WebSocket, so that no answer will end it. */
+export function isUpgraded(request: AnyRequest): boolean {
+  return isDetached(request) && !offers.test(request.headers?.upgrade ?? '');
+}
+
+/** Whether the caller may still be sending the request's body. */
+export function isArriving(request: AnyRequest): boolean {
+  return request.complete === false && request.readableEnded !== true && !isDetached(request);
+}
+
+/** Sends the last response of a connection. */
+export function endConnection(request: AnyRequest, response: ServerResponse, body: string): void {
+  const socket = isDetached(request) ? response.socket : null;
+  // Node has removed its own listener, so a reset by the caller would be an uncaught error.
+  socket?.on('error', () => socket.destroy());
+  response.end(body);
+  socket?.end(() => socket.destroy());
+}
+
+/** The connection of a request. An injected one may have none. */
+export function socketOf(request: AnyRequest, response: ServerResponse): Socket | null {
+  return request.socket ?? response.socket;
+}
+
+/** Node has no event for the head of a response, and `getHeader` does not see what was passed to `writeHead`. */
+export function onEventStream(response: ServerResponse, then: () => void): void {
+  const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => ServerResponse;
+  response.writeHead = (...args: unknown[]) => {
+    const written = writeHead(...args);
+    const type = contentTypeIn(args.at(-1)) ?? response.getHeader('content-type');
+    if (typeof type === 'string' && /^text\/event-stream\b/i.test(type)) then();
+    return written;
+  };
+}
+
+/** @param headers An object, a list of pairs, or a list of names and values in turn. */
+function contentTypeIn(headers: unknown): unknown {
+  if (typeof headers !== 'object' || headers === null) return undefined;
+  const list: unknown[] = Array.isArray(headers) ? headers : Object.entries(headers);
+  const flat = Array.isArray(list[0]) ? list.flat() : list;
+  const at = flat.findIndex((name, i) => i % 2 === 0 && /^content-type$/i.test(String(name)));
+  return at < 0 ? undefined : flat[at + 1];
+}
+
+/** Responses that Node does not tell when their connection closes: pipelined ones that wait, and those of an upgrade. */
+const untoldBySocket = new WeakMap<Socket, Set<() => void>>();
+
+/** Calls `then` once, when the response has been handed to the system or its connection is gone. */
+export function onClose(request: AnyRequest, response: ServerResponse, then: () => void): void {
+  const socket = socketOf(request, response);
+  if (socket?.destroyed === true) {
+    then();
+    return;
+  }
+  const isTold = response.socket !== null && !isDetached(request);
+  const untold = isTold || socket === null ? undefined : untoldOn(socket);
+  const closed = (): void => {
+    response.off('close', closed).off('finish', closed);
+    untold?.delete(closed);
+    then();
+  };
+  response.on('close', closed);
+  if (isDetached(request)) response.on('finish', closed);
+  untold?.add(closed);
+}
+
+function untoldOn(socket: Socket): Set<() => void> {
+  const known = untoldBySocket.get(socket);
+  if (known !== undefined) return known;
+  const untold = new Set<() => void>();
+  untoldBySocket.set(socket, untold);
+  socket.once('close', () => {
+    for (const closed of untold) closed();
+  });
+  return untold;
+}
+
+/** A response without a connection emits no event when its handler ends it. */
+export function onLateEnd(response: ServerResponse, then: () => void): void {
+  const end = response.end.bind(response) as (...args: unknown[]) => ServerResponse;
+  response.end = (...args: unknown[]) => {
+    then();
+    return end(...args);
+  };
+}
