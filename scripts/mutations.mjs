@@ -382,6 +382,36 @@ export const mutations = [
     ],
   ),
   editsOf(
+    'term/other-listeners.ts',
+    ['term/other-listeners'],
+    [
+      [
+        'P12.6',
+        "the signal cuts a program's own handler",
+        'stopCounting() < others.length',
+        'stopCounting() < 0',
+      ],
+      [
+        'P12.6',
+        'one listener counts for all',
+        'counters.add(listener)',
+        'counters.add(String(counters.size))',
+      ],
+      [
+        'P12.6',
+        "Node's count is taken for a handler's",
+        "?.startsWith('node:internal/') === true",
+        " === ''",
+      ],
+      [
+        'P12.6',
+        'the clean-up of a listener that counts is cut',
+        'pending.add(id)',
+        'pending.delete(id)',
+      ],
+    ],
+  ),
+  editsOf(
     'term/linger.ts',
     ['term/linger'],
     [

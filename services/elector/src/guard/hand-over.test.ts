@@ -52,7 +52,7 @@ async function newLeader(limits: Partial<ContestantOptions> = {}) {
   const id = parseNodeId('a');
   const member = new MemoryGossip(id);
   const prefix = `guard-${++prefixCount}`;
-  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint };
+  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, waitMs: 600_000 };
   const { candidacy, runtime } = await newContestant({
     ...given,
     stopTimeoutMs: 600_000,

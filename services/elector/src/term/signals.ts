@@ -5,6 +5,7 @@
 import { constants } from 'node:os';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
+import { whenLeftToHerald } from './other-listeners.ts';
 
 /** Copies of Herald in one process call each other through this, so it can only grow by optional members. */
 interface Closable {
@@ -15,8 +16,9 @@ interface Closable {
 /** What the signals so far have asked for. */
 interface Shutdown {
   readonly sinceMs: number;
-  /** A signal that the program did not listen for. */
-  endBy?: NodeJS.Signals;
+  /** Resolves when all electors have closed. */
+  readonly closed: Promise<void>;
+  isPassedOn: boolean;
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
@@ -40,45 +42,50 @@ export function closeOnSignal(elector: Closable): () => void {
 }
 
 function register(elector: Closable): () => void {
-  if (open.size === 0) for (const signal of signals) process.prependListener(signal, onSignal);
+  if (open.size === 0) {
+    for (const signal of signals) process.prependListener(signal, onSignal);
+    process.on('newListener', stayFirst);
+  }
   open.add(elector);
   return () => {
     open.delete(elector);
-    if (open.size === 0) for (const signal of signals) process.off(signal, onSignal);
+    if (open.size > 0) return;
+    for (const signal of signals) process.off(signal, onSignal);
+    process.off('newListener', stayFirst);
   };
+}
+
+/** A listener before Herald's could not be observed. Node reports a new one before it adds it. */
+function stayFirst(event: unknown): void {
+  const signal = signals.find((each) => each === event);
+  if (signal === undefined) return;
+  process.nextTick(() => {
+    if (process.listeners(signal).indexOf(onSignal) <= 0) return;
+    process.off(signal, onSignal).prependListener(signal, onSignal);
+  });
 }
 
 function onSignal(signal: NodeJS.Signals): void {
   // Looked at before the others are called: those added with `once` are gone afterwards.
   const others = process.listeners(signal).filter((listener) => listener !== onSignal);
   const nowMs = monotonicNowMs();
-  if (shutdown === undefined) {
-    shutdown = { sinceMs: nowMs };
-    void stopAll(shutdown);
-  } else if (nowMs - shutdown.sinceMs > processLimits.repeatedSignalWindowMs) {
+  const asked = (shutdown ??= { sinceMs: nowMs, closed: stopAll(), isPassedOn: false });
+  if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
     for (const elector of open) elector.hurry();
   }
   // Also for a repeat: a handler may end the program by removing itself and sending the signal again.
-  if (others.every(actsOnlyAlone)) shutdown.endBy ??= signal;
+  whenLeftToHerald(signal, others, () => {
+    if (asked.isPassedOn) return;
+    asked.isPassedOn = true;
+    void asked.closed.then(() => endBy(signal));
+  });
 }
 
-async function stopAll(asked: Shutdown): Promise<void> {
-  while (open.size > 0) await Promise.all([...open].map((elector) => elector.stop()));
+async function stopAll(): Promise<void> {
+  do await Promise.all([...open].map((elector) => elector.stop()));
+  while (open.size > 0);
   shutdown = undefined;
-  if (asked.endBy !== undefined) endBy(asked.endBy);
 }
-
-/**
- * Whether a listener ends the process only if no other one is there, as those of `signal-exit` and of earlier builds of Herald
- * do. It has left the signal to us, so we must not leave it to that listener. Node has no mark for this, but such a listener
- * has to count the listeners, and a handler that shuts a program down has no reason to.
- */
-function actsOnlyAlone(listener: NodeJS.SignalsListener): boolean {
-  return countsSignalListeners.test(Function.prototype.toString.call(listener));
-}
-
-/** Matches `.listeners(signal)` and `.listenerCount('SIGTERM')`, but not `.listeners('request')`. */
-const countsSignalListeners = /\.(listeners|rawListeners|listenerCount)\((?!\s*['"`](?!SIG))/;
 
 /** Delivers the signal as if there had been no elector. Without a listener it does not reach process 1 of a container. */
 function endBy(signal: NodeJS.Signals): void {

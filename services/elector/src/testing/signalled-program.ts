@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { setTimeout as delay } from 'node:timers/promises';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
 import type * as CloseOnSignal from '../term/signals.ts';
@@ -39,6 +40,16 @@ async function work(leader: Elector): Promise<void> {
 }
 
 let elector: Elector | undefined;
+
+/** A clean-up that outlasts the elector, without a call of `close()`. */
+async function cleanUp(): Promise<void> {
+  say('handler');
+  while (elector?.member.closing.aborted === false) await delay(10);
+  await delay(300);
+  say('cleaned');
+  process.exit(7);
+}
+
 const parts: Readonly<Record<string, () => unknown>> = {
   elector: async () => (elector = await start()),
   'signal-exit-3': () => (signalExitOf('proper-lockfile') as OnExit)(() => say('hook')),
@@ -50,6 +61,39 @@ const parts: Readonly<Record<string, () => unknown>> = {
       say('hook');
       process.off('SIGTERM', ifAlone).kill(process.pid, 'SIGTERM');
     }),
+  'last-listener-once': () =>
+    process.once('SIGTERM', () => {
+      if (process.listenerCount('SIGTERM') === 0) process.kill(process.pid, 'SIGTERM');
+    }),
+  'counts-twice': () =>
+    process.on('SIGTERM', () => {
+      if (process.listenerCount('SIGTERM') > 1 && process.listeners('SIGTERM').length > 1) return;
+      say('hook');
+    }),
+  // The listener of Herald 0.1 and 0.2. Its elector closes last, and has a promise that never settles.
+  'earlier-herald': () =>
+    process.prependListener('SIGTERM', function closeAll() {
+      const isProgramListening = process.listenerCount('SIGTERM') > 1;
+      void (async () => {
+        void new Promise(() => undefined);
+        while (elector?.member.closing.aborted === false) await delay(10);
+        await delay(300);
+        say('closed');
+        process.off('SIGTERM', closeAll);
+        if (!isProgramListening) process.kill(process.pid, 'SIGTERM');
+      })();
+    }),
+  'counts-others': () =>
+    process.once('SIGTERM', () => {
+      if (process.listenerCount(cluster) === 0) void cleanUp();
+    }),
+  'counts-and-cleans': () =>
+    process.once('SIGTERM', () => {
+      if (process.listenerCount('SIGTERM') < 9) void cleanUp();
+    }),
+  // Its clean-up begins with a callback, so it makes no promise while Node calls it.
+  'cleans-later': () => process.once('SIGTERM', () => setImmediate(() => void cleanUp())),
+  'cleans-first': () => process.prependOnceListener('SIGTERM', () => void cleanUp()),
   // Another copy of the module, with an elector that closes long before the leader does.
   'second-copy': async () => {
     const url = new URL('../term/signals.js?copy', import.meta.url).href;
