@@ -415,6 +415,8 @@ export const mutations = [
     'term/linger.ts',
     ['term/linger'],
     [
+      ['P12.4', 'a former leader exits while it is called', ' || ended.some(isCalled)', ''],
+      ['P12.4', 'a former leader exits right after a stall', '> stalledStepMs', '> Infinity'],
       [
         'P12.4',
         'a former leader exits before its successor is known',

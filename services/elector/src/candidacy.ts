@@ -239,11 +239,16 @@ export class Candidacy {
     await this.#campaign.proclaim(profile);
   }
 
-  // What follows is for the programs that Herald ships: `herald elector`, `run` and `once`.
+  // What follows is for the programs that Herald ships, such as `herald run`, and for the guard.
 
   /** @internal The present leadership, also while it is handed over. */
   get term(): Term | undefined {
     return this.#campaign.term;
+  }
+
+  /** @internal The latest leadership, which may be over. */
+  get lastTerm(): Term | undefined {
+    return this.#campaign.lastTerm;
   }
 
   /** @internal Each leadership, for work that tells the term what a hand-over has to wait for. */

@@ -119,6 +119,11 @@ export class Campaign {
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
   }
 
+  /** Its latest leadership, which may be over. */
+  get lastTerm(): Term | undefined {
+    return this.#lastTerm;
+  }
+
   /** Its present leadership, also while that is handed over. */
   get term(): Term | undefined {
     return this.#lastTerm?.held.isLeader() === true ? this.#lastTerm : undefined;

@@ -234,6 +234,23 @@ describe('P12: behind the middleware', () => {
     assert.equal((await fetch(url, { headers })).status, 421);
   });
 
+  it('a former leader notes the callers that still take it for the leader', async () => {
+    const { handOver, term, url } = await newHttpLeader();
+    await handOver();
+    const call = (epoch: bigint) =>
+      fetch(url, {
+        headers: {
+          'herald-election': election,
+          'herald-lineage': '0',
+          'herald-epoch': String(epoch),
+        },
+      });
+    await call(term.held.epoch + 1_000n);
+    assert.equal(term.calledAtMs, -Infinity);
+    assert.equal((await call(term.held.epoch)).status, 421);
+    assert.ok(term.calledAtMs > -Infinity);
+  });
+
   it('a status that is no error is rejected', async () => {
     const { guard } = await newLeader();
     const wanted = { code: 'INVALID_ARGUMENT', message: /^status: .*400.*599/ };

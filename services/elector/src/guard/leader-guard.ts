@@ -86,6 +86,7 @@ export class LeaderGuard {
   check(given?: CallerLike | TokenLike | string): NotLeader | undefined {
     const caller = this.#callerOf(given);
     const isMeant = caller === undefined || caller.election === this.election;
+    if (caller !== undefined && isMeant) lastTermOf(this.#candidacy)?.noteCaller(readToken(caller));
     const own = this.#candidacy.version;
     const isCallerAhead =
       caller !== undefined && own !== undefined && compareTokens(caller, own) > 0;
@@ -160,9 +161,14 @@ export function leaderGuard(elector: GuardedElector, election: string): LeaderGu
 }
 
 /** A program's own `GuardedCandidacy` has none. */
+function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
+  const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
+  return lastTerm instanceof Term ? lastTerm : undefined;
+}
+
 function termOf(candidacy: GuardedCandidacy): Term | undefined {
-  const { term } = candidacy as { readonly term?: unknown };
-  return term instanceof Term ? term : undefined;
+  const term = lastTermOf(candidacy);
+  return term?.held.isLeader() === true ? term : undefined;
 }
 
 /** The least version of a leadership: a member that knows of it at all is not behind. */

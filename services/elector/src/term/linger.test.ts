@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
 import { Clock, processClock } from '../clock.ts';
-import { linger, newsMs, successorWaitMs } from './linger.ts';
+import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 
 const election = parseElectionName('payments');
@@ -22,6 +22,10 @@ class JumpingClock extends Clock {
     return () => this.#timers.delete(timer);
   }
 
+  stall(forMs: number): void {
+    this.#atMs += forMs;
+  }
+
   /** @returns when `promise` resolved */
   async runUntil(promise: Promise<void>): Promise<number> {
     const done = promise.then(() => true);
@@ -29,7 +33,7 @@ class JumpingClock extends Clock {
       const [next] = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs);
       assert.ok(next !== undefined, 'it waits for nothing');
       this.#timers.delete(next);
-      this.#atMs = next.dueMs;
+      this.#atMs = Math.max(this.#atMs, next.dueMs);
       next.then();
     }
     return this.#atMs;
@@ -40,6 +44,8 @@ function lingerMs({
   led = true,
   successorAtMs = Infinity,
   hurryAtMs = Infinity,
+  calledUntilMs = -Infinity,
+  stall = { atMs: Infinity, forMs: 0 },
   successor = { lineage: 0, epoch: 9n },
 }): Promise<number> {
   const clock = new JumpingClock();
@@ -54,12 +60,24 @@ function lingerMs({
   announce(token);
   clock.after(successorAtMs, () => announce(successor));
   clock.after(hurryAtMs, () => hurry.abort());
-  const ended = led ? [{ election, token }] : [];
+  clock.after(stall.atMs, () => clock.stall(stall.forMs));
+  const calledAtMs = (): number => Math.min(clock.nowMs(), calledUntilMs);
+  const ended = led ? [{ election, token, calledAtMs }] : [];
   return clock.runUntil(linger(ended, { clock, gossip }, hurry.signal));
 }
 
 test('P12: a former leader stays until callers can have heard of its successor', async () => {
   assert.equal(await lingerMs({ successorAtMs: 400 }), 400 + newsMs);
+});
+
+test('P12: it stays while callers take it for the leader, but not for ever', async () => {
+  assert.equal(await lingerMs({ successorAtMs: 100, calledUntilMs: 500 }), 500 + callerSilenceMs);
+  assert.equal(await lingerMs({ successorAtMs: 0, calledUntilMs: Infinity }), lingerMsMax);
+});
+
+test('P12: the time in which the process stalls does not count', async () => {
+  const stall = { atMs: 200, forMs: 600 };
+  assert.equal(await lingerMs({ successorAtMs: 100, stall }), 800 + newsMs);
 });
 
 test('a leader of a later lineage is a successor, whatever its epoch', async () => {

@@ -1,7 +1,8 @@
 /**
- * Keeps a former leader's process for a moment after a hand-over (P12). Callers send to it until they hear of the successor,
- * perhaps from this very member. While it lives they get a refusal, and repeat the call. A connection that breaks as it exits
- * leaves them in doubt whether the call ran.
+ * Keeps a former leader's process until its callers have gone to the successor (P12). While it lives they get a refusal, and
+ * repeat the call. A connection that closes under a request leaves them in doubt whether the call ran.
+ *
+ * No fixed time is enough on a busy machine, because the successor, a caller or this process may stall for longer.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { successorOf } from './successor.ts';
@@ -11,10 +12,20 @@ import type { Surroundings } from './successor.ts';
 export const successorWaitMs = 1_000;
 /** For the news to reach callers, and for two checks of a load balancer such as the shipped HAProxy. */
 export const newsMs = 250;
+/** A caller that has not heard of the successor calls again within its longest back-off, which is 500 ms by default. */
+export const callerSilenceMs = 750;
+/** For all of these together. With the limits for etcd and for the member's end, it makes the 5 s of docs/HANDOVER.md. */
+export const lingerMsMax = 1_500;
+
+const stepMs = 25;
+/** A step that takes longer shows that this process has stalled. It has sent no news meanwhile, and read no request. */
+const stalledStepMs = 100;
 
 export interface FormerLeadership {
   readonly election: ElectionName;
   readonly token: FencingToken;
+  /** When a caller last took it for the present one. */
+  readonly calledAtMs: () => number;
 }
 
 /** @param ended Leaderships that had a standby. */
@@ -24,10 +35,19 @@ export async function linger(
   hurry: AbortSignal,
 ): Promise<void> {
   if (ended.length === 0) return;
+  const { clock } = surroundings;
+  using late = clock.timeout(lingerMsMax, hurry);
   await Promise.all(
     ended.map(({ election, token }) =>
       successorOf(surroundings, election, token, successorWaitMs, hurry),
     ),
   );
-  await surroundings.clock.sleep(newsMs, hurry);
+  let newsAtMs = clock.nowMs();
+  const isCalled = ({ calledAtMs }: FormerLeadership): boolean =>
+    clock.nowMs() - calledAtMs() < callerSilenceMs;
+  while (!late.signal.aborted && (clock.nowMs() - newsAtMs < newsMs || ended.some(isCalled))) {
+    const beforeMs = clock.nowMs();
+    await clock.sleep(stepMs, late.signal);
+    if (clock.nowMs() - beforeMs > stalledStepMs) newsAtMs = clock.nowMs();
+  }
 }

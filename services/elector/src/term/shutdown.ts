@@ -35,7 +35,14 @@ export async function shutDown(
   const { campaigns, clock, etcd, hurry, lastWill, listener, logger } = parts;
   const plannedTerms = campaigns.flatMap(({ candidates, election, term }) =>
     term !== undefined && isPlanned(term.join(manner))
-      ? [{ election, token: term.held.token, hasStandby: candidates.length > 1 }]
+      ? [
+          {
+            election,
+            token: term.held.token,
+            calledAtMs: () => term.calledAtMs,
+            hasStandby: candidates.length > 1,
+          },
+        ]
       : [],
   );
 

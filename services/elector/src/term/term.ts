@@ -8,6 +8,7 @@
  * Each request for a hand-over walks these steps by itself. The most impatient one therefore decides, and a later request never
  * extends a limit.
  */
+import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../clock.ts';
 import { defaults } from '../config.ts';
@@ -66,6 +67,7 @@ export class Term {
   readonly #requests = new Map<HandOverRequest, number>();
   /** Cancel the timers of abandoned work. */
   readonly #abandoned = new Set<() => void>();
+  #calledAtMs = -Infinity;
 
   /** @param ticket One that leads. */
   constructor(ticket: Ticket, options: TermOptions) {
@@ -92,6 +94,18 @@ export class Term {
   /** The manner in which an elector closes: it joins a planned change that is under way, instead of cutting it short. */
   join(manner: Manner): Manner {
     return this.isPlanned ? { ...manner, patience: 'all' } : manner;
+  }
+
+  /** When a caller last named this leadership as the newest that it knows, also after its end. */
+  get calledAtMs(): number {
+    return this.#calledAtMs;
+  }
+
+  /** @param known The newest leadership that the caller knows. */
+  noteCaller(known: FencingToken): void {
+    const { epoch, lineage } = this.ticket;
+    if (known.epoch === epoch && known.lineage === lineage)
+      this.#calledAtMs = this.#options.clock.nowMs();
   }
 
   get progress(): HandOverProgress | undefined {

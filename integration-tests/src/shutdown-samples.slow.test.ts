@@ -1,0 +1,142 @@
+/** The samples of docs/HANDOVER.md, as they stand there, are restarted under load. */
+import assert from 'node:assert/strict';
+import { readFile, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { createClient } from '@herald/client';
+import {
+  eventually,
+  patienceMs,
+  startEtcd,
+  startProgram,
+  takeFreePorts,
+  temporaryFolder,
+} from '@herald/testbed';
+import type { EtcdServer, Program } from '@herald/testbed';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const callers = 8;
+
+/** What the samples leave to the program. A payment fails if the database was closed under it. */
+const files = {
+  'package.json': '{ "type": "module" }',
+  'service.js': `
+    import { setTimeout as delay } from 'node:timers/promises';
+    import { createElector } from 'herald';
+    const [etcd, cluster, listen, servicePort] = process.argv.slice(2);
+    const log = (msg) => console.log(JSON.stringify({ msg }));
+    let isOpen = true;
+    export const port = Number(servicePort);
+    export const database = { end: async () => { await delay(20); isOpen = false; log('database closed'); } };
+    export async function pay() {
+      await delay(50);
+      if (!isOpen) throw new Error('the database is closed');
+      return servicePort;
+    }
+    const elections = { payments: '127.0.0.1:' + port };
+    export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, insecure: true });`,
+  'app.module.js': `
+    import { Controller, Module, Post } from '@nestjs/common';
+    import { database, pay } from './service.js';
+    class Payments { pay() { return pay(); } }
+    Post()(Payments.prototype, 'pay', Object.getOwnPropertyDescriptor(Payments.prototype, 'pay'));
+    Controller('payments')(Payments);
+    export class AppModule { onModuleDestroy() { return database.end(); } }
+    Module({ controllers: [Payments] })(AppModule);`,
+};
+
+async function sampleOf(heading: string): Promise<string> {
+  const page = await readFile(join(root, 'docs/HANDOVER.md'), 'utf8');
+  const sample = page.split(`### ${heading}\n\n\`\`\`js\n`)[1]?.split('```')[0];
+  assert.ok(sample !== undefined, `the page has a sample for ${heading}`);
+  return sample;
+}
+
+let etcd: EtcdServer;
+before(async () => {
+  etcd = await startEtcd();
+});
+after(() => etcd[Symbol.asyncDispose]());
+
+describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
+  for (const [index, heading] of ['NestJS', 'Express', 'Fastify', 'node:http'].entries()) {
+    test(`copies on ${heading} are replaced without a failed call`, async (t) => {
+      await using folder = await temporaryFolder('herald-shutdown');
+      await symlink(join(root, 'node_modules'), join(folder.path, 'node_modules'));
+      for (const [name, text] of Object.entries({ ...files, 'main.js': await sampleOf(heading) })) {
+        await writeFile(join(folder.path, name), text);
+      }
+      const cluster = `samples-${index}`;
+      const ports = (await takeFreePorts(2)).map(String);
+      const seeds = (await takeFreePorts(2)).map((port) => `127.0.0.1:${port}`);
+      const copies: Program[] = [];
+      t.after(() => Promise.all(copies.map((each) => each.kill())));
+      const start = async (at: number): Promise<void> => {
+        const words = ['main.js', etcd.endpoint, cluster, seeds[at]!, ports[at]!];
+        const copy = startProgram([process.execPath, ...words], { cwd: folder.path });
+        copies[at] = copy;
+        await eventually('the copy listens', () => {
+          assert.ok(copy.isRunning, copy.describeEnd());
+          return fetch(`http://127.0.0.1:${ports[at]}`).then(
+            (answer) => answer.text(),
+            () => false,
+          );
+        });
+      };
+      await start(0);
+      await start(1);
+
+      await using client = createClient({
+        seeds,
+
+        election: 'payments',
+        insecure: true,
+        timeoutMs: patienceMs,
+      });
+      const answers: string[] = [];
+      const failures: string[] = [];
+      const done = new AbortController();
+      const call = async (): Promise<void> => {
+        const answer = await client.fetch('/payments', { method: 'POST', body: 'order' });
+        const text = await answer.text();
+        assert.ok(answer.ok, `${answer.status} ${text}`);
+        answers.push(text);
+      };
+      const calling = Array.from({ length: callers }, async (_, caller) => {
+        while (!done.signal.aborted) {
+          await call().catch((error: unknown) => failures.push(String(error)));
+          await delay(caller);
+        }
+      });
+      const untilAnswered = (at: number): Promise<unknown> => {
+        answers.length = 0;
+        return eventually(
+          `copy ${at} answers`,
+          () => answers.filter((port) => port === ports[at]).length > 5 * callers,
+        );
+      };
+
+      const stop = async (at: number): Promise<void> => {
+        const leader = copies[at]!;
+        await untilAnswered(at);
+        leader.signal('SIGTERM');
+        await eventually('the leader ends', () => !leader.isRunning);
+        assert.equal(leader.exit, 0, leader.describeEnd());
+        assert.equal(leader.loggedSoFar('database closed').length, 1);
+      };
+
+      try {
+        await stop(0);
+        await start(0);
+        await stop(1);
+        await untilAnswered(0);
+      } finally {
+        done.abort();
+      }
+      await Promise.all(calling);
+      assert.deepEqual(failures, []);
+    });
+  }
+});
