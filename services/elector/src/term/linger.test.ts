@@ -76,8 +76,8 @@ test('P12: it stays while callers take it for the leader, but not for ever', asy
 });
 
 test('P12: the time in which the process stalls does not count', async () => {
-  const stall = { atMs: 200, forMs: 600 };
-  assert.equal(await lingerMs({ successorAtMs: 100, stall }), 800 + newsMs);
+  const stall = { atMs: 200, forMs: 2_000 };
+  assert.equal(await lingerMs({ successorAtMs: 100, stall }), 2_200 + newsMs);
 });
 
 test('a leader of a later lineage is a successor, whatever its epoch', async () => {

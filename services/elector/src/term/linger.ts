@@ -14,7 +14,7 @@ export const successorWaitMs = 1_000;
 export const newsMs = 250;
 /** A caller that has not heard of the successor calls again within its longest back-off, which is 500 ms by default. */
 export const callerSilenceMs = 750;
-/** For all of these together. With the limits for etcd and for the member's end, it makes the 5 s of docs/HANDOVER.md. */
+/** For all of these together, without stalls. With the limits for etcd and for the member's end, it makes the 5 s of docs/HANDOVER.md. */
 export const lingerMsMax = 1_500;
 
 const stepMs = 25;
@@ -36,18 +36,23 @@ export async function linger(
 ): Promise<void> {
   if (ended.length === 0) return;
   const { clock } = surroundings;
-  using late = clock.timeout(lingerMsMax, hurry);
+  const startMs = clock.nowMs();
   await Promise.all(
     ended.map(({ election, token }) =>
       successorOf(surroundings, election, token, successorWaitMs, hurry),
     ),
   );
   let newsAtMs = clock.nowMs();
+  let leftMs = lingerMsMax - Math.min(newsAtMs - startMs, successorWaitMs);
   const isCalled = ({ calledAtMs }: FormerLeadership): boolean =>
     clock.nowMs() - calledAtMs() < callerSilenceMs;
-  while (!late.signal.aborted && (clock.nowMs() - newsAtMs < newsMs || ended.some(isCalled))) {
+  const isNeeded = (): boolean => clock.nowMs() - newsAtMs < newsMs || ended.some(isCalled);
+  while (!hurry.aborted && leftMs > 0 && isNeeded()) {
     const beforeMs = clock.nowMs();
-    await clock.sleep(stepMs, late.signal);
-    if (clock.nowMs() - beforeMs > stalledStepMs) newsAtMs = clock.nowMs();
+    await clock.sleep(stepMs, hurry);
+    const tookMs = clock.nowMs() - beforeMs;
+    if (tookMs > stalledStepMs) newsAtMs = clock.nowMs();
+    // The end of a stall is the worst moment to leave, because requests have piled up.
+    leftMs -= Math.min(tookMs, stalledStepMs);
   }
 }
