@@ -49,7 +49,7 @@ export async function linger(
   const isNeeded = (): boolean => clock.nowMs() - newsAtMs < newsMs || ended.some(isCalled);
   while (!hurry.aborted && leftMs > 0 && isNeeded()) {
     const beforeMs = clock.nowMs();
-    await clock.sleep(stepMs, hurry);
+    await clock.sleep(Math.min(stepMs, leftMs), hurry);
     const tookMs = clock.nowMs() - beforeMs;
     if (tookMs > stalledStepMs) newsAtMs = clock.nowMs();
     // The end of a stall is the worst moment to leave, because requests have piled up.
