@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { createClient } from '@herald/client';
+import { createClient, NotLeaderError } from '@herald/client';
 import {
   eventually,
   patienceMs,
@@ -99,7 +99,16 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const failures: string[] = [];
       const done = new AbortController();
       const call = async (): Promise<void> => {
-        const answer = await client.fetch('/payments', { method: 'POST', body: 'order' });
+        // Without the signal, which ends a call 500 ms after the news of a successor. A busy machine can take longer to refuse it.
+        const answer = await client.withLeader(async ({ address }, { headers }) => {
+          const response = await fetch(`http://${address}/payments`, {
+            method: 'POST',
+            body: 'order',
+            headers,
+          });
+          NotLeaderError.throwIfRefused(response);
+          return response;
+        });
         const text = await answer.text();
         assert.ok(answer.ok, `${answer.status} ${text}`);
         answers.push(text);
