@@ -399,12 +399,6 @@ export const mutations = [
       ],
       [
         'P12.6',
-        "Node's count is taken for a handler's",
-        "?.startsWith('node:internal/') === true",
-        " === ''",
-      ],
-      [
-        'P12.6',
         'the clean-up of a listener that counts is cut',
         'pending.add(id)',
         'pending.delete(id)',

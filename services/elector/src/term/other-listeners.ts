@@ -74,11 +74,10 @@ function watchCounting(signal: NodeJS.Signals): () => number {
 
 /**
  * Identifies the listener that has called `method`, so that one which counts twice does not speak for another. Undefined
- * if Node itself counts, as it does whenever a listener is removed.
+ * if Node itself counts, as it does in its own listener of `removeListener`.
  */
 function callingListener(method: (...args: unknown[]) => unknown): string | undefined {
   const frames = framesBelow(method);
-  if (frames[0]?.getFileName()?.startsWith('node:internal/') === true) return undefined;
   const isNodes = (frame: NodeJS.CallSite): boolean =>
     frame.getFileName()?.startsWith('node:') === true;
   const emitAt = frames.findIndex((frame) => isNodes(frame) && frame.getFunctionName() === 'emit');
