@@ -45,6 +45,14 @@ export const mutations = [
   editsOf('packages/client/src/clock.ts', cost, [
     ['P13.3', "a client's own pause counts against its node", 'lateMs < lateAfterMs ||', 'true ||'],
   ]),
+  editsOf('packages/client/src/work.ts', cost, [
+    [
+      'P12.4',
+      "a client's own pause aborts a call that has its answer",
+      'startPatientTimer(parts.clock, lastAnswerMs, abort)',
+      'parts.clock.startTimer(lastAnswerMs, abort)',
+    ],
+  ]),
   editsOf('packages/client/src/second-opinions.ts', cost, [
     [
       'P13.1',

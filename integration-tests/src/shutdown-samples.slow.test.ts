@@ -90,7 +90,6 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
 
       await using client = createClient({
         seeds,
-
         election: 'payments',
         insecure: true,
         timeoutMs: patienceMs,

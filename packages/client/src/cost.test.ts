@@ -151,6 +151,21 @@ test("P13.3: the client's own pauses cost no question", async () => {
   assert.equal(fleet.client.stats().watches, 1);
 });
 
+test("P12: the client's own pause does not abort a call whose answer is waiting to be read", async () => {
+  await using fleet = new Fleet({ nodes: 5 });
+  await fleet.start();
+  const call = fleet.client.withLeader(async (_, { signal }) => {
+    await new Promise<void>((resolve) => void fleet.time.startTimer(1_250, resolve));
+    return signal.aborted ? 'aborted' : 'answered';
+  });
+  await fleet.time.advance(100);
+  fleet.elect(2);
+  assert.equal(await fleet.informedAfterMs(50), 50);
+  fleet.pauseClient(1_000);
+  await fleet.time.advance(2_000);
+  assert.equal(await call, 'answered');
+});
+
 test('P13.3: members that take 1.2 s, or 3 s, to answer are waited for', async () => {
   for (const latencyMs of [1_200, 3_000]) {
     await using fleet = new Fleet({ nodes: 10 });

@@ -15,6 +15,7 @@ import type { TryEnd } from './retry-policy.ts';
 import type { KnownRecord } from './belief.ts';
 import type { AttemptOutcome } from './attempts.ts';
 import type { PendingCall } from './call.ts';
+import { startPatientTimer } from './clock.ts';
 import { afterWorkRan, checked, HeraldClientError } from './errors.ts';
 import type { Followed } from './monitor.ts';
 import { areAllAt } from './peers.ts';
@@ -293,7 +294,7 @@ class Term implements WorkContext, Disposable {
         const message = `the leader of ${name} ${isSame ? 'has resigned' : newer}`;
         const abort = (): void => this.#abort(new HeraldClientError('ABORTED', message));
         if (idempotent) abort();
-        else this.#cleanups.push(parts.clock.startTimer(lastAnswerMs, abort));
+        else this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));
       }),
       call.onEnd(() => {
         const { callerSignal, endReason } = call;
