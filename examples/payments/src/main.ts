@@ -1,0 +1,68 @@
+/** Starts the service and shuts it down. The order of the numbered steps matters. */
+import Fastify, { type FastifyBaseLogger } from 'fastify';
+import { createElector } from 'herald';
+import pg from 'pg';
+import { pino } from 'pino';
+import { register } from 'prom-client';
+import { addService } from './service.ts';
+import { createStore } from './store.ts';
+
+function setting(name: string, fallback?: string): string {
+  const value = process.env[name] ?? fallback;
+  if (value !== undefined) return value;
+  console.error(`payments: set the variable ${name}`);
+  process.exit(2);
+}
+
+const [host, port, bankUrl] = [setting('HOST'), setting('PORT', '8080'), setting('BANK_URL')];
+const logger = pino({ level: setting('LOG_LEVEL', 'info') });
+// While the server closes, late callers need the guard's 421, because they do not repeat a 503.
+const app = Fastify({ loggerInstance: logger as FastifyBaseLogger, return503OnClosing: false });
+
+function openPool(max: number): pg.Pool {
+  const pool = new pg.Pool({
+    connectionString: setting('DATABASE_URL'),
+    max,
+    connectionTimeoutMillis: 5_000,
+    idle_in_transaction_session_timeout: 10_000, // a frozen leader must not block its successor
+  });
+  // Without listeners, a broken connection would end the process.
+  pool.on('connect', (db) => db.on('error', (error) => logger.warn(error)));
+  return pool.on('error', () => undefined);
+}
+
+// The health check has its own connection, so a busy pool does not end the leadership.
+const [pool, healthPool] = [openPool(10), openPool(1)];
+const service = await addService(app, createStore(pool), async (payment) => {
+  const response = await fetch(bankUrl, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', 'idempotency-key': payment.id },
+    body: JSON.stringify(payment),
+    signal: AbortSignal.timeout(5_000), // less than the 8 s that a hand-over waits
+  });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`the bank answered ${response.status}: ${text}`);
+});
+
+// 1. Listen first, because callers arrive as soon as this copy leads.
+await app.listen({ host, port: Number(port) });
+
+// 2. Join the election.
+const elector = await createElector({
+  elections: { payments: `${host}:${port}` },
+  listen: `${host}:${setting('ELECTOR_PORT', '7400')}`,
+  etcd: setting('HERALD_ETCD').split(','),
+  keys: setting('HERALD_KEYS'),
+  ttlSeconds: Number(setting('TTL_SECONDS', '3')),
+  health: async () => (await healthPool.query('SELECT 1 FROM fence')).rowCount === 1,
+  lastWill: true,
+  logger,
+  metrics: register,
+});
+const working = service.campaign(elector);
+
+// 3. On a signal, finish the work and hand over. Only then close the server and the database.
+await new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
+await elector.close({ graceful: true });
+await Promise.all([working, app.close()]);
+await Promise.all([pool.end(), healthPool.end()]);

@@ -1,0 +1,87 @@
+/** The routes, the outbox and the job. It opens no connection itself, so tests need no etcd or database. */
+import { setTimeout as pause } from 'node:timers/promises';
+import websocket from '@fastify/websocket';
+import type { FastifyInstance, FastifyReply, preHandlerHookHandler } from 'fastify';
+import { leaderGuard, type Elector, type LeaderGuard } from 'herald';
+import { register } from 'prom-client';
+import { FencedError, type Payment, type Store } from './store.ts';
+
+export type Bank = (payment: Payment) => Promise<void>;
+
+const body = {
+  type: 'object',
+  required: ['id', 'cents'],
+  properties: {
+    id: { type: 'string', pattern: '^[\\w-]{1,64}$' },
+    cents: { type: 'integer', minimum: 1, maximum: 1e9 },
+  },
+};
+
+/** Adds the routes. They refuse calls until `campaign` gets the elector, so the server can listen first. */
+export async function addService(app: FastifyInstance, store: Store, sendToBank: Bank) {
+  let guard: LeaderGuard | undefined;
+  let isReady = (): boolean => false;
+
+  // 421 tells the caller that nothing was done, so Herald's client repeats the call at the leader.
+  const refuse = (reply: FastifyReply) => reply.code(421).header('connection', 'close').send();
+  const leaderOnly: preHandlerHookHandler = (request, reply, next) => {
+    if (guard === undefined) refuse(reply);
+    else guard.middleware()(request.raw, reply.raw, next);
+  };
+
+  await app.register(websocket);
+  app.get('/readyz', (_, reply) => reply.code(isReady() ? 200 : 503).send());
+  app.get('/metrics', async (_, reply) =>
+    reply.type(register.contentType).send(await register.metrics()),
+  );
+  // The guard closes these connections when the leadership ends.
+  app.get('/feed', { websocket: true, preHandler: leaderOnly }, () => undefined);
+
+  app.post<{ Body: Payment }>(
+    '/payments',
+    { schema: { body }, preHandler: leaderOnly },
+    async (request, reply) => {
+      const { id, cents } = request.body;
+      const leadership = guard?.leadership();
+      if (leadership === undefined) return refuse(reply);
+      try {
+        if (!(await store.add(leadership.token, { id, cents })))
+          return await reply.code(409).send();
+      } catch (error) {
+        if (!(error instanceof FencedError)) throw error;
+        request.log.warn(error);
+        return refuse(reply);
+      }
+      for (const socket of app.websocketServer.clients) socket.send(JSON.stringify({ id, cents }));
+      return reply.code(201).send();
+    },
+  );
+
+  /** Does the leader's work whenever `elector` leads. Resolves when the elector closes. */
+  async function campaign(elector: Elector): Promise<void> {
+    const election = elector.election('payments');
+    guard = leaderGuard(elector, 'payments');
+    isReady = () => election.state === 'leading' || election.state === 'waiting';
+    election.schedule('0 3 * * *', ({ token, due }) => store.closeDay(token, due), { retry: true });
+
+    for await (const { isLeader, signal, token } of election.leadership()) {
+      const rest = (ms: number) => pause(ms, undefined, { signal }).catch(() => undefined);
+      while (isLeader()) {
+        try {
+          const payment = await store.nextUnsent(token);
+          if (payment === undefined) {
+            await rest(200);
+            continue;
+          }
+          await sendToBank(payment); // without `signal`, because a hand-over waits for it
+          await store.markSent(token, payment.id);
+        } catch (error) {
+          app.log.error(error, 'the outbox is stuck, and is tried again');
+          await rest(1_000);
+        }
+      }
+    }
+  }
+
+  return { campaign };
+}

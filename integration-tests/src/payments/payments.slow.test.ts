@@ -1,0 +1,190 @@
+/** The README's promise, on `examples/payments` as it stands, with a real etcd and PostgreSQL. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { WebSocket } from 'ws';
+import { messageOf } from '@herald/core';
+import { eventually, runHerald, runProgram, startProgram } from '@herald/testbed';
+import { pay, withFleet } from './fleet.ts';
+import type { Copy, Fleet } from './fleet.ts';
+import { addLedger, isHeld, keysOf, noteSent, overlapsIn } from './ledger.ts';
+import { findPostgres, postgresAdvice } from './postgres.ts';
+
+const postgres = findPostgres();
+const skip = postgres === undefined && `NOT RUN, since PostgreSQL is missing: ${postgresAdvice}`;
+const trial = [process.execPath, fileURLToPath(new URL('trial-main.js', import.meta.url))];
+
+const deployments = 10;
+const callers = 4;
+/** The lease is long, so that a busy machine causes no unplanned change. */
+const env = { TTL_SECONDS: '30', LOG_LEVEL: 'warn' };
+
+/** Callers that pay until `stop`, and what they were told. */
+class Load {
+  readonly paid: string[] = [];
+  readonly failures: string[] = [];
+  readonly #fleet: Fleet;
+  readonly #calling: Promise<void>[];
+  #isStopped = false;
+
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+    this.#calling = Array.from({ length: callers }, (_, caller) => this.#keepPaying(caller));
+  }
+
+  async pay(id: string): Promise<void> {
+    const outcome = await pay(this.#fleet, id).then(({ status }) => status, messageOf);
+    if (outcome === 201) this.paid.push(id);
+    else this.failures.push(`${id}: ${outcome}`);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#calling);
+  }
+
+  async #keepPaying(caller: number): Promise<void> {
+    for (let count = 0; !this.#isStopped; count++) {
+      await this.pay(`${caller}-${count}`);
+      await delay(150);
+    }
+  }
+}
+
+async function leaderOf({ client, copies }: Fleet): Promise<Copy> {
+  const leader = await client.getLeader({ verify: true, timeoutMs: 60_000 });
+  return copies.find(({ address }) => address === leader.address)!;
+}
+
+/** Resolves when the leader's feed has delivered a payment. The socket stays open. */
+async function openFeed({ address }: Copy): Promise<void> {
+  const socket = new WebSocket(`ws://${address}/feed`);
+  await once(socket, 'message', { signal: AbortSignal.timeout(60_000) });
+}
+
+async function restart(copy: Copy): Promise<void> {
+  copy.program.signal('SIGTERM');
+  await eventually(`${copy.address} to end`, () => !copy.program.isRunning);
+  assert.equal(copy.program.exit, 0, copy.program.describeEnd());
+  await copy.start();
+}
+
+async function runs({ copies, keys }: Fleet, ...words: string[]): Promise<string> {
+  const { exit, stderr, stdout } = await runHerald(
+    ['runs', 'payments', '--timeout', '60s', ...words],
+    {
+      HERALD_INSECURE: 'false',
+      HERALD_JOIN: copies.map(({ electorAddress }) => electorAddress).join(),
+      HERALD_KEYS: join(keys, 'operator'),
+    },
+  );
+  assert.equal(exit, 0, stderr);
+  return stdout;
+}
+
+/** Restarts all copies ten times. The leader goes last, and always has a WebSocket open. */
+async function deployUnder(load: Load, fleet: Fleet): Promise<void> {
+  const { copies, database } = fleet;
+  for (let round = 1; round <= deployments; round++) {
+    const leader = await leaderOf(fleet);
+    await openFeed(leader);
+    for (const standby of copies.filter((copy) => copy !== leader)) await restart(standby);
+    const slow = round === 3 ? load.pay('slow') : undefined;
+    if (slow) await eventually('the slow payment', () => isHeld(database, 'INSERT INTO payment'));
+    if (round === 6) {
+      await runs(fleet, '--now');
+      await eventually('the job', async () => {
+        return (
+          (await isHeld(database, 'daily_total')) || (await keysOf(database, 'job')).length > 0
+        );
+      });
+    }
+    await Promise.all([restart(leader), slow]);
+    assert.deepEqual(load.failures, [], 'no call fails');
+    assert.deepEqual(await overlapsIn(database), [], 'no leaderships overlap');
+    assert.deepEqual(signsOfCutWork(fleet), [], 'no work is cut');
+  }
+}
+
+/** Log lines about a hand-over that gave up waiting, a refusal by the fence, or any error. */
+function signsOfCutWork({ copies }: Fleet): object[] {
+  return copies
+    .flatMap(({ programs }) => programs.flatMap(({ lines }) => lines))
+    .filter(
+      ({ level, msg = '' }) =>
+        Number(level) >= 50 || /still in progress|not finished|fence/.test(msg),
+    );
+}
+
+describe('examples/payments', () => {
+  it(
+    'P12: ten deployments under load fail no call, cut no work and overlap nothing',
+    { skip },
+    (t) =>
+      withFleet({ postgres: postgres!, env, onSent: noteSent }, async (fleet) => {
+        const { copies, database } = fleet;
+        await addLedger(database);
+        await Promise.all(copies.map((copy) => copy.start()));
+        await leaderOf(fleet);
+        const load = new Load(fleet);
+        await deployUnder(load, fleet).finally(() => load.stop());
+        assert.deepEqual(load.failures, []);
+        assert.ok(load.paid.includes('slow'));
+        t.diagnostic(`${load.paid.length} payments`);
+
+        await eventually(
+          'an empty outbox',
+          async () => (await database.query('TABLE outbox')).rowCount === 0,
+        );
+        for (const kind of ['stored', 'sent', 'marked'] as const) {
+          assert.deepEqual(
+            (await keysOf(database, kind)).sort(),
+            load.paid.sort(),
+            `each payment is ${kind} once`,
+          );
+        }
+        const jobs = await keysOf(database, 'job');
+        assert.equal(new Set(jobs).size, jobs.length, 'no run is begun again');
+        const report = await runs(fleet);
+        assert.match(report, /\bok\b/);
+        assert.doesNotMatch(report, /cut off|failed/);
+        assert.equal((await keysOf(database, 'raised')).length, deployments + 1);
+        assert.deepEqual(await overlapsIn(database), []);
+        assert.deepEqual(signsOfCutWork(fleet), []);
+
+        // As if a later leader had written while this one was paused.
+        const { address } = await leaderOf(fleet);
+        await database.query('UPDATE fence SET lineage = lineage + 1, epoch = 1');
+        const late = await fetch(`http://${address}/payments`, {
+          method: 'POST',
+          headers: { 'content-type': 'application/json' },
+          body: JSON.stringify({ id: 'late', cents: 100 }),
+        });
+        assert.equal(late.status, 421);
+        assert.equal((await database.query('TABLE payment')).rowCount, load.paid.length);
+      }),
+  );
+});
+
+describe('npm run example', () => {
+  it('takes payments, and ends on Ctrl-C', { skip }, async () => {
+    await using program = startProgram(trial);
+    await eventually('a payment', () => {
+      assert.ok(program.isRunning, program.describeEnd());
+      return /: 201 from .* kill \d+/.test(program.stdout);
+    });
+    program.signal('SIGINT');
+    assert.equal(await program.ended(), 0);
+  });
+
+  it('explains how to get PostgreSQL if it is missing', async () => {
+    const { exit, stderr } = await runProgram(trial, {
+      env: { ...process.env, POSTGRES_PROGRAMS: '/nowhere' },
+    });
+    assert.equal(exit, 1);
+    assert.match(stderr, /^example: PostgreSQL is missing: install it/);
+  });
+});

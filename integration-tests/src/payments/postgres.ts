@@ -1,0 +1,74 @@
+/** A real, empty PostgreSQL on a free port, which leaves nothing behind. */
+import { chownSync, existsSync, readdirSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import {
+  eventually,
+  runProgram,
+  startProgram,
+  takeFreePorts,
+  temporaryFolder,
+} from '@herald/testbed';
+
+export const postgresAdvice =
+  'install it (apt-get install postgresql, or brew install postgresql), or set POSTGRES_PROGRAMS to the folder of initdb';
+
+/** Debian keeps the server's programs off the PATH, in a folder for each version. */
+const debianFolder = '/usr/lib/postgresql';
+const nobody = 65_534;
+
+/** The folder of the server's programs; undefined if it is not installed. */
+export function findPostgres(): string | undefined {
+  const { PATH = '', POSTGRES_PROGRAMS: named } = process.env;
+  const versions = existsSync(debianFolder) ? readdirSync(debianFolder) : [];
+  const usual = [
+    ...versions.map((each) => join(debianFolder, each, 'bin')),
+    ...PATH.split(delimiter),
+  ];
+  return (named === undefined ? usual : [named]).find((each) => existsSync(join(each, 'initdb')));
+}
+
+/** Calls `use` with the URL of a database, and removes the server afterwards. */
+export async function withPostgres(
+  programs: string,
+  use: (url: string) => Promise<void>,
+): Promise<void> {
+  await using folder = await temporaryFolder('herald-postgres');
+  const cwd = folder.path;
+  // PostgreSQL refuses to run as root.
+  const isRoot = process.getuid?.() === 0;
+  if (isRoot) chownSync(cwd, nobody, nobody);
+  const asUser = isRoot
+    ? ['setpriv', `--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups']
+    : [];
+  const command = (name: string, ...words: string[]): string[] => [
+    ...asUser,
+    join(programs, name),
+    ...words,
+  ];
+
+  const initdb = command(
+    'initdb',
+    '-D',
+    'data',
+    '-U',
+    'payments',
+    '--auth=trust',
+    '--no-sync',
+    '--no-locale',
+  );
+  const created = await runProgram(initdb, { cwd });
+  if (created.exit !== 0) throw new Error(`initdb failed: ${created.stderr}`);
+
+  const [port] = await takeFreePorts(1);
+  const flags = ['-D', 'data', '-h', '127.0.0.1', '-p', String(port), '-k', '', '-F'];
+  const server = startProgram(command('postgres', ...flags), { cwd, name: 'postgres' });
+  try {
+    await eventually('PostgreSQL to start', () => {
+      if (!server.isRunning) throw new Error(server.describeEnd());
+      return server.stderr.includes('ready to accept connections');
+    });
+    await use(`postgres://payments@127.0.0.1:${port}/postgres`);
+  } finally {
+    await server.stop({ signal: 'SIGQUIT' });
+  }
+}
