@@ -10,13 +10,14 @@
  *   ```sh env          variables that all later blocks have
  *   ```crontab run     the command of each line, with the crontab's variables other than PATH
  *   ```lua file        is there for other blocks
+ *   ```ts excerpt      stands word for word in examples/payments, whose own tests run it
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
  *   ```sh run needs=x  is not run where there is no program x, and the test says so; root installs some (`packages`)
  *
- * Blocks of a page run in their order, in one folder. A `run` that fails is tried again for half a minute, since what
- * was started needs a moment. What a test needs and a reader does not, such as an etcd, stands in such a block inside an
- * HTML comment, or in `scripts/pages/` if it is long. A comment that begins with `before` or `after`, directly beside a
- * block, adds lines to that block only.
+ * Blocks of a page run in their order, in one folder, with this repository as `$CLONE`.
+ * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
+ * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is long.
+ * A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
  *
  * The machines of examples, 10.0.0.N, are all this one: what runs gets the address 127.0.0.N, and listens where it says that
  * others reach it.
@@ -49,7 +50,14 @@ const packages = {
   'redis-server': 'redis-server',
 };
 
-const folders = ['.', 'docs', 'packages/client', 'packages/cli', 'examples/three-replicas'];
+const folders = [
+  '.',
+  'docs',
+  'packages/client',
+  'packages/cli',
+  'examples/payments',
+  'examples/three-replicas',
+];
 
 export const pages = folders
   .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
@@ -82,6 +90,7 @@ function onOneMachine(text) {
     .replaceAll(/\b10\.0\.0\.(?=\d)/g, '127.0.0.')
     .replaceAll(/--advertise (\S+)/g, '--advertise $1 --listen $1')
     .replaceAll(/HERALD_ADVERTISE=(\S+)/g, '$& HERALD_LISTEN=$1')
+    .replaceAll("advertise: 'own-address'", "advertise: '127.0.0.1:24742'")
     .replaceAll(/advertise: ('[^']+')/g, 'advertise: $1, listen: $1');
 }
 
@@ -133,7 +142,10 @@ const environmentOf = (home) => {
 export async function runPage(t, home, document) {
   const cwd = folderOf(home, document);
   // What `herald use` remembers is the page's own.
-  const options = { cwd, env: { ...environmentOf(home), XDG_CONFIG_HOME: cwd } };
+  const options = {
+    cwd,
+    env: { ...environmentOf(home), XDG_CONFIG_HOME: cwd, CLONE: process.cwd() },
+  };
   const started = [];
   // What the programs print is shown if something fails.
   const log = `${options.cwd}.log`;

@@ -76,6 +76,22 @@ describe('samples in the documents and the example', () => {
     );
   });
 
+  it('quote examples/payments word for word', () => {
+    const read = (path) => readFileSync(path, 'utf8').replaceAll(/^ +/gm, '');
+    const sources = readdirSync('examples/payments/src').map((name) =>
+      read(join('examples/payments/src', name)),
+    );
+    const excerpts = pages.flatMap((page) => [
+      ...read(page).matchAll(/^```ts excerpt\n(.*?)^```$/gms),
+    ]);
+    assert.ok(excerpts.length > 0);
+    for (const [, text] of excerpts)
+      assert.ok(
+        sources.some((source) => source.includes(text)),
+        text,
+      );
+  });
+
   it('find the imports of the example in a clone', () => {
     const resolves = programs.flatMap(importsOf).map((name) => `require.resolve('${name}');`);
     execFileSync(process.execPath, ['--input-type=commonjs', '-e', resolves.join('')], {

@@ -10,6 +10,8 @@ export const sections = {
     Install: 'docs/INSTALL.md',
     Walkthrough: 'docs/START.md',
     Example: 'examples/three-replicas/README.md',
+    'Production, for a Node service': 'docs/PRODUCTION.md',
+    'Its example': 'examples/payments/README.md',
   },
   'How to': {
     'run a job once': 'docs/JOBS.md',

@@ -24,7 +24,7 @@ assert.equal(await setBalance('7', 90, 0, 17), 0);
 assert.equal(await setBalance('7', 70, 1, 3), 1);
 assert.deepEqual((await next.query(takeOver, ['7', 0, 18])).rows, []);
 
-const [createFence, pass, , stillLeads] = read('fence.sql');
+const [createFence, firstRow, pass, , stillLeads] = read('fence.sql');
 await next.query(`${createFence}; CREATE TABLE payment (invoice int, epoch bigint)`);
 const isWaiting = async () => {
   const waiting = `SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`;
@@ -41,7 +41,7 @@ const begin = async (client: typeof next, level: string, epoch: number) => {
 
 /** Who has paid invoice 7, when the leader of epoch 17 did it while epoch 18 began. */
 async function payers(level: string, isPassedAlone: boolean) {
-  await next.query('TRUNCATE fence, payment');
+  await next.query(`TRUNCATE fence, payment; ${firstRow}`);
   await next.query(pass, ['payments', 0, 17]);
   assert.equal(await begin(late, level, 17), 1);
   await payOnce(late, 17);
@@ -76,6 +76,17 @@ for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']) {
   const isPaidTwice = level === 'REPEATABLE READ';
   assert.deepEqual(await payers(level, false), isPaidTwice ? ['17', '18'] : ['17'], level);
 }
+
+// A new leader's first calls: each raises the fence, and neither waits for the other's transaction.
+await next.query(`TRUNCATE fence; ${firstRow}; SET lock_timeout = '10s'`);
+assert.equal(await begin(late, 'READ COMMITTED', 18), 0, 'no row before the fence is raised');
+await late.query('ROLLBACK');
+for (const call of [late, next]) {
+  await call.query(pass, ['payments', 0, 18]);
+  assert.equal(await begin(call, 'READ COMMITTED', 18), 1);
+}
+for (const call of [late, next]) await call.query('COMMIT');
+assert.equal((await late.query(pass, ['payments', 0, 17])).rowCount, 0, 'it is never lowered');
 
 const [createInvoice, insertInvoice] = read('invoices.sql');
 await next.query(createInvoice);
