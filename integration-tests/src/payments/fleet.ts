@@ -121,9 +121,14 @@ export async function withFleet(
 }
 
 /** One call, which the client repeats only if it is sure that the call did not run. */
-export function pay({ client }: Fleet, id: string): Promise<Response> {
+export function pay(
+  { client }: Fleet,
+  id: string,
+  limit?: { timeoutMs: number },
+): Promise<Response> {
   const headers = { 'content-type': 'application/json' };
   return client.fetch('/payments', {
+    ...limit,
     method: 'POST',
     headers,
     body: JSON.stringify({ id, cents: 100 }),

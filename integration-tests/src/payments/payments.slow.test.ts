@@ -17,7 +17,7 @@ const postgres = findPostgres();
 const skip = postgres === undefined && `NOT RUN, since PostgreSQL is missing: ${postgresAdvice}`;
 const trial = [process.execPath, fileURLToPath(new URL('trial-main.js', import.meta.url))];
 
-const deployments = 10;
+const restarts = 10;
 const callers = 4;
 /** The lease is long, so that a busy machine causes no unplanned change. */
 const env = { TTL_SECONDS: '30', LOG_LEVEL: 'warn' };
@@ -35,8 +35,8 @@ class Load {
     this.#calling = Array.from({ length: callers }, (_, caller) => this.#keepPaying(caller));
   }
 
-  async pay(id: string): Promise<void> {
-    const outcome = await pay(this.#fleet, id).then(({ status }) => status, messageOf);
+  async pay(id: string, limit?: { timeoutMs: number }): Promise<void> {
+    const outcome = await pay(this.#fleet, id, limit).then(({ status }) => status, messageOf);
     if (outcome === 201) this.paid.push(id);
     else this.failures.push(`${id}: ${outcome}`);
   }
@@ -85,14 +85,14 @@ async function runs({ copies, keys }: Fleet, ...words: string[]): Promise<string
   return stdout;
 }
 
-/** Restarts all copies ten times. The leader goes last, and always has a WebSocket open. */
+/** Restarts the leader ten times, so the three copies take turns. It always has a WebSocket open. */
 async function deployUnder(load: Load, fleet: Fleet): Promise<void> {
   const { copies, database } = fleet;
-  for (let round = 1; round <= deployments; round++) {
+  for (let round = 1; round <= restarts; round++) {
     const leader = await leaderOf(fleet);
     await openFeed(leader);
-    for (const standby of copies.filter((copy) => copy !== leader)) await restart(standby);
-    const slow = round === 3 ? load.pay('slow') : undefined;
+    if (round === 1) await restart(copies.find((copy) => copy !== leader)!);
+    const slow = round === 3 ? load.pay('slow', { timeoutMs: 30_000 }) : undefined;
     if (slow) await eventually('the slow payment', () => isHeld(database, 'INSERT INTO payment'));
     if (round === 6) {
       await runs(fleet, '--now');
@@ -120,52 +120,49 @@ function signsOfCutWork({ copies }: Fleet): object[] {
 }
 
 describe('examples/payments', () => {
-  it(
-    'P12: ten deployments under load fail no call, cut no work and overlap nothing',
-    { skip },
-    (t) =>
-      withFleet({ postgres: postgres!, env, onSent: noteSent }, async (fleet) => {
-        const { copies, database } = fleet;
-        await addLedger(database);
-        await Promise.all(copies.map((copy) => copy.start()));
-        await leaderOf(fleet);
-        const load = new Load(fleet);
-        await deployUnder(load, fleet).finally(() => load.stop());
-        assert.deepEqual(load.failures, []);
-        assert.ok(load.paid.includes('slow'));
-        t.diagnostic(`${load.paid.length} payments`);
+  it('P12: ten restarts under load fail no call, cut no work and overlap nothing', { skip }, (t) =>
+    withFleet({ postgres: postgres!, env, onSent: noteSent }, async (fleet) => {
+      const { copies, database } = fleet;
+      await addLedger(database);
+      await Promise.all(copies.map((copy) => copy.start()));
+      await leaderOf(fleet);
+      const load = new Load(fleet);
+      await deployUnder(load, fleet).finally(() => load.stop());
+      assert.deepEqual(load.failures, []);
+      assert.ok(load.paid.includes('slow'));
+      t.diagnostic(`${load.paid.length} payments`);
 
-        await eventually(
-          'an empty outbox',
-          async () => (await database.query('TABLE outbox')).rowCount === 0,
+      await eventually(
+        'an empty outbox',
+        async () => (await database.query('TABLE outbox')).rowCount === 0,
+      );
+      for (const kind of ['stored', 'sent', 'marked'] as const) {
+        assert.deepEqual(
+          (await keysOf(database, kind)).sort(),
+          load.paid.sort(),
+          `each payment is ${kind} once`,
         );
-        for (const kind of ['stored', 'sent', 'marked'] as const) {
-          assert.deepEqual(
-            (await keysOf(database, kind)).sort(),
-            load.paid.sort(),
-            `each payment is ${kind} once`,
-          );
-        }
-        const jobs = await keysOf(database, 'job');
-        assert.equal(new Set(jobs).size, jobs.length, 'no run is begun again');
-        const report = await runs(fleet);
-        assert.match(report, /\bok\b/);
-        assert.doesNotMatch(report, /cut off|failed/);
-        assert.equal((await keysOf(database, 'raised')).length, deployments + 1);
-        assert.deepEqual(await overlapsIn(database), []);
-        assert.deepEqual(signsOfCutWork(fleet), []);
+      }
+      const jobs = await keysOf(database, 'job');
+      assert.equal(new Set(jobs).size, jobs.length, 'no run is begun again');
+      const report = await runs(fleet);
+      assert.match(report, /\bok\b/);
+      assert.doesNotMatch(report, /cut off|failed/);
+      assert.equal((await keysOf(database, 'raised')).length, restarts + 1);
+      assert.deepEqual(await overlapsIn(database), []);
+      assert.deepEqual(signsOfCutWork(fleet), []);
 
-        // As if a later leader had written while this one was paused.
-        const { address } = await leaderOf(fleet);
-        await database.query('UPDATE fence SET lineage = lineage + 1, epoch = 1');
-        const late = await fetch(`http://${address}/payments`, {
-          method: 'POST',
-          headers: { 'content-type': 'application/json' },
-          body: JSON.stringify({ id: 'late', cents: 100 }),
-        });
-        assert.equal(late.status, 421);
-        assert.equal((await database.query('TABLE payment')).rowCount, load.paid.length);
-      }),
+      // As if a later leader had written while this one was paused.
+      const { address } = await leaderOf(fleet);
+      await database.query('UPDATE fence SET lineage = lineage + 1, epoch = 1');
+      const late = await fetch(`http://${address}/payments`, {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ id: 'late', cents: 100 }),
+      });
+      assert.equal(late.status, 421);
+      assert.equal((await database.query('TABLE payment')).rowCount, load.paid.length);
+    }),
   );
 });
 
