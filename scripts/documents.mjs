@@ -203,9 +203,10 @@ async function has(program) {
 }
 
 async function succeed(program, options) {
+  const timeout = /^npm (install|test)/m.test(program) ? INSTALL_MS : 2 * PATIENCE_MS;
   for (const deadlineMs = performance.now() + PATIENCE_MS; ; await delay(500)) {
     try {
-      return await execute('bash', ['-ec', program], { ...options, timeout: 2 * PATIENCE_MS });
+      return await execute('bash', ['-ec', program], { ...options, timeout });
     } catch (error) {
       if (performance.now() > deadlineMs) throw error;
     }
