@@ -16,8 +16,9 @@ function setting(name: string, fallback?: string): string {
 
 const [host, port, bankUrl] = [setting('HOST'), setting('PORT', '8080'), setting('BANK_URL')];
 const logger = pino({ level: setting('LOG_LEVEL', 'info') });
+const loggerInstance: FastifyBaseLogger = logger;
 // While the server closes, late callers need the guard's 421, because they do not repeat a 503.
-const app = Fastify({ loggerInstance: logger as FastifyBaseLogger, return503OnClosing: false });
+const app = Fastify({ loggerInstance, return503OnClosing: false });
 
 function openPool(max: number): pg.Pool {
   const pool = new pg.Pool({
