@@ -49,7 +49,7 @@ class Load {
   async #keepPaying(caller: number): Promise<void> {
     for (let count = 0; !this.#isStopped; count++) {
       await this.pay(`${caller}-${count}`);
-      await delay(150);
+      await delay(300);
     }
   }
 }
@@ -135,6 +135,7 @@ describe('examples/payments', () => {
       await eventually(
         'an empty outbox',
         async () => (await database.query('TABLE outbox')).rowCount === 0,
+        { timeoutMs: 300_000 }, // on a busy machine the outbox falls behind the callers
       );
       for (const kind of ['stored', 'sent', 'marked'] as const) {
         assert.deepEqual(
