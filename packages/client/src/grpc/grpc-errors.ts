@@ -2,7 +2,7 @@
 import { status } from '@grpc/grpc-js';
 import type { Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
-import { readableReason, tlsTroubleIn } from '@herald/wire';
+import { readableReason, refusedPeerMark, tlsTroubleIn } from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
 import { fieldsOf } from '../thrown.ts';
 import { endpointTuning } from '../tuning.ts';
@@ -66,11 +66,13 @@ function numberOf(thrown: unknown): number | undefined {
   return typeof code === 'number' ? code : undefined;
 }
 
+const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
+
 /** Explains trouble with TLS in plain words; the libraries' own message is in the cause. */
 function explained(reason: string): string {
   const trouble = tlsTroubleIn(reason);
   if (trouble === undefined) return readableReason(reason);
-  const words = /whoever answered: .*?(?=(?:\. )?Resolution note|$)/s.exec(reason);
+  const words = refusedPeer.exec(reason);
   return words === null ? trouble.explanation : `${trouble.explanation} (${words[0].trim()})`;
 }
 

@@ -11,6 +11,7 @@ import { formatPeerIdentity, readIdentity, identityRefusalOf } from './peer-iden
 import type { PeerIdentity, PeerRole } from './peer-identity.ts';
 import { checkTlsMaterial, wallClock } from './tls-material.ts';
 import type { CheckedMaterial, TlsMaterial, WallClock } from './tls-material.ts';
+import { refusedPeerMark } from './tls-trouble.ts';
 
 /** The intended peer of a channel: any member, or a leader's elector. */
 export type ChannelPurpose = 'member' | 'elector';
@@ -107,7 +108,7 @@ export class TlsKeeper {
           reading.kind === 'refused'
             ? reading
             : identityRefusalOf(reading.identity, this.identity.cluster, rolesAt[purpose]);
-        if (refusal !== undefined) return new Error(`whoever answered: ${refusal.detail}`);
+        if (refusal !== undefined) return new Error(`${refusedPeerMark}${refusal.detail}`);
         if (reading.kind === 'identity') onPeer?.(reading.identity);
         return undefined;
       },

@@ -11,6 +11,9 @@ export interface TlsTrouble {
   readonly isAnswered: boolean;
 }
 
+/** Begins the error of a peer that our own check refuses. Only the text of that error passes through grpc-js. */
+export const refusedPeerMark = 'whoever answered: ';
+
 const answered: readonly (readonly [RegExp, string])[] = [
   [
     /wrong version number|packet length too long/i,
@@ -29,7 +32,7 @@ const answered: readonly (readonly [RegExp, string])[] = [
     'the certificate of the other end is not valid yet, or our clock is wrong',
   ],
   [
-    /whoever answered: /,
+    new RegExp(refusedPeerMark),
     'the certificate of the other end is not that of a member of our cluster in that role',
   ],
   [
