@@ -37,7 +37,7 @@ import {
   Schedule,
 } from '../jobs/index.ts';
 import type { HeldJob, Order, Run } from '../jobs/index.ts';
-import { programProblem, Runner } from '../run/index.ts';
+import { launcherProblem, programProblem, Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
 import { takeSettings } from '../settings.ts';
 import type { ElectorSettings } from '../settings.ts';
@@ -114,7 +114,7 @@ export const onceCommand = defineCommand({
     const schedule = new Schedule(options.schedule, timezone);
     const election = parseElectionName(name);
     // Before it claims the run, which a machine that has the command can then do.
-    const problem = programProblem(command[0] ?? '', process.env);
+    const problem = launcherProblem() ?? programProblem(command[0] ?? '', process.env);
     if (problem !== undefined) {
       note(`herald once: ${problem.message}\n`);
       return problem.exitCode;

@@ -21,6 +21,7 @@ import type { DueRun } from '../jobs/index.ts';
 import {
   CommandCheck,
   parseStandby,
+  launcherProblem,
   programProblem,
   Runner,
   standbyProblem,
@@ -187,6 +188,8 @@ export const runCommand = defineCommand({
         'write the command after --, as in -- ./report.sh',
       );
     }
+    const lack = launcherProblem();
+    if (lack !== undefined) throw new ProcessError('FAILED', lack.message);
     // No refusal: it may be installed, or its disk mounted, before this machine leads.
     const problem = programProblem(command[0] ?? '', process.env);
     if (problem !== undefined)

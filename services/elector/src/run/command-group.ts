@@ -6,7 +6,7 @@ import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ProcessSession } from '../last-will/index.ts';
-import { throughShell } from './exact-environment.ts';
+import { shellProgram, throughShell } from './exact-environment.ts';
 
 const pollMs = 5;
 
@@ -44,7 +44,7 @@ export class CommandGroup {
   ): Promise<CommandGroup> {
     const launch = await throughShell(command, { ...process.env, ...env });
     const child = spawn(
-      '/bin/sh',
+      shellProgram,
       ['-c', `${gateScript}; ${launch.script}`, 'sh', ...launch.words],
       {
         detached: true, // in a session of its own

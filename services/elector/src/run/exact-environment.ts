@@ -18,7 +18,8 @@ export interface Launch {
   readonly env: NodeJS.ProcessEnv;
 }
 
-const envProgram = '/usr/bin/env';
+export const shellProgram = '/bin/sh';
+export const envProgram = '/usr/bin/env';
 /** Linux takes 128 KiB in one argument, and each variable needs 10 bytes of it. */
 const variablesMax = 12_000;
 
@@ -85,7 +86,7 @@ function carriersOf(
 
 async function probe(): Promise<boolean> {
   const { env, script, words } = packed([envProgram], { 'a.b': 'c  d' });
-  return promisify(execFile)('/bin/sh', ['-c', script, 'sh', ...words], { env }).then(
+  return promisify(execFile)(shellProgram, ['-c', script, 'sh', ...words], { env }).then(
     ({ stdout }) => stdout === 'a.b=c  d\n',
     (error: unknown) => {
       // A system that is short of processes or files may answer the next time.

@@ -1,6 +1,7 @@
 /** Runs a command only while an elector leads. */
 export { CommandCheck } from './command-check.ts';
 export { programProblem } from './find-program.ts';
+export { launcherProblem } from './launcher-problem.ts';
 export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';
 export { parseStandby, standbyProblem } from './standby.ts';

@@ -10,6 +10,7 @@ import { writeNotice } from '../last-will/index.ts';
 import { throughShell, withArguments } from './exact-environment.ts';
 import type { Launch } from './exact-environment.ts';
 import { programProblem } from './find-program.ts';
+import { launcherProblem } from './launcher-problem.ts';
 import { parseStandby, prepareStandby, standbyProblem } from './standby.ts';
 
 describe('before a command starts', () => {
@@ -52,6 +53,12 @@ describe('before a command starts', () => {
     assert.match(problemOf(fileWith('plain', '', 0o644)), /^126 .*chmod/);
     assert.match(problemOf(folder), /^126 /);
     assert.match(problemOf(fileWith('dos', '#!/bin/sh\r\n')), /^127 .*Unix line ends/);
+  });
+
+  test('a system without a shell is noticed', () => {
+    assert.equal(launcherProblem(), undefined);
+    const { message = '' } = launcherProblem([join(folder, 'sh'), '/usr/bin/env']) ?? {};
+    assert.match(message, /through \S+\/sh, which this system lacks/);
   });
 
   test('--standby refuses a signal that is not written in full', () => {

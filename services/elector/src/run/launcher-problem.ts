@@ -1,0 +1,16 @@
+/** Whether this system can start any command. Minimal images, such as distroless ones, cannot. */
+import { envProgram, shellProgram } from './exact-environment.ts';
+import { findProgram } from './find-program.ts';
+import type { ProgramProblem } from './find-program.ts';
+
+/** Undefined if the programs through which each command is started are there. */
+export function launcherProblem(
+  launchers: readonly string[] = [shellProgram, envProgram],
+): ProgramProblem | undefined {
+  const missing = launchers.filter((path) => findProgram(path, {}) === undefined);
+  if (missing.length === 0) return undefined;
+  const message =
+    `commands are started through ${missing.join(' and ')}, which this system lacks; ` +
+    'use an image with a shell, or call createElector in a Node program';
+  return { message, exitCode: 127 };
+}
