@@ -53,6 +53,18 @@ export const mutations = [
       'parts.clock.startTimer(lastAnswerMs, abort)',
     ],
   ]),
+  editsOf(
+    'packages/cli/src/ask/runs.ts',
+    ['packages/cli/src/ask/targets'],
+    [
+      [
+        'P11.6',
+        'an order to run goes to the next elector after a lost answer',
+        'if (error instanceof ProcessError) throw error;',
+        '',
+      ],
+    ],
+  ),
   editsOf('packages/client/src/second-opinions.ts', cost, [
     [
       'P13.1',

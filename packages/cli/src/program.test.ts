@@ -708,11 +708,26 @@ test('links: whom a member is linked to, how fast, and which links are of the tr
   );
 });
 
+/** Its elector knows of the successor at once. */
+function handingOver(): Cluster {
+  const c = cluster();
+  const next = leader(18);
+  assert.ok(next.kind === 'leader');
+  const node = c.network.at('elector-a:7400');
+  node.hold({ ...next, leader: { ...next.leader, id: parseNodeId('elector-b') } });
+  const status: typeof c.operator.status = async (...question) => {
+    const { elections, electorId } = await c.operator.status(...question);
+    const best = node.answer(election, undefined);
+    return { electorId, elections: elections.map((each) => ({ ...each, best })) };
+  };
+  return { ...c, operator: { ...c.operator, status } };
+}
+
 test('step-down: done is 0, not leading is 4', async () => {
   const argv = ['step-down', '--elector', 'elector-a:7400', '--election', 'payments'];
-  const done = await run(cluster(), argv);
+  const done = await run(cluster(), [...argv, '--timeout', '100ms']);
   assert.equal(done.code, exitCodes.ok);
-  assert.match(done.stdout, /stepped down from payments: epoch 17 ended/);
+  assert.match(done.stdout, /stepped down from payments: epoch 17 ended\. No successor is known/);
   const refused = await run(cluster(), [...argv, '--reason', 'refuse', '--json']);
   assert.equal(refused.code, exitCodes.noLeader);
   assert.deepEqual(JSON.parse(refused.stdout), {
@@ -721,13 +736,15 @@ test('step-down: done is 0, not leading is 4', async () => {
     epoch: '0',
     successor: null,
     hasStandby: null,
+    cluster: 'memory',
+    via: { kind: 'elector', address: 'elector-a:7400' },
   });
 });
 
 test('step-down: says when nobody was on standby; with --require-standby nothing is changed then', async () => {
   const asked: string[] = [];
   const withCandidates = (candidates: number | undefined): Cluster => {
-    const c = cluster();
+    const c = handingOver();
     const status: typeof c.operator.status = async (...question) => {
       const { elections, electorId } = await c.operator.status(...question);
       return { electorId, elections: elections.map((each) => ({ ...each, candidates })) };
@@ -742,7 +759,7 @@ test('step-down: says when nobody was on standby; with --require-standby nothing
   const alone = await run(withCandidates(1), argv);
   assert.equal(alone.code, exitCodes.ok);
   assert.match(alone.stdout, /Nobody was on standby, so the same one will lead again\n$/);
-  assert.match((await run(withCandidates(2), argv)).stdout, /epoch 17 ended\n$/);
+  assert.match((await run(withCandidates(2), argv)).stdout, /epoch 17 ended, elector-b leads\n$/);
   const json = await run(withCandidates(1), [...argv, '--json']);
   assert.equal((JSON.parse(json.stdout) as { hasStandby: unknown }).hasStandby, false);
 
@@ -805,7 +822,8 @@ test('pause and resume: the elector is found by its id among the members', async
   const paused = await run({ ...c, operator }, ['pause', 'elector-a']);
   assert.equal(
     paused.stdout,
-    'elector-a is paused, until "herald resume elector-a"\n  payments: nobody leads\n',
+    'cluster prod, through the elector at elector-a:1\n' +
+      'elector-a is paused, until "herald resume elector-a"\n  payments: nobody leads\n',
   );
   const resumed = await run({ ...c, operator }, ['resume', 'elector-a', '--json']);
   assert.match(resumed.stdout, /"state":"joining"/);

@@ -31,8 +31,13 @@ export function withRemembered(env: Environment, argv: readonly string[]): Envir
     argv.some((word) => security.test(word)) ||
     securityVariables.some((name) => isSet(env[`HERALD_${name}`]));
   if (saysWhoAsks) delete remembered.HERALD_KEYS;
+  if (hasFlag(argv, '--elector')) delete remembered.HERALD_JOIN;
   const given = Object.entries(env).filter(([, value]) => isSet(value));
   return { ...remembered, ...Object.fromEntries(given) };
+}
+
+export function hasFlag(argv: readonly string[], flag: string): boolean {
+  return argv.some((word) => word === flag || word.startsWith(`${flag}=`));
 }
 
 /** @throws ProcessError `BAD_CONFIGURATION` that names the file and the line. */

@@ -102,6 +102,8 @@ export type Effect =
   | { readonly kind: 'expired'; readonly election: ElectionName; readonly version: Version }
   /** The held record of this election was forgotten, because it was disowned or very old. */
   | { readonly kind: 'forgotten'; readonly election: ElectionName; readonly version: Version }
+  /** A record was dropped, because this member holds as many other elections as it can. */
+  | { readonly kind: 'no-room'; readonly election: ElectionName }
   /** The answer to `count`. */
   | { readonly kind: 'counted'; readonly details: boolean; readonly census: Census }
   | { readonly kind: 'link-up'; readonly link: LinkId; readonly peer: Contact }

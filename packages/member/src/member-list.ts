@@ -3,6 +3,7 @@ import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
+import { Twins } from './twins.ts';
 
 /** Members in one page, whatever its reader asks for: usually some 50 kB, and at most 300 kB. */
 export const membersPerPageMax = 500;
@@ -32,6 +33,7 @@ interface Index {
 }
 
 export class MemberLists {
+  readonly twins = new Twins();
   readonly #cluster: ClusterName;
   readonly #source: MemberSource;
   readonly #random: Random;
@@ -103,7 +105,9 @@ export class MemberLists {
       const { linked, self, state } = view;
       const { contact } = state;
       const { eager: inTree = false, roundTripMs = 0 } = links.get(contact.nodeId) ?? {};
-      return { contact, linked, self, roundTripMs, inTree, facts: standingOf(view, nowMs) };
+      const facts = standingOf(view, nowMs);
+      const twinAddress = this.twins.of(contact, nowMs);
+      return { contact, linked, self, roundTripMs, inTree, facts, twinAddress };
     });
     return { cluster: this.#cluster, members };
   }

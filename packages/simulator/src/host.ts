@@ -365,6 +365,7 @@ export class Host implements SimulatedMember {
       case 'isolation':
       case 'member-changed':
       case 'identity-conflict':
+      case 'no-room':
         return; // for observers
       default:
         assertNever(effect);

@@ -111,6 +111,8 @@ export const job = sparse(
     hold: optional(jobOrder),
     /** Present while a manual run is ordered and has not begun. */
     orderedRun: optional(jobOrder),
+    /** While the job is held: a candidate of an earlier build, which runs it all the same if it leads. */
+    holdIgnoredBy: optional(nodeId, ''),
   }),
 );
 export type JobInfo = ValueOf<typeof job>;

@@ -139,6 +139,8 @@ const memberInfo = sparse(
     inTree: bool,
     /** The member's labels and status; absent if only its contact is known. */
     facts: optional(facts),
+    /** The address of a second running process with this id, if one is known. */
+    twinAddress: optional(address, ''),
   }),
 );
 export type MemberInfo = ValueOf<typeof memberInfo>;

@@ -32,13 +32,14 @@ import {
 import type {
   Command,
   CommandContext,
+  Environment,
   OptionTable,
   ParsedOptions,
   ProcessErrorCode,
 } from '@herald/program';
 import { standardOutput } from '../output.ts';
 import type { Screen } from '../output.ts';
-import { withRemembered } from '../remembered.ts';
+import { hasFlag, withRemembered } from '../remembered.ts';
 import { findLocalMember, openElectorPorts } from './local-member.ts';
 
 /** How the cluster is reached, and how answers are shown. Tests put their own in place. */
@@ -64,14 +65,16 @@ export const address = parsedBy((given: string) =>
 );
 const timeoutMsMax = 3_600_000;
 
+/** Where a node and an elector of this machine listen by default. */
+export const usualMembers: readonly string[] = ['127.0.0.1:7410', '127.0.0.1:7400'];
+
+/** Empty if the user names no member. Only then a command looks for one on this machine. */
 export const join = {
   flag: '--join <host:port>',
   env: 'HERALD_JOIN',
   repeatable: true,
-  schema: listOf(address, { min: 1 }),
-  default: ['127.0.0.1:7410', '127.0.0.1:7400'],
-  description:
-    'Member to ask. One reachable member is enough. By default, ports up to 7499 are tried too',
+  schema: listOf(address),
+  description: `Member to ask. One reachable member is enough; default: ${usualMembers.join(', ')}, or another port up to 7499 that answers`,
 } as const;
 
 /** The names in the `HERALD_ELECTION` of an elector: `payments=10.0.0.1:8080,reports`. */
@@ -109,6 +112,17 @@ export const elector = {
   schema: address,
   description: 'Elector to ask',
 } as const;
+
+/**
+ * For a command that can be pointed at a cluster in several ways: the flag `--join` overrides the variables of the other
+ * way, unless that way is named by its own flag too.
+ */
+export function joinOverrides(otherFlag: string, ...names: readonly string[]) {
+  return (env: Environment, argv: readonly string[]): Environment => {
+    if (!hasFlag(argv, '--join') || hasFlag(argv, otherFlag)) return env;
+    return Object.fromEntries(Object.entries(env).filter(([name]) => !names.includes(name)));
+  };
+}
 
 export const timeout = (defaultValue: string) =>
   ({
@@ -157,7 +171,7 @@ export async function localMembers(
   { openPorts: others, transport }: Asking,
   { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
   { tls }: Connection,
-  usual: readonly string[] = join.default,
+  usual: readonly string[] = usualMembers,
 ): Promise<readonly string[]> {
   if (others === undefined) return usual;
   const found = await findLocalMember({
@@ -176,8 +190,7 @@ export async function openClient(
   connection = connect(asking, options),
 ): Promise<Client> {
   const { election = 'any', join: named } = options;
-  const isDefault = named.join() === join.default.join();
-  const seeds = isDefault ? await localMembers(asking, options, connection) : named;
+  const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
   return createClient({ seeds, election, ...connection });
 }
 
@@ -200,7 +213,7 @@ export function askCommand<const Table extends OptionTable & typeof security>(
 ): Command<Table> {
   return {
     ...command,
-    variables: withRemembered,
+    variables: (env, argv) => withRemembered(command.variables?.(env, argv) ?? env, argv),
     check: (options) => [
       ...securityProblems(options as SecurityChoice, ['ca', 'cert', 'key', 'trustedKeys']),
       ...(command.check?.(options) ?? []),

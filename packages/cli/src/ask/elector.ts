@@ -3,7 +3,7 @@ import { createOperator } from '@herald/client';
 import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
-import type { StatusResponse, StepDownResponse } from '@herald/wire';
+import type { StatusResponse } from '@herald/wire';
 import { toLine } from '../output.ts';
 import { electionState, electorState } from '../status/cluster-state.ts';
 import { leaderText } from '../status/status.ts';
@@ -13,6 +13,7 @@ import {
   election,
   elector,
   join,
+  joinOverrides,
   json,
   openClient,
   security,
@@ -21,6 +22,9 @@ import {
 import type { Asking } from './asking.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { findMember } from './members.ts';
+import { clusterAt, formatRoute, routeTo } from './route.ts';
+import type { Addressee, Route } from './route.ts';
+import { awaitSuccessor } from './successor.ts';
 
 /** How long each question may take without `--timeout`. A pause also waits until the successors lead. */
 const silenceMs = { stepDown: 5_000, pause: 10_000 } as const;
@@ -70,16 +74,19 @@ export const stepDownCommand = (asking: Asking) =>
       'Asks the leader of an election to step down. The first standby, or the elector in --to, takes over as soon as ' +
       "the leader's work has ended. Needs the certificate of an operator.",
     options: stepDownOptions,
+    variables: joinOverrides('--elector', elector.env),
     examples: ['herald step-down --election payments --to elector-2 --keys keys/operator'],
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs.stepDown, to } = options;
-      const { address: asked, id } =
+      const addressee =
         options.elector === undefined
           ? await leadingElector(asking, options, signal)
           : { address: options.elector };
-      await using operator = createOperator({ elector: asked, ...connect(asking, options) });
+      const asked = addressee.address;
+      const connection = connect(asking, options);
+      await using operator = createOperator({ elector: asked, ...connection });
       const status = await operator.status({ election, signal, timeoutMs });
-      if (id !== undefined) checkAnswers(id, asked, status);
+      const route = await routeTo(addressee, status, connection, { signal, timeoutMs });
       const standbys = standbysIn(status);
       // One that does not lead says so itself.
       if (requireStandby && isLeading(status) && standbys !== 'some') {
@@ -101,19 +108,22 @@ export const stepDownCommand = (asking: Asking) =>
           report: (line) => note(`herald step-down: ${line}\n`),
         },
       );
-      const { epoch, steppedDown, successor } = response;
+      const { epoch, steppedDown } = response;
       const hasStandby = standbys === 'unknown' ? undefined : standbys === 'some';
-      if (options.json) print(toLine({ election, ...response, hasStandby }));
-      else if (steppedDown) {
-        const next = to === undefined ? describeNext(standbys) : describeSuccessor(to, response);
-        print(
-          `the elector at ${asked} stepped down from ${election}: epoch ${epoch} ended${next}\n`,
-        );
-      } else {
-        print(`the elector at ${asked} does not lead ${election}: nothing was changed\n`);
-      }
+      const successor =
+        steppedDown && to === undefined && hasStandby !== false
+          ? await awaitSuccessor(operator, { election, epoch }, { signal, timeoutMs })
+          : response.successor;
+      const outcome = steppedDown
+        ? `stepped down from ${election}: epoch ${epoch} ended${describeNext(to, successor, hasStandby)}`
+        : `does not lead ${election}: nothing was changed`;
+      print(
+        options.json
+          ? toLine({ election, ...response, successor, hasStandby, ...route })
+          : `${formatRoute(route)}the elector at ${asked} ${outcome}\n`,
+      );
       if (!steppedDown) return exitCodes.noLeader;
-      return successor === to ? exitCodes.ok : exitCodes.failed;
+      return to === undefined || successor === to ? exitCodes.ok : exitCodes.failed;
     },
   });
 
@@ -127,38 +137,34 @@ function standbysIn({ elections: [asked] }: StatusResponse): 'some' | 'none' | '
   return asked.candidates > 1 ? 'some' : 'none';
 }
 
-function describeNext(standbys: ReturnType<typeof standbysIn>): string {
-  return standbys === 'none' ? '. Nobody was on standby, so the same one will lead again' : '';
-}
-
-/**
- * An order meant for one elector must not reach another.
- *
- * @throws ProcessError `FAILED`
- */
-function checkAnswers(id: string, address: string, { electorId }: StatusResponse): void {
-  if (electorId === id) return;
-  const message =
-    `${electorId} answers at ${address}, the address that ${id} gives out: nothing was changed. ` +
-    `Start ${id} with an --advertise of its own`;
-  throw new ProcessError('FAILED', message);
-}
-
-function describeSuccessor(to: string, { successor }: StepDownResponse): string {
-  if (successor === to) return `, ${to} leads`;
-  const leads = successor === undefined ? 'the first standby will lead' : `${successor} leads`;
-  return `, but ${to} did not take over: ${leads}`;
+function describeNext(
+  to: string | undefined,
+  successor: string | undefined,
+  hasStandby: boolean | undefined,
+): string {
+  if (to !== undefined && successor !== to) {
+    const leads = successor === undefined ? 'the first standby will lead' : `${successor} leads`;
+    return `, but ${to} did not take over: ${leads}`;
+  }
+  if (successor !== undefined) return `, ${successor} leads`;
+  return hasStandby === false
+    ? '. Nobody was on standby, so the same one will lead again'
+    : '. No successor is known yet: see "herald status"';
 }
 
 async function leadingElector(
   asking: Asking,
   options: ParsedOptions<typeof stepDownOptions>,
   signal: AbortSignal,
-): Promise<{ readonly address: string; readonly id: string }> {
-  await using client = await openClient(asking, options);
+): Promise<Addressee> {
+  const connection = connect(asking, options);
+  await using client = await openClient(asking, options, connection);
   const { timeoutMs = silenceMs.stepDown } = options;
-  const { electorAddress, leaderId } = await client.getLeader({ signal, timeoutMs });
-  if (electorAddress !== undefined) return { address: electorAddress, id: leaderId };
+  const { electorAddress, leaderId, source } = await client.getLeader({ signal, timeoutMs });
+  if (electorAddress !== undefined) {
+    const cluster = await clusterAt(source.endpoint, connection, { signal, timeoutMs });
+    return { address: electorAddress, id: leaderId, cluster };
+  }
   const message = `${leaderId} leads, and is no elector of Herald: it cannot be asked to step down`;
   throw new ProcessError('FAILED', message);
 }
@@ -209,7 +215,7 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
       }
       // Without --timeout it is undefined for a pause, which the type of the two tables hides.
       const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
-      const { contact } = await findMember(
+      const { cluster, contact } = await findMember(
         id,
         asking,
         { ...options, timeoutMs },
@@ -217,12 +223,15 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
         'elector',
       );
       const elector = contact.address;
-      await using operator = createOperator({ elector, ...connect(asking, options) });
-      checkAnswers(id, elector, await operator.status({ signal, timeoutMs }));
+      const connection = connect(asking, options);
+      await using operator = createOperator({ elector, ...connection });
+      const call = { signal, timeoutMs };
+      const before = await operator.status(call);
+      const route = await routeTo({ address: elector, cluster, id }, before, connection, call);
       const status =
         name === 'resume'
-          ? await operator.resume({ signal, timeoutMs })
-          : await awaitHandOver((call) => operator.pause(call), {
+          ? await operator.resume(call)
+          : await awaitHandOver((limits) => operator.pause(limits), {
               operator,
               elector,
               timeoutMs: options.timeoutMs,
@@ -230,15 +239,15 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
               signal,
               report: (line) => note(`herald pause: ${line}\n`),
             });
-      print(options.json ? electorLine(elector, status) : format(status));
+      print(options.json ? electorLine(route, status) : formatRoute(route) + format(status));
       return isDone(status) ? exitCodes.ok : exitCodes.failed;
     },
   });
 
 /** With the fields that `herald status --json` has. */
-function electorLine(address: string, status: StatusResponse): string {
+function electorLine(route: Route, status: StatusResponse): string {
   const elections = status.elections.map(({ election }) => electionState(election, [status]));
-  return toLine({ electors: [electorState(address, status)], elections });
+  return toLine({ electors: [electorState(route.via.address, status)], elections, ...route });
 }
 
 /** What `herald pause` has done, and who leads now. */

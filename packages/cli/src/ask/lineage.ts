@@ -7,7 +7,7 @@ import { createOperator } from '@herald/client';
 import type { Transport } from '@herald/client';
 import { assertNever, parseAddress } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { exitCodes, listOf, onOff, ProcessError, wholeNumber } from '@herald/program';
+import { exitCodes, onOff, ProcessError, wholeNumber } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
@@ -17,6 +17,7 @@ import {
   connect,
   elector,
   join,
+  joinOverrides,
   json,
   localMembers,
   openClient,
@@ -24,11 +25,16 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { standingOf } from './members.ts';
+import { formatRoute, throughElector } from './route.ts';
 
 /** After what a leader may live for: its record has expired for sure by then. */
 const waitMarginMs = 50;
 /** Lineages are 32 bits wide on the wire. */
 const lineageMax = 2 ** 32 - 1;
+
+/** How long an elector that is away delays the choice among the others. */
+const answerMs = 5_000;
 
 const usualElector = '127.0.0.1:7400';
 
@@ -36,12 +42,10 @@ const raiseOptions = {
   elector: {
     ...elector,
     optional: true,
-    description: `Elector to ask; default: ${usualElector}, or another port up to 7499 that answers`,
+    description: `Elector to ask; default: one that --join knows, or without --join ${usualElector} or another port up to 7499 that answers`,
   },
   join: {
     ...join,
-    schema: listOf(elector.schema),
-    default: [],
     description: 'Member that also knows the cluster',
   },
   atLeast: {
@@ -75,16 +79,23 @@ export const raiseLineageCommand = (asking: Asking) =>
       'After etcd was restored, wiped or replaced: explains why electors refuse it, and with --yes lets all of them ' +
       'continue in a new lineage.',
     options: raiseOptions,
+    variables: joinOverrides('--elector', elector.env),
     examples: ['herald lineage raise --elector 10.0.0.7:7400 --keys keys/operator --yes'],
     run: async ({ note, options, print, signal: stopped }) => {
       const { alone, atLeast, json: isJson, timeoutMs, yes } = options;
       using limit = timeLimit(timeoutMs, stopped);
       const { signal } = limit;
-      const asked = options.elector ?? (await localElector(asking, options));
+      const asked = options.elector ?? (await chooseElector(asking, options, signal));
       const endpoints = [asked, ...options.join];
       const lists = await Promise.all(
         endpoints.map((endpoint) => membersAt(endpoint, asking, options, signal)),
       );
+      const [cluster, ...witnessed] = lists.map((list) => list.cluster);
+      const other = witnessed.find((each) => each !== cluster);
+      if (other !== undefined) {
+        const message = `the elector at ${asked} is of cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
+        throw new ProcessError('FAILED', message);
+      }
       if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {
         throw new ProcessError(
           'FAILED',
@@ -104,7 +115,8 @@ export const raiseLineageCommand = (asking: Asking) =>
         ...(atLeast !== undefined && { atLeast }),
       };
       const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
-      print(isJson ? toLine(found) : formatRaise(found));
+      const route = throughElector(cluster, asked);
+      print(isJson ? toLine({ ...found, ...route }) : formatRoute(route) + formatRaise(found));
       if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
       throw new ProcessError(
         'FAILED',
@@ -130,9 +142,33 @@ async function raiseWhenFree(
   }
 }
 
-async function localElector(asking: Asking, options: RaiseOptions): Promise<string> {
-  const [found] = await localMembers(asking, options, connect(asking, options), [usualElector]);
-  return found ?? usualElector;
+/** An elector of the cluster that `--join` names, preferably one that refuses etcd. Without `--join`, one of this machine. */
+async function chooseElector(
+  asking: Asking,
+  options: RaiseOptions,
+  signal: AbortSignal,
+): Promise<string> {
+  const connection = connect(asking, options);
+  if (options.join.length === 0) {
+    const [found] = await localMembers(asking, options, connection, [usualElector]);
+    return found ?? usualElector;
+  }
+  await using client = await openClient(asking, options, connection);
+  const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+  const answers = members
+    .filter((member) => member.contact.role === 'elector' && standingOf(member) !== 'left')
+    .map(async ({ contact: { address, nodeId } }) => {
+      // Over the connections of the client, so that it is not disposed of here.
+      const operator = createOperator({ elector: address, ...connection });
+      const status = await operator.status({ signal, timeoutMs: answerMs }).catch(() => undefined);
+      if (status?.electorId !== nodeId) return [];
+      return { address, isRefusing: status.elections.some(({ state }) => state === 'refusing') };
+    });
+  const electors = (await Promise.all(answers)).flat();
+  const chosen = electors.find(({ isRefusing }) => isRefusing) ?? electors[0];
+  if (chosen !== undefined) return chosen.address;
+  const message = `no elector that ${options.join.join(', ')} knows answers: name one with --elector`;
+  throw new ProcessError('DEPENDENCY_UNAVAILABLE', message);
 }
 
 async function membersAt(

@@ -65,12 +65,12 @@ export async function findMember(
   options: ParsedOptions<typeof memberOptions>,
   signal: AbortSignal,
   role?: 'elector',
-): Promise<MemberInfo> {
+): Promise<MemberInfo & Pick<MemberList, 'cluster'>> {
   await using client = await openClient(asking, options);
-  const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+  const { cluster, members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
   const candidates = members.filter(({ contact }) => role === undefined || contact.role === role);
   const found = candidates.find(({ contact }) => contact.nodeId === id);
-  if (found !== undefined) return found;
+  if (found !== undefined) return { ...found, cluster };
   const known = candidates.map(({ contact }) => contact.nodeId);
   const what = role ?? 'member';
   throw new ProcessError(
@@ -79,8 +79,8 @@ export async function findMember(
   );
 }
 
-function memberJson({ contact, facts, ...link }: MemberInfo): object {
-  return { ...contact, ...link, ...(facts ?? unheardOf) };
+function memberJson({ contact, facts, twinAddress, ...link }: MemberInfo): object {
+  return { ...contact, ...link, twinAddress, ...(facts ?? unheardOf) };
 }
 
 /** Of a member that was only named by others. */

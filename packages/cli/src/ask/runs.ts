@@ -3,7 +3,7 @@
  * Where none runs, as with `herald once`, etcd itself is asked.
  */
 import { createOperator, HeraldClientError } from '@herald/client';
-import { parseClusterName, parseElectionName } from '@herald/core';
+import { messageOf, parseClusterName, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { askEtcdAboutJobs, etcdOptions, etcdProblems } from '@herald/elector/command';
 import type { JobsInEtcd } from '@herald/elector/command';
@@ -16,6 +16,7 @@ import {
   connect,
   describeClientError,
   join,
+  joinOverrides,
   json,
   openClient,
   security,
@@ -25,6 +26,8 @@ import type { Asking } from './asking.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { standingOf } from './members.ts';
+import { formatRoute, routeTo } from './route.ts';
+import type { Route } from './route.ts';
 
 const endpointsMax = 16;
 
@@ -60,7 +63,7 @@ const runsOptions = {
     ...etcdOptions.etcd,
     schema: listOf(httpEndpoint(), { max: endpointsMax }),
     default: [],
-    description: `Ask this member of etcd instead of an elector; default: ${etcdOptions.etcd.default[0]}, if no elector answers`,
+    description: `Ask this member of etcd instead of an elector; default: ${etcdOptions.etcd.default[0]}, if no member is named and no elector answers`,
     group: 'etcd',
   },
   cluster: {
@@ -68,7 +71,7 @@ const runsOptions = {
     env: 'HERALD_CLUSTER',
     schema: parsedBy(parseClusterName),
     optional: true,
-    description: 'Cluster to look for in etcd; default: from the certificate, or else "default"',
+    description: 'Cluster to ask; default in etcd: from the certificate, or else "default"',
     group: 'etcd',
   },
 } as const;
@@ -86,6 +89,7 @@ export const runsCommand = (asking: Asking) =>
       'Shows the last 20 runs of a job: when it was due, where it ran, for how long, and how it ended. Without a name it ' +
       'lists all jobs, and ends with 5 if one is overdue or has failed. Changes need the certificate of an operator.',
     options: runsOptions,
+    variables: joinOverrides('--etcd', runsOptions.etcd.env, runsOptions.cluster.env),
     operands: '[election]',
     examples: [
       'herald runs --insecure',
@@ -109,9 +113,13 @@ export const runsCommand = (asking: Asking) =>
       }
       if (name === undefined) return list(asking, context);
       const election = parseElectionName(name);
-      const job = await ask(asking, context, (jobs) => act(jobs, election, change));
+      const { answer: job, route } = await ask(asking, context, (jobs) =>
+        act(jobs, election, change),
+      );
       const nowMs = new Date().getTime();
-      if (options.json) print(toLine({ election, ...job, overdue: isOverdue(job, nowMs) }));
+      if (change !== undefined && !options.json) print(formatRoute(route));
+      if (options.json)
+        print(toLine({ election, ...job, overdue: isOverdue(job, nowMs), ...route }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);
       else print(formatJob(election, job, nowMs, asking.screen));
       if (job.schedule === '') return exitCodes.noLeader;
@@ -122,7 +130,7 @@ export const runsCommand = (asking: Asking) =>
 
 async function list(asking: Asking, context: RunsContext): Promise<number> {
   const { options, print } = context;
-  const listed = await ask(asking, context, (jobs) => jobs.jobs());
+  const { answer: listed, route } = await ask(asking, context, (jobs) => jobs.jobs());
   const nowMs = new Date().getTime();
   const isWell = !listed.some((each) => isUnwell(each, nowMs));
   const jobs = listed.map(({ election, job, trouble }) => ({
@@ -131,7 +139,9 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
     overdue: isOverdue(job, nowMs),
     trouble,
   }));
-  print(options.json ? toLine({ isWell, jobs }) : formatJobList(listed, nowMs, asking.screen));
+  print(
+    options.json ? toLine({ isWell, jobs, ...route }) : formatJobList(listed, nowMs, asking.screen),
+  );
   return isWell ? exitCodes.ok : exitCodes.unwell;
 }
 
@@ -139,14 +149,14 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
 function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
-  return trouble !== '' || hasFailed || isOverdue(job, nowMs);
+  return trouble !== '' || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
 }
 
 async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): Promise<JobInfo> {
   if (change === undefined) return jobs.job(election);
   if (change === 'forget') return jobs.forgetRuns(election);
   if (change !== 'now') return jobs.orderJob({ election, order: change });
-  // An elector that is away has to fail here, because only a question can be repeated elsewhere.
+  // An elector that cannot reach etcd has to fail here, because only a question can be repeated elsewhere.
   await jobs.job(election);
   return jobs.orderJob({ election, order: 'run' }).catch((error: unknown) => {
     if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
@@ -157,13 +167,20 @@ async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): P
 
 type Question<Answer> = (jobs: JobsInEtcd) => Promise<Answer>;
 
+interface Answered<Answer> {
+  readonly answer: Answer;
+  readonly route: Route;
+}
+
+/** Only if neither a member nor etcd is named, the etcd of this machine stands in for electors that are away. */
 async function ask<Answer>(
   asking: Asking,
   context: RunsContext,
   question: Question<Answer>,
-): Promise<Answer> {
+): Promise<Answered<Answer>> {
   const { options } = context;
-  if (options.etcd.length > 0) return askEtcdAboutJobs(options, question);
+  if (options.etcd.length > 0) return askEtcd(options, question);
+  if (options.join.length > 0) return askElectors(asking, context, question);
   try {
     return await askElectors(asking, context, question);
   } catch (error) {
@@ -171,7 +188,7 @@ async function ask<Answer>(
     const isAway = error instanceof HeraldClientError && !isRefusal(error);
     if (!isAway || context.signal.aborted) throw error;
     const etcd = etcdOptions.etcd.default;
-    return askEtcdAboutJobs({ ...options, etcd }, question).catch((cause: unknown) => {
+    return askEtcd({ ...options, etcd }, question).catch((cause: unknown) => {
       if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
       const message = `${describeClientError(error)}; nor is there an etcd: name it with --etcd`;
       throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
@@ -179,16 +196,30 @@ async function ask<Answer>(
   }
 }
 
+function askEtcd<Answer>(
+  options: RunsContext['options'],
+  question: Question<Answer>,
+): Promise<Answered<Answer>> {
+  return askEtcdAboutJobs(options, async (jobs, cluster) => ({
+    answer: await question(jobs),
+    route: { cluster, via: { kind: 'etcd', address: options.etcd.join(',') } },
+  }));
+}
+
 /** The first one that answers. */
 async function askElectors<Answer>(
   asking: Asking,
   { options, signal }: RunsContext,
   question: Question<Answer>,
-): Promise<Answer> {
+): Promise<Answered<Answer>> {
   const call = { signal, timeoutMs: options.timeoutMs };
   const connection = connect(asking, options);
   await using client = await openClient(asking, options, connection);
-  const { members } = await client.listMembers(call);
+  const { cluster, members } = await client.listMembers(call);
+  if (options.cluster !== undefined && options.cluster !== cluster) {
+    const message = `the member that answered is of cluster ${cluster}, and --cluster names ${options.cluster}`;
+    throw new HeraldClientError('UNREACHABLE', message);
+  }
   const electors = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
     // The newest build first, because an earlier one shows neither holds nor manual runs.
@@ -197,15 +228,24 @@ async function askElectors<Answer>(
     );
   let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
   for (const { contact } of electors) {
+    const { address, nodeId: id } = contact;
     // Over the connections of the client, so that it is not disposed of here.
-    const operator = createOperator({ elector: contact.address, ...connection });
+    const operator = createOperator({ elector: address, ...connection });
     try {
-      return await question({
+      const status = await operator.status(call);
+      const route = await routeTo({ address, cluster, id }, status, connection, call).catch(
+        (error: unknown) => {
+          // Nothing was asked of the wrong process, so the next elector can be.
+          throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
+        },
+      );
+      const answer = await question({
         jobs: async () => (await operator.jobs(call)).jobs,
         job: (election) => operator.job({ election, ...call }),
         forgetRuns: (election) => operator.forgetRuns({ election, ...call }),
         orderJob: (request) => operator.orderJob({ ...request, ...call }),
       });
+      return { answer, route };
     } catch (error) {
       if (error instanceof ProcessError) throw error;
       last = HeraldClientError.from(error);

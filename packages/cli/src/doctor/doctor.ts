@@ -18,13 +18,13 @@ import {
   askCommand,
   connect,
   describeClientError,
-  elector,
   join,
   json,
   localMembers,
   openClient,
   security,
   timeout,
+  usualMembers,
 } from '../ask/asking.ts';
 import type { Asking, Connection } from '../ask/asking.ts';
 import { toLine } from '../output.ts';
@@ -33,7 +33,7 @@ import { lookAtCluster } from '../status/cluster-state.ts';
 import { handOversOf, problemsOf } from '../status/problems.ts';
 import { checkFiles, checkPeerCertificate } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd } from './etcd.ts';
-import { finding } from './finding.ts';
+import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkMember } from './members.ts';
 import { checkLimits, checkPort } from './system.ts';
@@ -44,9 +44,7 @@ const localEtcd = 'http://127.0.0.1:2379';
 const doctorOptions = {
   join: {
     ...join,
-    schema: listOf(elector.schema),
-    default: [],
-    description: `Member to reach from here; default: one of ${join.default.join(' and ')}`,
+    description: `Member to reach from here; default: one of ${usualMembers.join(' and ')}`,
   },
   etcd: {
     flag: '--etcd <url>',
@@ -54,7 +52,7 @@ const doctorOptions = {
     repeatable: true,
     schema: listOf(httpEndpoint()),
     default: [],
-    description: `Client endpoint of an etcd member; default: ${localEtcd}, if etcd answers there`,
+    description: `Client endpoint of an etcd member; default without --join: ${localEtcd}, if etcd answers there`,
   },
   listen: {
     flag: '--listen <host:port>',
@@ -195,7 +193,11 @@ async function checkCluster(
 
 async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
   using limit = timeLimit(options.timeoutMs, signal);
-  if (options.etcd.length === 0) return await checkLocalEtcd(localEtcd, limit.signal);
+  if (options.etcd.length === 0) {
+    // The etcd of this machine may belong to another cluster than the one that is named.
+    if (options.join.length > 0) return [skipped('etcd', 'name that of the cluster with --etcd')];
+    return await checkLocalEtcd(localEtcd, limit.signal);
+  }
   const usesTls = options.etcd.some((url) => url.startsWith('https:'));
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = usesTls ? keyPathsOf(options) : {};
   try {

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, HeraldClientError } from '@herald/client';
 import type { Client, Operator } from '@herald/client';
-import { compareVersions, messageOf } from '@herald/core';
+import { compareVersions, limits, messageOf } from '@herald/core';
 import type { LeaderClaim, Vacancy } from '@herald/core';
 import { visibleText } from '@herald/program';
 import type {
@@ -42,6 +42,17 @@ export interface ClusterState {
   readonly elections: readonly ElectionState[];
   readonly electors: readonly ElectorState[];
   readonly members: MembersState;
+  /** Ids that two running processes use. The list of members has only one of the two. */
+  readonly twins?: readonly { readonly id: string; readonly addresses: readonly string[] }[];
+  /** Undefined unless more elections are led than a member can hold. */
+  readonly overflow?: Overflow | undefined;
+}
+
+export interface Overflow {
+  /** The elections that are led. */
+  readonly count: number;
+  /** Those for which the leader's own member has no room. Other members may lack others. */
+  readonly dropped: readonly string[];
 }
 
 export interface ElectionState {
@@ -133,7 +144,22 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     elections,
     electors: answers.map(({ state }) => state),
     members,
+    twins: reported.flatMap(({ contact: { address, nodeId: id }, twinAddress }) =>
+      twinAddress === undefined ? [] : { id, addresses: [address, twinAddress].sort() },
+    ),
+    overflow: overflowOf(statuses, election),
   };
+}
+
+function overflowOf(electors: readonly StatusResponse[], only?: string): Overflow | undefined {
+  const led = electors.flatMap(({ elections }) =>
+    elections.filter(({ state }) => state === 'leading'),
+  );
+  const unknown = led.filter(({ best }) => best.carried === undefined).map((each) => each.election);
+  const dropped = unknown.filter((election) => only === undefined || election === only);
+  const count = new Set(led.map(({ election }) => election)).size;
+  const isRelevant = only === undefined || dropped.length > 0;
+  return count > limits.electionsMax && isRelevant ? { count, dropped } : undefined;
 }
 
 function withoutLongLost(members: readonly MemberInfo[], forMs = lostForMsDefault): MemberInfo[] {
@@ -248,6 +274,9 @@ function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
   const { job: ofLeader } = statuses.find(({ state }) => state === 'leading') ?? {};
   // A standby that has not learned of the hold would report the job as overdue.
   if (ofLeader?.hold !== undefined) return ofLeader;
+  // A leader of an earlier build does not know of the hold.
+  const ignored = statuses.find(({ job }) => job?.holdIgnoredBy !== undefined);
+  if (ignored !== undefined) return ignored.job;
   return statuses
     .flatMap(({ job }) => job ?? [])
     .reduce<JobInfo | undefined>((latest, job) => {

@@ -1,6 +1,7 @@
 /** Each finding of `herald status` and `herald doctor`: a cluster that has it, beside one that has not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseNodeId } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { judges, notesOf, problemsOf } from './problems.ts';
@@ -113,6 +114,18 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ],
   overdueJobs: [
     [withElection({ job: job(nowMs - 600_000) }), /was due 10 min ago, and has not begun/],
+  ],
+  tooManyElections: [
+    [{ ...well, overflow: { count: 1_025, dropped: ['more'] } }, /1025 elections.* of more -> /],
+  ],
+  ignoredHolds: [
+    [
+      withElection({ job: { ...job(nowMs), holdIgnoredBy: parseNodeId('old') } }),
+      /is held, but old is of an earlier build.* -> .*herald pause old/,
+    ],
+  ],
+  twins: [
+    [{ ...well, twins: [{ id: 'n', addresses: ['a:1', 'b:1'] }] }, /id n, at a:1 and b:1.*--id/],
   ],
   doubles: [
     [

@@ -2,7 +2,7 @@
  * What is wrong in a cluster, and what to do about each: for `herald status`, `top` and `doctor`. Pure: it judges what the
  * cluster said of itself.
  */
-import { counted } from '@herald/core';
+import { counted, limits } from '@herald/core';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { formatSpan, listNames } from '../output.ts';
@@ -21,8 +21,11 @@ export const judges = {
   leaderless,
   ledTwice,
   historyLost,
+  tooManyElections,
   overdueJobs,
+  ignoredHolds,
   doubles,
+  twins,
   sharedAddresses,
   silentElectors,
   troubledServices,
@@ -176,6 +179,29 @@ function historyLost(state: ClusterState): readonly Problem[] {
   ];
 }
 
+function tooManyElections({ overflow }: ClusterState): readonly Problem[] {
+  if (overflow === undefined) return [];
+  const { count, dropped } = overflow;
+  const which = dropped.length === 0 ? 'some of them' : listNames(dropped);
+  return [
+    {
+      problem: `the cluster has ${count} elections, and a member holds ${limits.electionsMax}: callers cannot find the leader of ${which}`,
+      remedy:
+        'stop the electors of elections that are not needed, or move some to another --cluster',
+    },
+  ];
+}
+
+function ignoredHolds({ elections }: ClusterState): readonly Problem[] {
+  return elections.flatMap(({ election, job }) => {
+    if (job?.holdIgnoredBy === undefined) return [];
+    return {
+      problem: `the job of ${election} is held, but ${job.holdIgnoredBy} is of an earlier build, and runs it when it leads`,
+      remedy: `upgrade it, or keep it from leading: herald pause ${job.holdIgnoredBy}`,
+    };
+  });
+}
+
 function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Problem[] {
   return elections.flatMap(({ election, job }) => {
     if (job === undefined || !isOverdue(job, nowMs)) return [];
@@ -198,6 +224,17 @@ function doubles(state: ClusterState): readonly Problem[] {
     problem: `${elector.electorId} at ${elector.address}: ${trouble}`,
     remedy: `start one of the two with an ${trouble.includes('the id') ? '--id' : '--advertise'} of its own`,
   }));
+}
+
+function twins(state: ClusterState): readonly Problem[] {
+  // Electors of one election notice it by themselves, after some seconds.
+  const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.electorId));
+  return (state.twins ?? [])
+    .filter(({ id }) => !reported.has(id))
+    .map(({ addresses, id }) => ({
+      problem: `two members have the id ${id}, at ${addresses.join(' and ')}: only one of them is listed`,
+      remedy: 'start one of the two with an --id of its own',
+    }));
 }
 
 function sharedAddresses(state: ClusterState): readonly Problem[] {

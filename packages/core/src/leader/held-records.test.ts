@@ -107,7 +107,10 @@ describe('a member that holds the maximum number of elections', () => {
     const bench = full(() => true);
     bench.receive(link1, push(sealed({ version: version(1), election: late })), 5000);
     assert.deepEqual(new Set(bench.plane.records.elections()), new Set(names));
-    bench.take();
+    assert.deepEqual(
+      bench.take().filter(({ kind }) => kind === 'no-room'),
+      [{ kind: 'no-room', election: late }],
+    );
     const entries = [{ election: late, version: version(9) }];
     const digest = { kind: 'digest', after: undefined, upTo: undefined, entries } as const;
     bench.repair.receiveDigest(link1, digest, 5000);

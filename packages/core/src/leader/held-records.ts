@@ -132,7 +132,12 @@ export class HeldRecords {
     if (!isNewer(version, previous?.sealed.record.version)) return false;
     if (previous === undefined) {
       if (held.ageAtApplyMs >= this.#forgetMs * (1 - heldShareMin)) return false;
-      if (this.isFull && !this.#makeRoom(held)) return false;
+      if (this.isFull && !this.#makeRoom(held)) {
+        // Nobody misses the record of an election that has been retired.
+        const isLed = recordStatus(held, held.appliedAtMs) === 'current';
+        if (isLed) this.#outbox.emit({ kind: 'no-room', election });
+        return false;
+      }
     }
     const isChange =
       previous === undefined || !isSameChange(version, previous.sealed.record.version);

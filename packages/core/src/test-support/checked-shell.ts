@@ -349,6 +349,8 @@ export class CheckedShell {
         assert.equal(effect.ours.nodeId, effect.theirs.nodeId);
         assert.notEqual(effect.ours.address, effect.theirs.address);
         return;
+      case 'no-room':
+        return;
       case 'counted':
         assert.ok(effect.census.behind.length <= limits.censusBehindMax);
         assert.ok(effect.census.applied <= effect.census.counted + 3 * this.#links.length);

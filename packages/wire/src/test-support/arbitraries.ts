@@ -344,6 +344,7 @@ export const memberList: fc.Arbitrary<MemberList> = plain({
       roundTripMs: measure(60_000),
       inTree: fc.boolean(),
       facts: optional(facts),
+      twinAddress: optional(address),
     }),
     { maxLength: 5 },
   ),

@@ -54,6 +54,7 @@ export const job = plain({
   runs: fc.array(jobRun, { maxLength: 3 }),
   hold: optional(jobOrder),
   orderedRun: optional(jobOrder),
+  holdIgnoredBy: optional(nodeId),
 });
 
 export const jobList = plain({

@@ -52,7 +52,8 @@ export class Publisher {
     const { election, kind, version } = record;
     const known = gossip.leader(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();
-    if (!gossip.publish(record)) return;
+    // A member that has no room for the election drops the record, and logs that.
+    if (!gossip.publish(record) || gossip.leader(election) === undefined) return;
     const fields = {
       election,
       version: formatVersion(version),

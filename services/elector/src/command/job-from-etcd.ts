@@ -23,7 +23,7 @@ export interface JobsInEtcd {
 
 export async function askEtcdAboutJobs<Answer>(
   options: EtcdCommandOptions & { readonly cluster: ClusterName | undefined },
-  ask: (etcd: JobsInEtcd) => Promise<Answer>,
+  ask: (etcd: JobsInEtcd, cluster: ClusterName) => Promise<Answer>,
 ): Promise<Answer> {
   using keys = openEtcdKeys(options);
   const { cluster } = identityOf({ ...options, id: undefined }, keys.tls?.identity, 0);
@@ -38,13 +38,16 @@ export async function askEtcdAboutJobs<Answer>(
   const asked = { clusterPath: formatClusterPath(options.prefix, cluster), etcd };
   const by = operatorName(keys.tls?.identity.name);
   try {
-    return await ask({
-      jobs: () => listJobs(asked),
-      job: (election) => readJobInfo({ ...asked, election }),
-      forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
-      orderJob: ({ election, order }) =>
-        giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),
-    });
+    return await ask(
+      {
+        jobs: () => listJobs(asked),
+        job: (election) => readJobInfo({ ...asked, election }),
+        forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),
+        orderJob: ({ election, order }) =>
+          giveOrder({ ...asked, election }, order, { by, atMs: processClock.dayMs() }),
+      },
+      cluster,
+    );
   } catch (error) {
     if (!isElectorError(error)) throw error;
     const isAway = isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_TIMEOUT');

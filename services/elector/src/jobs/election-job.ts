@@ -4,6 +4,7 @@ import { silentLogger } from '@herald/program/embedding';
 import { electorLimits } from '../config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../wait.ts';
+import { findOlder } from './candidates.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { Job } from './job.ts';
@@ -85,6 +86,7 @@ export class ElectionJob {
         retry,
         schedule,
         store: this.#context.jobCalls.around(new EtcdJobStore(this.#context)),
+        olderCandidate: () => findOlder(this.#context.line().map(({ proposal }) => proposal)),
         clock,
         finishMs,
         work: withReports(work, { clock, logger, retry }),

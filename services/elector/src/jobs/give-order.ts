@@ -2,12 +2,11 @@
 import { limits } from '@herald/core';
 import { printableText } from '@herald/wire';
 import type { JobInfo, JobOrderRequest } from '@herald/wire';
-import { candidatesPrefix, readProposal } from '../campaign/candidate.ts';
 import type { Proposal } from '../campaign/candidate.ts';
-import { CandidateValues } from '../campaign/candidate-values.ts';
 import { ElectorError } from '../errors.ts';
 import type { Condition, EtcdKey } from '../etcd/etcd.ts';
 import { markKey, readMark } from '../history/index.ts';
+import { findOlder, isElector, readCandidates } from './candidates.ts';
 import { readHeldJob } from './etcd-job-store.ts';
 import { noJob, readJobInfo } from './job-info.ts';
 import type { AskedJob } from './job-info.ts';
@@ -90,32 +89,14 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
   return readJobInfo(asked);
 }
 
-async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{
-  readonly proposals: readonly Proposal[];
-  readonly mark: EtcdKey | undefined;
-}> {
-  const prefix = candidatesPrefix(clusterPath, election);
-  const values = new CandidateValues(etcd, (key) => !key.includes('/', prefix.length));
-  const read = await values.addTo(await etcd.readKeys(markKey(clusterPath), [prefix]));
-  const proposals = read.keys.flatMap((key) =>
-    'value' in key ? readProposal(key.value, key.leaseId) : [],
-  );
-  return { proposals, mark: read.markKey };
-}
-
-/** Whether it is a candidate that stays, unlike that of `herald once`. */
-function isElector({ leader }: Proposal): boolean {
-  return leader.electorAddress !== undefined;
-}
-
 /** @throws ElectorError `JOB_REFUSED` */
 export function refuseOlder(
   { election }: Pick<AskedJob, 'election'>,
   proposals: readonly Proposal[],
 ): void {
-  const older = proposals.find((each) => isElector(each) && !each.takesOrders);
+  const older = findOlder(proposals);
   if (older === undefined) return;
-  const message = `${older.leader.id} is a candidate for ${election}, and its older build would ignore the order. Upgrade it first`;
+  const message = `${older} is a candidate for ${election}, and its older build would ignore the order. Upgrade it first`;
   throw new ElectorError('JOB_REFUSED', message);
 }
 

@@ -7,6 +7,7 @@ import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
+import { findOlder, readCandidates } from './candidates.ts';
 import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
 import type { HeldJob } from './job-store.ts';
 import { nextDueMs } from './next-due.ts';
@@ -30,6 +31,7 @@ export const noJob: JobInfo = {
   runs: [],
   hold: undefined,
   orderedRun: undefined,
+  holdIgnoredBy: undefined,
 };
 
 /** So many of the largest records and orders fit into one answer of etcd. */
@@ -105,7 +107,9 @@ async function infoOf(asked: AskedJob, { orders, record }: HeldJob): Promise<Job
   if (record === undefined) return noJob;
   const isOpen = [...record.runs, ...orders.runs].some(({ result }) => result === undefined);
   const epochs = isOpen ? await readEpochs(asked) : [];
-  return toJobInfo(record, orders, (epoch) => epochs.includes(epoch));
+  const info = toJobInfo(record, orders, (epoch) => epochs.includes(epoch));
+  const holdIgnoredBy = info.hold && findOlder((await readCandidates(asked)).proposals);
+  return { ...info, holdIgnoredBy };
 }
 
 async function readEpochs({ clusterPath, election, etcd }: AskedJob): Promise<readonly bigint[]> {

@@ -52,6 +52,8 @@ export interface JobParts {
   readonly retry: boolean;
   readonly duty?: JobLeader['duty'];
   readonly store: JobStore;
+  /** A candidate whose build knows no orders, if there is one. */
+  readonly olderCandidate?: () => NodeId | undefined;
   readonly clock: Clock;
   readonly state: JobState;
   /** See `WorkOptions`. */
@@ -94,6 +96,8 @@ export class Job {
   #record: JobRecord | undefined;
   /** The same, also during a run. */
   #given: Pick<HeldJob, 'orders' | 'ordersRevision'> = { orders: noOrders, ordersRevision: 0n };
+  /** As it was logged last. */
+  #holdIgnoredBy: NodeId | undefined;
   /** The revision of the orders that the leader's last decision rests on. */
   #decidedAt = 0n;
   /** Ends the leader's wait for the next due time. */
@@ -124,7 +128,8 @@ export class Job {
   /** The last run and the next one, as far as this elector knows. */
   info(isAlive: (epoch: bigint) => boolean): JobInfo {
     const info = toJobInfo(this.#known, this.#given.orders, isAlive, this.#options.schedule);
-    return { ...info, runs: info.runs.slice(-1) };
+    const holdIgnoredBy = info.hold && this.#options.olderCandidate?.();
+    return { ...info, runs: info.runs.slice(-1), holdIgnoredBy };
   }
 
   get progress(): JobProgress {
@@ -298,6 +303,10 @@ export class Job {
     const { hold, release } = orders;
     if (hold !== undefined && !wasHeld) logger.info({ by: hold.by }, 'job is held');
     if (hold === undefined && wasHeld) logger.info({ by: release?.by }, 'job was released');
+    const ignoredBy = hold && this.#options.olderCandidate?.();
+    if (ignoredBy !== undefined && ignoredBy !== this.#holdIgnoredBy)
+      logger.warn({ candidate: ignoredBy }, 'job is held, but an earlier build would run it');
+    this.#holdIgnoredBy = ignoredBy;
     this.#given = { orders, ordersRevision };
   }
 

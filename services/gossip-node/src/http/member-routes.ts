@@ -160,9 +160,9 @@ function matches({ contact, facts }: MemberInfo, query: MembersQuery): boolean {
   );
 }
 
-function memberFacts({ contact, facts, ...rest }: MemberInfo): object {
+function memberFacts({ contact, facts, inTree, linked, roundTripMs, self }: MemberInfo): object {
   const roundedFacts = facts && {
     facts: { ...facts, unreachableForMs: Math.floor(facts.unreachableForMs) },
   };
-  return { ...contact, ...rest, ...roundedFacts };
+  return { ...contact, linked, self, roundTripMs, inTree, ...roundedFacts };
 }

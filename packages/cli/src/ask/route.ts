@@ -1,0 +1,74 @@
+/** The way that an order takes: which cluster it reaches, and through which process. */
+import { parseAddress } from '@herald/core';
+import { ProcessError, visibleText } from '@herald/program';
+import { timeLimit } from '@herald/program/clock';
+import type { StatusResponse } from '@herald/wire';
+import type { Connection } from './asking.ts';
+
+/** These are also fields of `--json`. */
+export interface Route {
+  /** Undefined if the elector takes orders, but is too busy to list the members. */
+  readonly cluster: string | undefined;
+  readonly via: { readonly kind: 'elector' | 'etcd'; readonly address: string };
+}
+
+/** An elector that is about to be asked, and what the cluster has reported of it. */
+export interface Addressee {
+  readonly address: string;
+  readonly id?: string | undefined;
+  readonly cluster?: string | undefined;
+}
+
+interface Call {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** `cluster prod, through the elector at 10.0.0.1:7400`: the first line of the answer to an order. */
+export function formatRoute({ cluster = 'unknown', via }: Route): string {
+  const process = via.kind === 'etcd' ? 'etcd' : 'the elector';
+  return `${visibleText(`cluster ${cluster}, through ${process} at ${via.address}`)}\n`;
+}
+
+export function throughElector(cluster: string | undefined, address: string): Route {
+  return { cluster, via: { kind: 'elector', address } };
+}
+
+/**
+ * Makes sure that the intended elector answers at its address. An address such as 127.0.0.1:7400 can lead to another
+ * process from here, even to one with the same id in another cluster.
+ *
+ * @param status The answer from that address.
+ * @throws ProcessError `FAILED`
+ */
+export async function routeTo(
+  { address, cluster, id }: Addressee,
+  { electorId }: StatusResponse,
+  connection: Connection,
+  call: Call,
+): Promise<Route> {
+  const found = (await clusterAt(address, connection, call)) ?? cluster;
+  const isSameCluster = cluster === undefined || cluster === found;
+  if (id === undefined || (id === electorId && isSameCluster))
+    return throughElector(found, address);
+  const other = isSameCluster ? electorId : `${electorId} of cluster ${found}`;
+  const message =
+    `${other} answers at ${address}, the address that ${id} gives out: nothing was changed. ` +
+    `Start ${id} with an --advertise of its own`;
+  throw new ProcessError('FAILED', message);
+}
+
+/** Undefined without an answer: an overloaded member refuses this question, but still takes orders. */
+export async function clusterAt(
+  address: string,
+  { transport }: Connection,
+  { signal, timeoutMs }: Call,
+): Promise<string | undefined> {
+  using limit = timeLimit(timeoutMs, signal);
+  try {
+    return (await transport.members(parseAddress(address), { signal: limit.signal })).cluster;
+  } catch {
+    signal.throwIfAborted();
+    return undefined;
+  }
+}

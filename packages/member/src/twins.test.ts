@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseAddress, parseNodeId } from '@herald/core';
+import type { Contact } from '@herald/core';
+import { Twins } from './twins.ts';
+
+const at = (host: string, generation: number): Contact => ({
+  nodeId: parseNodeId('clone'),
+  address: parseAddress(`${host}:7410`),
+  generation,
+  role: 'node',
+});
+
+test('two processes that outbid each other are twins until one of them stops', () => {
+  const twins = new Twins();
+  twins.replaced(at('a', 1), at('b', 2), 0);
+  twins.replaced(at('b', 2), at('a', 3), 250);
+  assert.equal(twins.of(at('a', 3), 300), 'b:7410');
+  assert.equal(twins.of(at('a', 3), 20_000), undefined);
+});
+
+test('a member that moves, or is restarted at other addresses, has no twin', () => {
+  const twins = new Twins();
+  twins.replaced(at('a', 1), at('b', 2), 0);
+  assert.equal(twins.of(at('b', 2), 1), undefined);
+  twins.replaced(at('b', 2), at('a', 1_000), 1_000);
+  twins.replaced(at('a', 1_000), at('b', 2_000), 2_000);
+  assert.equal(twins.of(at('b', 2_000), 2_001), undefined);
+});

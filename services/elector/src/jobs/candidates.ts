@@ -1,0 +1,31 @@
+/** The candidates of a job's election, and which of them would ignore an operator's orders. */
+import type { NodeId } from '@herald/core';
+import { candidatesPrefix, readProposal } from '../campaign/candidate.ts';
+import type { Proposal } from '../campaign/candidate.ts';
+import { CandidateValues } from '../campaign/candidate-values.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
+import { markKey } from '../history/index.ts';
+import type { AskedJob } from './job-info.ts';
+
+export async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{
+  readonly proposals: readonly Proposal[];
+  readonly mark: EtcdKey | undefined;
+}> {
+  const prefix = candidatesPrefix(clusterPath, election);
+  const values = new CandidateValues(etcd, (key) => !key.includes('/', prefix.length));
+  const read = await values.addTo(await etcd.readKeys(markKey(clusterPath), [prefix]));
+  const proposals = read.keys.flatMap((key) =>
+    'value' in key ? readProposal(key.value, key.leaseId) : [],
+  );
+  return { proposals, mark: read.markKey };
+}
+
+/** Whether it is a candidate that stays, unlike that of `herald once`. */
+export function isElector({ leader }: Proposal): boolean {
+  return leader.electorAddress !== undefined;
+}
+
+/** The first elector whose build knows no orders. */
+export function findOlder(proposals: readonly Proposal[]): NodeId | undefined {
+  return proposals.find((each) => isElector(each) && !each.takesOrders)?.leader.id;
+}
