@@ -116,16 +116,7 @@ export const etcdRows: readonly FaultRow[] = [
       'etcd is restored from a backup with the same flags; nobody leads until the lineage is raised',
     isCountedFromEnd: true,
     run: async (cluster) => {
-      const backup = await cluster.etcd.snapshot();
-      // The next epoch is one that the backup does not know.
-      const after = await cluster.stepDown();
-      await cluster.recovered({ after });
-      await cluster.etcd.restore(backup, 'first');
-      await cluster.until('all electors to refuse', async () => {
-        const all = await Promise.all(cluster.electorIds.map((id) => cluster.status(id)));
-        return all.every((status) => status?.state === 'refusing');
-      });
-      cluster.witness.ledgerWasReplaced();
+      const after = await restoreFromBackup(cluster);
       await raiseLineage(cluster);
       return cluster.recovered({ after });
     },
@@ -211,7 +202,22 @@ function cutFromEtcd(cluster: Cluster): void {
   cluster.network.set((_, dialed) => ({ kind: cluster.isEtcd(dialed) ? 'cut' : 'clear' }));
 }
 
-async function raiseLineage(cluster: Cluster): Promise<void> {
+/** Resolves when all electors refuse etcd. @returns the leadership that the backup knows */
+export async function restoreFromBackup(cluster: Cluster): Promise<SeenLeadership> {
+  const backup = await cluster.etcd.snapshot();
+  // The next epoch is one that the backup does not know.
+  const after = await cluster.stepDown();
+  await cluster.recovered({ after });
+  await cluster.etcd.restore(backup, 'first');
+  await cluster.until('all electors to refuse', async () => {
+    const all = await Promise.all(cluster.electorIds.map((id) => cluster.status(id)));
+    return all.every((status) => status?.state === 'refusing');
+  });
+  cluster.witness.ledgerWasReplaced();
+  return after;
+}
+
+export async function raiseLineage(cluster: Cluster): Promise<void> {
   const [id = ''] = cluster.electorIds;
   await using operator = cluster.operatorAt(id);
   await cluster.until('the lineage to be raised', async () => {
