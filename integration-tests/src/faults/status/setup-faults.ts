@@ -28,7 +28,16 @@ export const setupFaults: readonly LastingFault[] = [
     cause: /^the job of yearly is held, but old is of an earlier build/,
     make: async (scene) => {
       const { etcd } = scene.cluster;
-      const job = ['--election', 'yearly', '--schedule', '@yearly', '--log-level', 'info'];
+      const job = [
+        '--id',
+        'new',
+        '--election',
+        'yearly',
+        '--schedule',
+        '@yearly',
+        '--log-level',
+        'info',
+      ];
       const { address, program } = await start(
         scene,
         ['run', ...onEtcd(scene, 'held'), ...job],

@@ -23,6 +23,7 @@ type Clusters = Readonly<Record<string, readonly string[]>>;
 
 function world(clusters: Clusters = { here: [local], prod: ['p:1', 'p:2'] }) {
   const network = new MemoryNetwork(systemClock);
+  network.at('away:1').behaviour = 'refuses';
   const dialled = new Set<string>();
   const orders: string[] = [];
   const state = { losesAnswers: false };
@@ -48,6 +49,10 @@ function world(clusters: Clusters = { here: [local], prod: ['p:1', 'p:2'] }) {
     orders.push(address);
     if (state.losesAnswers) throw new Error('connection reset');
     return reached;
+  };
+  const handOver = async (address: string): Promise<void> => {
+    const { all } = await order(address);
+    lead(address, 2n, 1, all[1] ?? address);
   };
   const status: OperatorTransport['status'] = async (address) => {
     const best = network.at(address).answer(election, undefined);
@@ -82,10 +87,12 @@ function world(clusters: Clusters = { here: [local], prod: ['p:1', 'p:2'] }) {
     },
     getJob: (address) => reach(address).then(() => job),
     orderJob: (address) => order(address).then(() => job),
-    setPaused: (address, _, call) => order(address).then(() => status(address, { election }, call)),
+    setPaused: async (address, _, call) => {
+      await handOver(address);
+      return status(address, { election }, call);
+    },
     stepDown: async (address) => {
-      const { all } = await order(address);
-      lead(address, 2n, 1, all[1] ?? address);
+      await handOver(address);
       return { steppedDown: true, epoch: 1n };
     },
     raiseLineage: async (address) => ({
