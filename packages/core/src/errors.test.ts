@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { InvalidValueError, messageOf } from './errors.ts';
+import { InvalidValueError } from './errors.ts';
+import { messageOf } from './thrown.ts';
 
 test('instanceof accepts the errors of another copy and of an earlier release, and no others', async () => {
   const url = new URL('./errors.js?copy', import.meta.url).href;

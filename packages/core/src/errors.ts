@@ -1,3 +1,5 @@
+import { tryRead } from './thrown.ts';
+
 /**
  * The only error class of this package: a value from outside is invalid. Herald's own bugs throw
  * assertions instead (`assert.ts`).
@@ -35,13 +37,6 @@ export function describeGiven(value: unknown): string {
   return typeof Reflect.get(value, 'then') === 'function' ? 'a promise: await it' : 'an object';
 }
 
-/** The message of any thrown value. */
-export function messageOf(thrown: unknown): string {
-  // Not `instanceof Error`, which fails for errors of another realm, such as Node's own under Jest.
-  const hasMessage = typeof thrown === 'object' && thrown !== null && 'message' in thrown;
-  return hasMessage && typeof thrown.message === 'string' ? thrown.message : String(thrown);
-}
-
 /**
  * Makes `instanceof kind` true for the errors of every copy of Herald in a process. Subclasses keep the usual test.
  *
@@ -59,8 +54,9 @@ export function brandErrors(
     value(this: unknown, value: unknown): boolean {
       if (this !== kind) return Function.prototype[Symbol.hasInstance].call(this, value);
       if (typeof value !== 'object' || value === null) return false;
-      if (brand in value) return true;
-      return 'name' in value && value.name === name && fields.every((field) => field in value);
+      const isOfRelease = (): boolean =>
+        'name' in value && value.name === name && fields.every((field) => field in value);
+      return tryRead(() => brand in value || isOfRelease()) === true;
     },
   });
 }

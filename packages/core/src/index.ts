@@ -1,7 +1,9 @@
 /** The pure core. The engine is `@herald/core/engine`, so that a client does not load the gossip protocol. */
 export { counted } from './counted.ts';
 export { assert, assertNever } from './assert.ts';
-export { brandErrors, describeGiven, InvalidValueError, messageOf } from './errors.ts';
+export { brandErrors, describeGiven, InvalidValueError } from './errors.ts';
+export { isInstance, messageOf, tryRead } from './thrown.ts';
+export { visibleJson, visibleLines, visibleText } from './visible-text.ts';
 export { linkId, parseAddress, parseClusterName, parseElectionName, parseNodeId } from './ids.ts';
 export type { Address, ClusterName, ElectionName, LinkId, NodeId } from './ids.ts';
 export {
@@ -20,6 +22,7 @@ export {
   splitAtCommas,
   takeAddress,
   takeDestination,
+  takeDate,
   takeFilledText,
   takeFunction,
   takeList,
@@ -27,6 +30,7 @@ export {
   takeNumber,
   takeObject,
   takeOneOf,
+  takeSignal,
   takeText,
   takeTexts,
   takeWholeNumber,

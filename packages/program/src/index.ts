@@ -18,7 +18,7 @@ export type { ListenAddress } from './listen-address.ts';
 export { runCommandLine, runOneCommand, runProgram } from './run-program.ts';
 export type { ListedCommand, ProgramDefinition, ProgramIo } from './run-program.ts';
 export { heraldVersion } from './version.ts';
-export { visibleJson, visibleText } from './visible-text.ts';
+export { visibleJson, visibleText } from '@herald/core';
 export { aborted } from './process-scope.ts';
 export type { Resource } from './process-scope.ts';
 export {

@@ -2,8 +2,8 @@
  * How Herald's programs fail: one class of errors with literal codes, and one table from these to exit codes.
  * `--help` prints the table, and scripts and supervisors rely on it.
  */
+import { visibleText } from '@herald/core';
 import { processLimits } from './limits.ts';
-import { visibleText } from './visible-text.ts';
 
 /** Exit codes of all commands. A second signal ends a process with 128 + its number (130, 143). */
 export const exitCodes = {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { visibleJson, visibleText } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { createLogger } from './log/logger.ts';
 import { describeError } from './process-error.ts';
-import { visibleJson, visibleText } from './visible-text.ts';
 
 /** Characters that a terminal interprets, or that move text to another line or position. */
 const obeyed = /[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/u;

@@ -25,9 +25,11 @@ export {
   takeNumber,
   takeObject,
   takeOneOf,
+  takeSignal,
   takeText,
   takeTexts,
   takeWholeNumber,
+  takeDate,
   takeFilledText,
   takeYesNo,
 } from './values.ts';

@@ -142,6 +142,16 @@ export function takeObject<Given>(
   return isMeant ? (value as NonNullable<Given>) : refuse(field, `must be ${what}`, value);
 }
 
+/** Accepts an `AbortSignal`, also one of a polyfill. */
+export function takeSignal<Given>(value: Given, field: string): NonNullable<Given> {
+  return takeObject(value, field, 'an AbortSignal', ['addEventListener']);
+}
+
+/** Accepts a `Date`, also one of another realm. */
+export function takeDate<Given>(value: Given, field: string): NonNullable<Given> {
+  return takeObject(value, field, 'a Date', ['getTime']);
+}
+
 /** Accepts an array, a set, a single value or a comma-separated text. */
 export function takeList<Item>(
   value: unknown,

@@ -1,4 +1,4 @@
-import { visibleJson } from '../visible-text.ts';
+import { visibleJson } from '@herald/core';
 
 /**
  * Writes JSON with epochs and sequences as decimal strings, because numbers in JavaScript and many

@@ -1,8 +1,8 @@
 /** Readable log lines, which services write on a terminal. Elsewhere, and in containers, they write JSON. */
 import { styleText } from 'node:util';
+import { visibleJson, visibleText } from '@herald/core';
 import { levelOf } from './journal.ts';
 import type { LogDestination } from './log-sink.ts';
-import { visibleJson, visibleText } from '../visible-text.ts';
 
 export const logFormats = ['auto', 'text', 'json'] as const;
 export type LogFormat = (typeof logFormats)[number];

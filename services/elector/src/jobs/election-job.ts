@@ -1,5 +1,5 @@
 /** The job of one election, as its candidacy holds it: at most one schedule at a time. */
-import { ifGiven, takeWholeNumber } from '@herald/core';
+import { ifAny, ifGiven, takeDate, takeFunction, takeSignal, takeWholeNumber } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import { electorLimits } from '../config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
@@ -59,7 +59,11 @@ export class ElectionJob {
     const { clock, election, history, id, random, terms } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
       throw invalidArgument('schedule', `${election} has one already`);
-    const { retry = false, signal = new AbortController().signal, since, timezone } = options;
+    checked(() => takeFunction(work, 'work'));
+    const { retry = false, timezone } = options;
+    const signal =
+      checked(() => ifAny(options.signal, 'signal', takeSignal)) ?? new AbortController().signal;
+    const since = checked(() => ifAny(options.since, 'since', takeDate));
     const finishMs = checked(() =>
       ifGiven(options.finishTimeoutMs, 'finishTimeoutMs', (given, field) =>
         takeWholeNumber(given, field, { min: 0, max: electorLimits.finishTimeoutMsMax }),

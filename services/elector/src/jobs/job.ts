@@ -4,7 +4,7 @@
  * begun at most once, whatever is killed, paused or lost on the way. An answer that was lost is read again: what this
  * leadership has claimed is its own.
  */
-import { assertNever, Backoff } from '@herald/core';
+import { assertNever, Backoff, isInstance } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { JobInfo } from '@herald/wire';
@@ -344,7 +344,7 @@ export class Job {
     state.end = undefined;
     logger.info({ due, attempt, epoch: run.epoch, orderedBy: run.orderedBy }, 'run begins');
     const working = runAs(this.#hold(term, 'run'), () => work({ ...term.open, due, attempt })).then(
-      (value): RunEnd => ({ result: 'ok', detail: value instanceof RunRemark ? value.text : '' }),
+      (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
     );
     // After the leadership it is no longer awaited, here as on other machines.

@@ -2,6 +2,8 @@
  * Reports what the record of a run has no room for: where an error was thrown, and that the event loop was blocked. Nobody
  * watches a job run, so without a logger this goes to standard error.
  */
+import { inspect } from 'node:util';
+import { isInstance, messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
@@ -26,13 +28,20 @@ interface Shown {
 export function jobLogger(logger: Logger, election: ElectionName): Logger {
   if (logger !== silentLogger) return logger.child({ election });
   const write = (first: Shown | string, text?: string): void => {
-    const { due, err, trouble } = typeof first === 'string' ? ({} as Shown) : first;
+    const shown: Shown = typeof first === 'string' ? {} : first;
+    const { due, err, trouble } = shown;
     const job = `job ${election}${due === undefined ? '' : ` due ${formatTime(due.getTime())}`}`;
     const line = ['herald', job, text ?? first, trouble].filter((part) => typeof part === 'string');
-    if (err === undefined) console.error('%s', line.join(': '));
-    else console.error('%s:', line.join(': '), err);
+    const thrown = 'err' in shown ? `: ${describeThrown(err)}` : '';
+    console.error('%s', visibleText(line.join(': ')) + thrown);
   };
   return Object.assign(Object.create(silentLogger) as Logger, { warn: write, error: write });
+}
+
+/** With its stack and its causes, as Node prints an error. */
+function describeThrown(thrown: unknown): string {
+  const text = typeof thrown === 'string' ? undefined : tryRead(() => inspect(thrown));
+  return visibleLines(messageOf(text ?? thrown));
 }
 
 interface Reporting {
@@ -61,9 +70,8 @@ export function withReports(
 }
 
 function isNews(error: unknown, { signal }: DueRun): boolean {
-  if (error instanceof CommandFailed) return false;
-  const isAbort =
-    error === signal.reason || (error instanceof Error && error.name === 'AbortError');
+  if (isInstance(error, CommandFailed)) return false;
+  const isAbort = error === signal.reason || tryRead(() => (error as Error).name) === 'AbortError';
   return !(signal.aborted && isAbort);
 }
 

@@ -1,0 +1,37 @@
+/**
+ * Reads what a program has thrown. That can be any value, and even a look at it can throw: a getter can, `String()`
+ * does for an object without a prototype, and `instanceof` does for a revoked proxy. These functions never throw.
+ */
+
+/** Messages are kept in records and logs, and searched with regular expressions. */
+const messageCharactersMax = 8_192;
+
+/** The result of `read`, or undefined if it throws. Only for code that looks at a value of a program. */
+export function tryRead<Value>(read: () => Value): Value | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+/** `instanceof` for any value. */
+export function isInstance<Instance>(
+  value: unknown,
+  kind: abstract new (...args: never[]) => Instance,
+): value is Instance {
+  return tryRead(() => value instanceof kind) === true;
+}
+
+/** The message of any thrown value, as well-formed text of a bounded length. */
+export function messageOf(thrown: unknown): string {
+  // Not `instanceof Error`, which fails for errors of another realm, such as Node's own under Jest.
+  const message = tryRead(() => (thrown as { readonly message?: unknown }).message);
+  const text =
+    typeof message === 'string'
+      ? message
+      : (tryRead(() => String(thrown)) ?? 'a value that cannot be converted to text');
+  const kept =
+    text.length > messageCharactersMax ? `${text.slice(0, messageCharactersMax)}…` : text;
+  return kept.replace(/\p{Cs}/gu, '\ufffd');
+}

@@ -1,0 +1,33 @@
+/**
+ * Makes text from others, such as metadata or errors of a server, harmless on terminals and in logs. Terminals obey
+ * control characters, including the C1 codes (U+0080 to U+009F) in UTF-8. Line ends and changes of the writing
+ * direction can make a text look like another line, and characters without a width can make two texts look the same.
+ */
+
+const controls = /[\p{Cc}\p{Cs}]/gu;
+/** Invisible characters that JSON does not escape. Emoji and some scripts need joiners, but never after ASCII. */
+const leftByJson = /(?!(?<=\P{ASCII})\p{Join_Control})[\u007f-\u009f\p{Zl}\p{Zp}\p{Cf}]/gu;
+
+/** `text` on one line. Invisible characters are written as in JSON: `\n`, `\u001b`. */
+export function visibleText(text: string): string {
+  return visibleJson(text.replace(controls, escaped));
+}
+
+/** The same for a text of several lines, such as a stack. */
+export function visibleLines(text: string): string {
+  return text.split('\n').map(visibleText).join('\n');
+}
+
+/** The same JSON with all invisible characters escaped. Other output keeps its line ends and colours. */
+export function visibleJson(json: string): string {
+  return json.replace(leftByJson, escaped);
+}
+
+function escaped(character: string): string {
+  const inJson = JSON.stringify(character).slice(1, -1);
+  if (inJson !== character) return inJson;
+  return character
+    .split('')
+    .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    .join('');
+}
