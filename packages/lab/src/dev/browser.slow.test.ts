@@ -11,7 +11,7 @@ import { LabPage } from './page.ts';
 const timeout = 30_000;
 
 describe('the page in a browser', { timeout: 4 * timeout }, () => {
-  it('kills the leader with a button, shows the next leader, and reports a lost connection', async (t) => {
+  it('shows a standby, the next leader after a kill, an outage of etcd, and a lost connection', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
       t.skip(`NOT RUN, since ${howToGetBrowser}`);
@@ -53,13 +53,20 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
 
       const next = lab.electors.all.find((elector) => elector !== leading);
       assert.ok(next);
+      await page.getByRole('button', { name: 'Table' }).click();
+      await page.getByRole('row', { name: `${next.id} up standby` }).waitFor();
       await page.getByRole('button', { name: `Kill ${leading.id}` }).click();
       await elections.getByText(next.id).waitFor();
       await page.getByText('6 of 7 members know epoch').waitFor();
       await page.getByText(`unreachable: ${leading.id}`).waitFor();
 
-      await page.getByRole('button', { name: 'Table' }).click();
       await page.getByRole('row', { name: `${leading.id} unreachable` }).waitFor();
+
+      for (const member of lab.etcd.members) await member.stop('SIGKILL');
+      const alert = page.getByRole('alert');
+      await alert.getByText(/^Nobody leads/).waitFor();
+      await alert.getByText(new RegExp(`^${next.id}: .*etcd`)).waitFor();
+      assert.equal(await page.getByText(/members know|never without/).count(), 0);
       assert.deepEqual(troubles, []);
 
       await lab.close();

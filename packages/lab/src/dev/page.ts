@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
-import { addNodeRoutes, createGossipNode } from '@herald/gossip-node';
+import { addNodeRoutes, createAskElector, createGossipNode } from '@herald/gossip-node';
 import { startOperationsServer } from '@herald/program/http';
 import type { Logger } from '@herald/program/log';
 import type { MemberPlace } from '../lab.ts';
@@ -47,7 +47,10 @@ export class LabPage {
       title: 'Herald lab',
       register: async (routes) => {
         refuseOtherHosts(routes);
-        addNodeRoutes(routes, node.member, { isLab: true });
+        addNodeRoutes(routes, node.member, {
+          isLab: true,
+          askElector: createAskElector(keys?.tls),
+        });
         await routes.register((scope, _options, done) => {
           addLabRoutes(scope, { token: this.#token, controls: () => this.#controls });
           done();

@@ -1,7 +1,9 @@
 /** The page: everything that the node reports, for the chosen election. */
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Elections } from './elections.tsx';
+import { outageOf, rolesOf } from './electors.ts';
+import type { Outage } from './electors.ts';
 import { followNode, noNews } from './feed.ts';
 import type { News } from './feed.ts';
 import { LabButtons } from './lab-buttons.tsx';
@@ -15,13 +17,20 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
   const [news, setNews] = useState<News>(noNews);
   useEffect(() => followNode(setNews), []);
   const [chosen, choose] = useState<string>();
-  const { node, elections, electionsAtMs, jobs, members, timeline, lostSinceMs } = news;
+  const { node, elections, electionsAtMs, electors, jobs, members, timeline, lostSinceMs } = news;
   const election = elections.find(({ election }) => election === chosen) ?? elections[0];
   const query = useCensus(election, members);
   const isLost = lostSinceMs !== undefined;
+  // Without a connection it is unknown who leads.
+  const outage = isLost || news.isConnecting ? undefined : outageOf(elections, electors, members);
+  const roles = useMemo(
+    () => rolesOf(election, electors),
+    [election?.election, election?.status, election?.leader?.id, electors],
+  );
+  const title = [outage?.headline, node?.cluster, 'Herald'].filter(Boolean).join(' – ');
   useEffect(() => {
-    document.title = node === undefined ? 'Herald' : `${node.cluster} – Herald`;
-  }, [node]);
+    document.title = title;
+  }, [title]);
   return (
     <>
       <header>
@@ -32,6 +41,7 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
       </header>
       {!news.isConnecting && (
         <main class={isLost ? 'old' : ''}>
+          {outage !== undefined && <OutageAlert {...outage} />}
           <Elections
             elections={elections}
             jobs={jobs}
@@ -42,17 +52,32 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
           />
           <TreePanel
             members={members}
+            roles={roles}
             query={query}
             facts={election}
             key={election?.election ?? ''}
           />
           <aside>
             {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
-            <Timeline events={timeline} election={election?.election} />
+            <Timeline events={timeline} facts={election} />
           </aside>
         </main>
       )}
     </>
+  );
+}
+
+function OutageAlert({ headline, causes }: Outage): VNode {
+  return (
+    <section class="outage" role="alert">
+      <strong>{headline}</strong>
+      {causes.map((cause) => (
+        <p key={cause}>{cause}</p>
+      ))}
+      {causes.length === 0 && (
+        <p>No elector has reported a cause. Run herald status to ask all of them.</p>
+      )}
+    </section>
   );
 }
 
@@ -68,8 +93,8 @@ function Connection({
     const forMs = formatSpan(Math.max(1_000, nowMs - lostSinceMs));
     return (
       <p class="lost" role="alert">
-        No connection to {nodeId ?? 'the node'} <span aria-live="off">for {forMs}</span>: what you
-        see is old
+        No connection to {nodeId ?? 'the node'} <span aria-live="off">for {forMs}</span>, so this
+        page is out of date
       </p>
     );
   }

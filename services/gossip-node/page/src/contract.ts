@@ -30,6 +30,18 @@ export interface ElectionFacts {
   readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
 }
 
+/** The last answer of an elector. The node asks the leaders and up to 8 other electors. */
+export interface ElectorFacts {
+  readonly id: string;
+  readonly elections: readonly {
+    readonly election: string;
+    /** `waiting` means on standby. */
+    readonly state: 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
+    /** Empty if there is none. */
+    readonly trouble: string;
+  }[];
+}
+
 export interface JobFacts {
   readonly election: string;
   /** In milliseconds since 1970. In the past if the job is overdue. */

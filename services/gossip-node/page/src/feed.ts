@@ -2,7 +2,15 @@
  * Follows the node's stream of events. The browser notices a connection that was closed, and this module one that is
  * silent.
  */
-import type { ElectionFacts, JobFacts, MemberSummary, NodeFacts, PastEvent } from './contract.ts';
+import type {
+  ElectionFacts,
+  ElectorFacts,
+  JobFacts,
+  MemberSummary,
+  NodeFacts,
+  PastEvent,
+} from './contract.ts';
+import { parseVisible } from './texts.ts';
 
 /**
  * A leader renews its record every second, so a longer silence is unusual. Then the node is asked whether it still
@@ -20,6 +28,7 @@ export interface News {
   readonly elections: readonly ElectionFacts[];
   /** When the elections were received, by this machine's monotonic clock. */
   readonly electionsAtMs: number;
+  readonly electors: readonly ElectorFacts[];
   readonly jobs: readonly JobFacts[];
   readonly members: readonly MemberSummary[];
   readonly timeline: readonly PastEvent[];
@@ -32,6 +41,7 @@ export interface News {
 export const noNews: News = {
   elections: [],
   electionsAtMs: 0,
+  electors: [],
   jobs: [],
   members: [],
   timeline: [],
@@ -61,14 +71,14 @@ export function followNode(onNews: (news: News) => void): () => void {
     source = new EventSource('v1/overview');
     lastEventMs = performance.now();
     source.addEventListener('error', lose);
-    for (const part of ['node', 'elections', 'jobs', 'members', 'timeline'] as const) {
+    for (const part of ['node', 'elections', 'electors', 'jobs', 'members', 'timeline'] as const) {
       source.addEventListener(part, ({ data }: MessageEvent<string>) => {
         lastSignMs = lastEventMs = performance.now();
         const at = part === 'elections' ? { electionsAtMs: lastSignMs } : {};
         // The timeline is the last part of a state.
         const isConnecting = news.isConnecting && part !== 'timeline';
         update({
-          [part]: JSON.parse(data) as unknown,
+          [part]: parseVisible(data),
           ...at,
           isConnecting,
           lostSinceMs: undefined,

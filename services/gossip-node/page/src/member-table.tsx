@@ -1,6 +1,7 @@
 /** The tree as a table, for keyboards, screen readers, and people who look for a name. */
 import type { VNode } from 'preact';
 import type { Census, MemberSummary } from './contract.ts';
+import type { Role } from './electors.ts';
 import { counted, formatSpan } from './texts.ts';
 
 /** More rows would take the browser seconds. The search finds the others. */
@@ -11,11 +12,12 @@ const byName = new Intl.Collator('en', { numeric: true });
 
 export interface MemberTableProps {
   readonly members: readonly MemberSummary[];
+  readonly roles: ReadonlyMap<string, Role>;
   readonly census: Census | undefined;
   readonly search: string;
 }
 
-export function MemberTable({ members, census, search }: MemberTableProps): VNode {
+export function MemberTable({ members, roles, census, search }: MemberTableProps): VNode {
   const entries = new Map(census?.entries.map((entry) => [entry.nodeId, entry]));
   const found = members
     .filter(({ id }) => id.includes(search))
@@ -30,16 +32,19 @@ export function MemberTable({ members, census, search }: MemberTableProps): VNod
         </caption>
         <thead>
           <tr>
-            {['Member', 'State', 'Zone', 'Hops', 'Heard after', 'Heard from'].map((name) => (
-              <th scope="col">{name}</th>
-            ))}
+            {['Member', 'State', 'Role', 'Zone', 'Hops', 'Heard after', 'Heard from'].map(
+              (name) => (
+                <th scope="col">{name}</th>
+              ),
+            )}
           </tr>
         </thead>
         <tbody>
-          {found.slice(0, rowsMax).map(({ id, standing, zone, entry }) => (
+          {found.slice(0, rowsMax).map(({ id, role, standing, zone, entry }) => (
             <tr key={id} class={standing}>
               <th scope="row">{id}</th>
               <td>{standing}</td>
+              <td>{roles.get(id) ?? role}</td>
               <td>{zone}</td>
               <td>{entry?.hops}</td>
               <td>{entry && formatSpan(entry.ageMs)}</td>

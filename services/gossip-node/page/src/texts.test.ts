@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { describeEvent, withoutLeader } from './event-text.ts';
-import { formatSpan, listed } from './texts.ts';
-import { describeWave, waveOf } from './wave.ts';
+import { formatSpan, listed, parseVisible } from './texts.ts';
+import { describeReplay, describeWave, waveOf } from './wave.ts';
 
 const at = '2026-01-01T12:00:00Z';
 
@@ -55,4 +55,14 @@ describe('texts of the page', () => {
     assert.equal(describeWave(wave), 'half after 4.0 ms, all after 31 ms');
     assert.equal(wave.slowedBy, 84);
   });
+});
+
+it('a replay is called slow motion', () => {
+  const text = describeReplay({ halfMs: 40, allMs: 80, slowedBy: 32 }, 12);
+  assert.equal(text, 'Replay in slow motion (1/32 speed): 12 ms after the change');
+});
+
+it('invisible characters from the node are escaped, so that they cannot reorder the page', () => {
+  const json = JSON.stringify([{ heldBy: 'a\u202eb\u200b', zone: '👩‍💻 שלום' }]);
+  assert.deepEqual(parseVisible(json), [{ heldBy: 'a\\u202eb\\u200b', zone: '👩‍💻 שלום' }]);
 });

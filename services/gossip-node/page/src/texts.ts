@@ -1,4 +1,21 @@
-/** Numbers and lists for people. */
+/** Numbers, lists and the texts of others, for people. */
+
+/** Emoji and some scripts need joiners, but never after ASCII. */
+const invisible = /(?!(?<=\P{ASCII})\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+
+/** Parses JSON from the node. Invisible characters are escaped, because they could reorder the text around them. */
+export function parseVisible(json: string): unknown {
+  return JSON.parse(json, (_key, value: unknown) =>
+    typeof value === 'string' ? value.replace(invisible, escaped) : value,
+  );
+}
+
+function escaped(character: string): string {
+  return character
+    .split('')
+    .map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+    .join('');
+}
 
 /** `3.2 ms`, `640 ms`, `2.4 s`, `48 s`, `2 min 14 s`, `3 h 5 min`, `12 days`. */
 export function formatSpan(ms: number): string {

@@ -1,6 +1,6 @@
 /** Past events, newest first. */
 import type { VNode } from 'preact';
-import type { PastEvent } from './contract.ts';
+import type { ElectionFacts, PastEvent } from './contract.ts';
 import { describeEvent, withoutLeader } from './event-text.ts';
 import { counted, formatSpan } from './texts.ts';
 
@@ -9,16 +9,19 @@ const day = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' })
 
 export interface TimelineProps {
   readonly events: readonly PastEvent[];
-  readonly election: string | undefined;
+  /** The chosen election. */
+  readonly facts: ElectionFacts | undefined;
 }
 
-export function Timeline({ events, election = '' }: TimelineProps): VNode {
+export function Timeline({ events, facts }: TimelineProps): VNode {
+  const { election = '', status } = facts ?? {};
   const { changes, ms } = withoutLeader(events, election);
   const today = day.format(new Date());
   return (
     <section aria-label="What happened">
       <h2>What happened</h2>
-      {changes > 0 && (
+      {/* The sum leaves out a time without a leader that has not ended. */}
+      {changes > 0 && status === 'current' && (
         <p class="muted">
           {counted(changes, 'leadership')} of {election}, {ms === 0 ? 'never' : formatSpan(ms)}{' '}
           without a known leader

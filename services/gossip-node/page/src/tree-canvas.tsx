@@ -2,12 +2,14 @@
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Dot } from './dots.ts';
+import type { Role } from './electors.ts';
 import { formatSpan } from './texts.ts';
 import { TreePainter } from './tree-painter.ts';
 import type { Wave } from './wave.ts';
 
 export interface TreeCanvasProps {
   readonly dots: readonly Dot[];
+  readonly roles: ReadonlyMap<string, Role>;
   readonly zones: readonly string[];
   readonly search: string;
   readonly wave: Wave;
@@ -17,7 +19,7 @@ export interface TreeCanvasProps {
 }
 
 export function TreeCanvas(props: TreeCanvasProps): VNode {
-  const { dots, zones, search, wave, playKey, onTime } = props;
+  const { dots, roles, zones, search, wave, playKey, onTime } = props;
   const canvas = useRef<HTMLCanvasElement>(null);
   const painter = useRef<TreePainter>(undefined);
   const [focus, setFocus] = useState<string>();
@@ -37,8 +39,8 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
     };
   }, []);
   useEffect(
-    () => painter.current?.show({ dots, zones, focus, search }),
-    [dots, zones, focus, search],
+    () => painter.current?.show({ dots, roles, zones, focus, search }),
+    [dots, roles, zones, focus, search],
   );
   const asked = useRef(playKey);
   useEffect(() => {
@@ -58,7 +60,7 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
       <canvas
         ref={canvas}
         role="img"
-        aria-label={`${dots.length} members, by the way that the news took. The table has the same.`}
+        aria-label={`${dots.length} members, arranged by the path of the news. The table has the same data.`}
         onPointerMove={point}
         onPointerDown={point}
         // A finger leaves at once, but the details should remain readable.
@@ -70,7 +72,7 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
           style={{ left: `clamp(10.5em, ${at.x}px, 100% - 10.5em)`, top: `${at.y}px` }}
         >
           <b>{dot.id}</b>
-          {describe(dot).map((line) => (
+          {describe(dot, roles.get(dot.id)).map((line) => (
             <span>{line}</span>
           ))}
         </div>
@@ -79,7 +81,7 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
   );
 }
 
-function describe(dot: Dot): string[] {
+function describe(dot: Dot, known: Role | undefined): string[] {
   const { count, parent, role, ring, arrivalMs, hops, zone, standing, isAware } = dot;
   if (role === 'group')
     return [`${count} members, the last knew after ${formatSpan(arrivalMs ?? 0)}`];
@@ -89,7 +91,7 @@ function describe(dot: Dot): string[] {
   const knowledge = arrivalMs === undefined ? 'does not know' : `knew ${way}${from}`;
   const state = standing !== 'up' ? standing : isAware || arrivalMs === undefined ? '' : 'silent';
   return [
-    [role, zone && `zone ${zone}`, state].filter(Boolean).join(', '),
+    [known ?? role, zone && `zone ${zone}`, state].filter(Boolean).join(', '),
     ring === 0 && hops === 0 ? 'published the change' : knowledge,
   ];
 }

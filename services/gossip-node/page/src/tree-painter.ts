@@ -3,6 +3,7 @@
  * while a wave is played.
  */
 import type { Dot } from './dots.ts';
+import type { Role } from './electors.ts';
 import { addLink, pointAt, polarOf } from './link-path.ts';
 import type { Point, Polar, RingPosition } from './link-path.ts';
 import { placeNames, pointsAlong } from './place-names.ts';
@@ -11,13 +12,14 @@ import type { Name } from './place-names.ts';
 /** With more members, not all names are shown. */
 const namedMax = 60;
 const namedWidthMin = 500;
-const labelRoom = 74;
+const labelRoom = 120;
 const edgeRoom = 16;
 /** One colour for each zone. All further zones share the last one. */
 const zoneColours = 8;
 
 export interface TreeScene {
   readonly dots: readonly Dot[];
+  readonly roles: ReadonlyMap<string, Role>;
   /** In the order of their colours. */
   readonly zones: readonly string[];
   /** The dot that is pointed at. */
@@ -47,7 +49,7 @@ interface Playing {
 
 export class TreePainter {
   readonly #canvas: HTMLCanvasElement;
-  #scene: TreeScene = { dots: [], zones: [], search: '' };
+  #scene: TreeScene = { dots: [], roles: new Map(), zones: [], search: '' };
   #playing: Playing | undefined;
   #rings = 1;
   #radius = 0;
@@ -201,15 +203,17 @@ export class TreePainter {
     nowMs: number,
     colours: Colours,
   ): void {
-    const { search, zones, focus } = this.#scene;
+    const { roles, search, zones, focus } = this.#scene;
     const normal = this.#dotRadius();
     for (const [dot, { x, y }] of places) {
-      const { id, ring, standing, zone, arrivalMs, isAware } = dot;
-      const isLeader = ring === 0;
+      const { id, ring, role, standing, zone, arrivalMs, isAware } = dot;
+      const isLeader = ring === 0 && roles.get(id) === 'leader';
+      const isSquare = role === 'elector' && !isLeader;
       const isFocus = id === focus;
       const isFound = search !== '' && id.includes(search);
       const radius =
-        (isLeader ? 10 : Math.max(groupRadius(dot), isFound ? 5 : normal)) + (isFocus ? 2 : 0);
+        (isLeader ? 10 : Math.max(groupRadius(dot), isFound || isSquare ? 5.5 : normal)) +
+        (isFocus ? 2 : 0);
       const index = zones.indexOf(zone);
       const own = colours.zones[Math.min(index, zoneColours - 1)] ?? colours.muted;
       const knows = isAware && arrivalMs !== undefined && arrivalMs <= nowMs;
@@ -226,7 +230,8 @@ export class TreePainter {
         context.stroke();
         continue;
       }
-      context.arc(x, y, radius, 0, 2 * Math.PI);
+      if (isSquare) context.rect(x - radius, y - radius, 2 * radius, 2 * radius);
+      else context.arc(x, y, radius, 0, 2 * Math.PI);
       context.fillStyle = !knows ? colours.ground : isLeader ? colours.accent : own;
       context.fill();
       context.lineWidth = 1.25;
@@ -251,7 +256,7 @@ export class TreePainter {
     places: ReadonlyMap<Dot, Point>,
     { text, muted, ground }: Colours,
   ): void {
-    const { search } = this.#scene;
+    const { roles, search } = this.#scene;
     const font = getComputedStyle(this.#canvas).fontFamily;
     const isNamed = this.#isNamed();
     context.lineJoin = 'round';
@@ -281,12 +286,17 @@ export class TreePainter {
       })
       .slice(0, namedMax)
       .map(([dot, point]): Name => {
-        const name = dot.role === 'group' ? `${dot.id}: ${dot.count.toLocaleString('en')}` : dot.id;
+        const name = labelOf(dot, roles.get(dot.id));
         const gap = Math.max(12, groupRadius(dot) + 6);
         return { text: name, width: context.measureText(name).width, dot: point, gap };
       });
     for (const name of placeNames(names, taken, this.#centre.x)) write(name.text, name);
   }
+}
+
+function labelOf({ id, count, role }: Dot, known: Role | undefined): string {
+  if (role === 'group') return `${id}: ${count.toLocaleString('en')}`;
+  return known === undefined ? id : `${id} (${known})`;
 }
 
 /** The area of a group grows with its members. 0 for a single member. */

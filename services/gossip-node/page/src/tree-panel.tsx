@@ -4,25 +4,27 @@ import { useMemo, useState } from 'preact/hooks';
 import type { ElectionFacts, MemberSummary } from './contract.ts';
 import { dotsOf } from './dots.ts';
 import type { Dot } from './dots.ts';
+import type { Role } from './electors.ts';
 import { changeOf, holds, knowledgeOf } from './knowledge.ts';
 import type { Knowledge } from './knowledge.ts';
 import { MemberTable } from './member-table.tsx';
 import { counted, formatSpan, listed } from './texts.ts';
 import { TreeCanvas } from './tree-canvas.tsx';
 import type { CensusQuery } from './use-census.ts';
-import { describeWave, waveOf } from './wave.ts';
+import { describeReplay, describeWave, waveOf } from './wave.ts';
 
 /** The page is rendered this often while a wave is played, not for each frame. */
 const stepsOfWave = 30;
 
 export interface TreePanelProps {
   readonly members: readonly MemberSummary[];
+  readonly roles: ReadonlyMap<string, Role>;
   readonly query: CensusQuery;
   /** The election whose change is shown. Undefined while none is known. */
   readonly facts: ElectionFacts | undefined;
 }
 
-export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
+export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNode {
   const { census, earlier, problem = '', ask } = query;
   const [search, setSearch] = useState('');
   const [isTable, setIsTable] = useState(false);
@@ -40,6 +42,7 @@ export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
   const zones = useMemo(() => [...new Set(members.map(({ zone = '' }) => zone))].sort(), [members]);
   const change = census && changeOf(census.newest);
   const isOld = facts !== undefined && change !== changeOf(facts.version);
+  const hasLeader = facts?.status === 'current';
   const news = `${facts?.status === 'vacant' ? 'the end of ' : ''}epoch ${facts?.version.epoch}`;
   return (
     <section class="tree" aria-label="Who knows">
@@ -48,7 +51,7 @@ export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
           (census === undefined || isOld ? (
             <p class="muted">{problem || `Asking all members whether they know ${news} …`}</p>
           ) : (
-            <KnowledgeSummary news={news} {...knowledgeOf(census, members)} />
+            <KnowledgeSummary news={news} hasLeader={hasLeader} {...knowledgeOf(census, members)} />
           ))}
         {census !== undefined && !isOld && problem !== '' && (
           <p class="muted">Could not ask again: {problem}</p>
@@ -58,9 +61,7 @@ export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
             {waveMs === undefined ? (
               `The news travelled: ${describeWave(wave)}`
             ) : (
-              <span aria-hidden="true">
-                {formatSpan(waveMs)} after the change, {wave.slowedBy} times slower than it was
-              </span>
+              <span aria-hidden="true">{describeReplay(wave, waveMs)}</span>
             )}
           </p>
         )}
@@ -82,10 +83,11 @@ export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
         </button>
       </div>
       {isTable ? (
-        <MemberTable members={members} census={census} search={search} />
+        <MemberTable members={members} roles={roles} census={census} search={search} />
       ) : (
         <TreeCanvas
           dots={dots}
+          roles={roles}
           zones={zones}
           search={search}
           wave={wave}
@@ -93,7 +95,7 @@ export function TreePanel({ members, query, facts }: TreePanelProps): VNode {
           onTime={(ms) => setWaveMs(ms && inSteps(ms, wave.allMs / stepsOfWave))}
         />
       )}
-      {!isTable && <Legend dots={dots} zones={zones} />}
+      {!isTable && <Legend dots={dots} zones={zones} hasLeader={hasLeader} />}
     </section>
   );
 }
@@ -102,10 +104,25 @@ function inSteps(value: number, step: number): number {
   return Math.round(value / step) * step;
 }
 
+interface LegendProps {
+  readonly dots: readonly Dot[];
+  readonly zones: readonly string[];
+  readonly hasLeader: boolean;
+}
+
 /** Shows only marks that appear in the picture, and nothing if that is the leader alone. */
-function Legend({ dots, zones }: { dots: readonly Dot[]; zones: readonly string[] }): VNode | null {
+function Legend({ dots, zones, hasLeader }: LegendProps): VNode | null {
   const marks = [
-    { mark: 'leader', text: 'the leader', isShown: dots.some(({ ring }) => ring === 0) },
+    {
+      mark: 'leader',
+      text: 'the leader',
+      isShown: hasLeader && dots.some(({ ring }) => ring === 0),
+    },
+    {
+      mark: 'elector',
+      text: 'elector',
+      isShown: dots.some(({ role, ring }) => role === 'elector' && (ring > 0 || !hasLeader)),
+    },
     ...zones.map((zone, index) => ({
       mark: `zone-${Math.min(index, 7) + 1}`,
       text: zone === '' ? 'no zone' : `zone ${zone}`,
@@ -120,7 +137,7 @@ function Legend({ dots, zones }: { dots: readonly Dot[]; zones: readonly string[
       return { mark, text: mark, isShown: dots.some(({ standing }) => standing === mark) };
     }),
   ].filter(({ isShown }) => isShown);
-  if (marks.length < 2) return null;
+  if (marks.every(({ mark }) => mark === 'leader')) return null;
   return (
     <ul class="legend" aria-label="Colours and marks">
       {marks.map(({ mark, text }) => (
@@ -134,20 +151,25 @@ function Legend({ dots, zones }: { dots: readonly Dot[]; zones: readonly string[
 
 function KnowledgeSummary({
   news,
+  hasLeader,
   knowing,
   all,
   missing,
   isSettled,
-}: Knowledge & { news: string }): VNode {
+}: Knowledge & { news: string; hasLeader: boolean }): VNode {
   const isAll = missing.length === 0;
   const reasons = [...new Set(missing.map(({ why }) => why))];
   const tone = isAll ? 'good' : isSettled ? 'warn' : 'bad';
   return (
-    <div role="status" class={tone}>
-      <strong>
-        {isAll ? '✓ ' : ''}
-        {knowing.toLocaleString('en')} of {counted(all, 'member')} know {news}
-      </strong>
+    <div role="status" class={hasLeader ? tone : 'muted'}>
+      {hasLeader ? (
+        <strong>
+          {isAll ? '✓ ' : ''}
+          {knowing.toLocaleString('en')} of {counted(all, 'member')} know {news}
+        </strong>
+      ) : (
+        <p>The last news was {news}.</p>
+      )}
       {reasons.map((reason) => {
         const names = missing.filter(({ why }) => why === reason).map(({ id }) => id);
         return (

@@ -5,6 +5,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Census, CensusEntry, ElectionFacts, MemberSummary } from './contract.ts';
 import { changeOf, holds, knowledgeOf } from './knowledge.ts';
+import { parseVisible } from './texts.ts';
 
 /** By then the news has spread, and nearly all members have it. */
 const afterChangeMs = 500;
@@ -76,7 +77,7 @@ async function askAll(election: string): Promise<ElectionCensus> {
   try {
     const path = `v1/elections/${encodeURIComponent(election)}/convergence?details`;
     const response = await fetch(path);
-    const answer = (await response.json()) as Census & { readonly detail?: string };
+    const answer = parseVisible(await response.text()) as Census & { readonly detail?: string };
     if (response.ok) return { election, census: answer };
     return { election, problem: answer.detail ?? response.statusText };
   } catch {

@@ -20,6 +20,12 @@ export function waveOf(entries: readonly CensusEntry[]): Wave {
   return { halfMs, allMs, slowedBy: Math.max(1, Math.round(playMs / Math.max(allMs, 1))) };
 }
 
+/** @param atMs The time since the change that the replay has reached. */
+export function describeReplay({ slowedBy }: Wave, atMs: number): string {
+  const speed = slowedBy === 1 ? 'Replay' : `Replay in slow motion (1/${slowedBy} speed)`;
+  return `${speed}: ${formatSpan(atMs)} after the change`;
+}
+
 export function describeWave({ halfMs, allMs }: Wave): string {
   return `half after ${formatSpan(halfMs)}, all after ${formatSpan(allMs)}`;
 }

@@ -1,10 +1,17 @@
 /**
- * Jobs and hand-overs for the page. Gossip does not carry them, so the electors that lead are asked, but only while somebody has the
- * page open. The cost for electors does not depend on the number of readers.
+ * Jobs, hand-overs and the states of electors, for the page. Gossip does not carry them, so the node asks the leaders
+ * and a few other electors, but only while the page is open. The cost does not depend on the number of readers.
  */
 import type { Address } from '@herald/core';
 import { ElectorClient, insecureChannel } from '@herald/wire';
-import type { HandOver, JobInfo, JobRun, StatusResponse, TlsKeeper } from '@herald/wire';
+import type {
+  ElectionStatus,
+  HandOver,
+  JobInfo,
+  JobRun,
+  StatusResponse,
+  TlsKeeper,
+} from '@herald/wire';
 import type { LeaderSource } from '../http/index.ts';
 
 /** Asks an elector for the status of all its elections. */
@@ -21,8 +28,16 @@ export interface JobFacts {
 
 export type HandOverFacts = Pick<HandOver, 'step' | 'waitingFor'>;
 
-/** How often an elector is asked, and how many are asked at a time. */
-const askEveryMs = 10_000;
+/** The last answer of one elector. */
+export interface ElectorFacts {
+  readonly id: string;
+  readonly elections: readonly Pick<ElectionStatus, 'election' | 'state' | 'trouble'>[];
+}
+
+/** How often an elector is asked. While an election has no leader, the cause is wanted sooner. */
+const askEveryMs = { usual: 10_000, leaderless: 3_000 } as const;
+/** Electors that are asked although they do not lead. A fleet can have hundreds, which mostly share their trouble. */
+const othersMax = 8;
 const electorsPerRoundMax = 16;
 const timeoutMs = 2_000;
 
@@ -49,6 +64,7 @@ export class ElectorReports {
   readonly #member: LeaderSource;
   readonly #ask: AskElector;
   readonly #lastAskedMs = new Map<Address, number>();
+  readonly #electors = new Map<Address, ElectorFacts>();
   readonly #jobs = new Map<string, JobFacts>();
   readonly #handOvers = new Map<
     string,
@@ -65,41 +81,56 @@ export class ElectorReports {
     return [...this.#jobs.values()].sort((a, b) => (a.election < b.election ? -1 : 1));
   }
 
-  /** What this leadership was last known to wait for before it hands over. */
+  /** The electors that answered when they were last asked, ordered by id. */
+  get electors(): readonly ElectorFacts[] {
+    return [...this.#electors.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
+  /** The work that this leadership was last known to wait for before it hands over. */
   handOverOf(election: string, epoch: bigint): HandOverFacts | undefined {
     const known = this.#handOvers.get(election);
     return known?.epoch === epoch ? known.facts : undefined;
   }
 
-  /** Asks the electors whose last answer is oldest. Their answers appear later. */
-  refresh(nowMs: number): void {
-    const leaders = new Set(
-      this.#member.elections().flatMap((election) => {
-        const record = this.#member.answer(election).carried?.sealed.record;
-        return record?.kind === 'leader' ? (record.leader.electorAddress ?? []) : [];
-      }),
-    );
+  /**
+   * Asks the electors whose last answer is oldest. Their answers appear later.
+   *
+   * @param reachable The addresses of all electors that can be reached.
+   */
+  refresh(nowMs: number, reachable: readonly Address[], isLeaderless: boolean): void {
+    const leaders = this.#member.elections().flatMap((election) => {
+      const record = this.#member.answer(election).carried?.sealed.record;
+      return record?.kind === 'leader' ? (record.leader.electorAddress ?? []) : [];
+    });
+    const wanted = new Set([...leaders, ...reachable.toSorted().slice(0, othersMax)]);
     for (const address of this.#lastAskedMs.keys()) {
-      if (!leaders.has(address)) this.#lastAskedMs.delete(address);
+      if (wanted.has(address)) continue;
+      this.#lastAskedMs.delete(address);
+      this.#electors.delete(address);
     }
+    const everyMs = isLeaderless ? askEveryMs.leaderless : askEveryMs.usual;
     const agoOf = (address: Address): number =>
-      nowMs - (this.#lastAskedMs.get(address) ?? -askEveryMs);
-    const due = [...leaders]
-      .filter((address) => agoOf(address) >= askEveryMs)
+      nowMs - (this.#lastAskedMs.get(address) ?? -everyMs);
+    const due = [...wanted]
+      .filter((address) => agoOf(address) >= everyMs)
       .sort((a, b) => agoOf(b) - agoOf(a));
     for (const address of due.slice(0, electorsPerRoundMax)) {
       this.#lastAskedMs.set(address, nowMs);
-      // The page shows unreachable electors anyway.
       void this.#ask(address).then(
         (status) => {
-          this.#update(status);
+          if (this.#lastAskedMs.has(address)) this.#update(address, status);
         },
-        () => undefined,
+        // The page shows unreachable electors anyway.
+        () => this.#electors.delete(address),
       );
     }
   }
 
-  #update({ elections }: StatusResponse): void {
+  #update(address: Address, { electorId, elections }: StatusResponse): void {
+    this.#electors.set(address, {
+      id: electorId,
+      elections: elections.map(({ election, state, trouble }) => ({ election, state, trouble })),
+    });
     for (const { election, epoch, handOver, job, state } of elections) {
       if (state !== 'leading') continue;
       if (job === undefined) this.#jobs.delete(election);

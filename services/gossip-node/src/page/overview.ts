@@ -6,7 +6,7 @@ import { formatVersion } from '@herald/core';
 import type { AnsweringMember } from '@herald/member';
 import { leaderReply } from '@herald/program/http';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { ServerEvent } from '@herald/program/http';
+import type { KnownLeader, ServerEvent } from '@herald/program/http';
 import type { MemberInfo } from '@herald/wire';
 import { knownLeaderIn } from '../http/index.ts';
 import type { LeaderSource } from '../http/index.ts';
@@ -19,7 +19,7 @@ const cpuShareMax = 0.02;
 
 /** The whole state of one part. */
 export interface OverviewPart extends ServerEvent {
-  readonly event: 'elections' | 'jobs' | 'members' | 'timeline';
+  readonly event: 'elections' | 'electors' | 'jobs' | 'members' | 'timeline';
   /** Changes whenever the part has to be sent again. Ages do not change it. */
   readonly key: string;
 }
@@ -44,12 +44,22 @@ export class Overview {
   parts(): readonly OverviewPart[] {
     const startMs = monotonicNowMs();
     if (startMs < this.#nextUpdateMs) return this.#parts;
-    const members = this.#member.members().members.map(memberFacts);
+    const all = this.#member.members().members;
+    const members = all.map(memberFacts);
+    const known = this.#member
+      .elections()
+      .flatMap((election) => knownLeaderIn(this.#member.answer(election)) ?? []);
     const timeline = this.#timeline.events(this.#member.nowMs());
-    this.#reports?.refresh(startMs);
+    const reachable = all
+      .filter(({ contact, facts }) => contact.role === 'elector' && standingOf(facts) === 'up')
+      .map(({ contact }) => contact.address);
+    const isLeaderless = known.length === 0 || known.some(({ status }) => status !== 'current');
+    this.#reports?.refresh(startMs, reachable, isLeaderless);
+    const electors = this.#reports?.electors ?? [];
     const jobs = this.#reports?.jobs ?? [];
     this.#parts = [
-      this.#elections(),
+      this.#elections(known),
+      { event: 'electors', data: electors, key: JSON.stringify(electors) },
       { event: 'jobs', data: jobs, key: JSON.stringify(jobs) },
       { event: 'members', data: members, key: JSON.stringify(members) },
       { event: 'timeline', data: timeline, key: JSON.stringify(timeline) },
@@ -60,11 +70,8 @@ export class Overview {
     return this.#parts;
   }
 
-  #elections(): OverviewPart {
+  #elections(known: readonly KnownLeader[]): OverviewPart {
     const nowMs = this.#member.nowMs();
-    const known = this.#member
-      .elections()
-      .flatMap((election) => knownLeaderIn(this.#member.answer(election)) ?? []);
     const data = known.map((each) => {
       const { election, version } = each.record;
       const sinceMs = Math.max(0, Math.round(nowMs - (this.#timeline.sinceMs(election) ?? nowMs)));

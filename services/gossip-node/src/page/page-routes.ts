@@ -20,14 +20,14 @@ export interface PageOptions {
   readonly streams: EventStreams;
   /** Whether the page has buttons that break things. Only the lab has them. */
   readonly isLab: boolean;
-  /** Asks electors for jobs. Without it the page shows none. */
+  /** Asks electors for their state. Without it, the page shows no jobs, no standbys and no trouble with etcd. */
   readonly askElector?: AskElector | undefined;
 }
 
 const eventStream = z
   .string()
   .describe(
-    'Events node, elections, jobs, members and timeline; the data of each is JSON, and the whole present state',
+    'Events node, elections, electors, jobs, members and timeline; the data of each is JSON, and the whole present state',
   );
 
 export function addPageRoutes(
