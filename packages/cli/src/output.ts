@@ -79,9 +79,10 @@ const cellWidthMin = 8;
 /** Columns as wide as their widest cell; those that are empty in every row are left out. */
 export function formatTable(
   header: readonly string[],
-  rows: readonly (readonly string[])[],
+  cells: readonly (readonly string[])[],
   { size, tone }: Screen,
 ): string {
+  const rows = cells.map((row) => row.map(visibleJson));
   const widths = header.map((name, column) =>
     rows.reduce((widest, row) => Math.max(widest, widthOf(row[column])), name.length),
   );

@@ -9,6 +9,7 @@ import {
   takeName,
   takeNumber,
   takeObject,
+  takeSignal,
   takeYesNo,
 } from '@herald/core';
 import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
@@ -175,10 +176,6 @@ export function parseCall<Default extends number | undefined>(
       timeoutMs: ms === undefined ? defaultTimeoutMs : takeDuration(ms, 'timeoutMs', 1),
     };
   });
-}
-
-function takeSignal(signal: AbortSignal, field: string): AbortSignal {
-  return takeObject(signal, field, 'an AbortSignal', ['addEventListener']);
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` */

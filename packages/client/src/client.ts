@@ -23,7 +23,7 @@ import { SecondOpinions } from './second-opinions.ts';
 import { parseAllowTargets, Targets } from './targets.ts';
 import type { Transport } from './transport.ts';
 import { clientLimits } from './tuning.ts';
-import { firstOf, readSocketFailure } from './work-failure.ts';
+import { firstOf, readSocketFailure, tolerant } from './work-failure.ts';
 import { checkNames } from './option-names.ts';
 
 /** Counters since the client was created, and what it holds now. */
@@ -106,9 +106,8 @@ class HeraldClient extends FollowedElection implements Client {
   }
 
   listMembers(options: CallOptions = {}): Promise<MemberList> {
-    checkNames.listMembers(options);
     const asked = { what: 'members', about: 'the list of members' } as const;
-    return this.askAnyNode(asked, options, (endpoint, sent) =>
+    return this.askAnyNode(asked, checkNames.listMembers(options), (endpoint, sent) =>
       this.#parts.transport.members(endpoint, sent),
     );
   }
@@ -169,9 +168,9 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     hooks: harmlessHooks(options.hooks),
     http: parseHttpOptions(options.http),
     readFailure: firstOf(
-      readRequestFailure,
+      tolerant(readRequestFailure),
       ...(readFailure === undefined ? [] : [readFailure]),
-      readSocketFailure,
+      tolerant(readSocketFailure),
     ),
   };
   const lists = new MemberLists(parts);

@@ -13,7 +13,7 @@ import { readGrpcFailure } from './grpc/grpc-work-failure.ts';
 import { createOperatorOver } from './operator.ts';
 import type { Operator, OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
-import { firstOf } from './work-failure.ts';
+import { firstOf, tolerant } from './work-failure.ts';
 import { securityNames } from './option-names.ts';
 
 /**
@@ -26,7 +26,10 @@ export function createClient(options: ClientOptions): Client {
   const readFailure = checked(() => ifAny(options.readFailure, 'readFailure', takeFunction));
   const common = {
     ...options,
-    readFailure: firstOf(...(readFailure === undefined ? [] : [readFailure]), readGrpcFailure),
+    readFailure: firstOf(
+      ...(readFailure === undefined ? [] : [readFailure]),
+      tolerant(readGrpcFailure),
+    ),
   };
   if (transport) {
     if (typeof trustedKeys !== 'string')

@@ -98,7 +98,9 @@ function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
  * that was redirected. The error stays the same object, because callers compare it and may have subclassed it.
  */
 export function afterWorkRan(error: HeraldClientError): HeraldClientError {
-  return error.mayHaveRun ? error : Object.assign(error, { mayHaveRun: true });
+  // An assignment would throw if the program has frozen the error.
+  Reflect.set(error, 'mayHaveRun', true);
+  return error;
 }
 
 /** An option breaks its rule. */

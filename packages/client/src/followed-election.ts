@@ -22,6 +22,7 @@ import { checked, HeraldClientError } from './errors.ts';
 import type { CallStart } from './hooks.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
+import { harmless } from './hooks.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { Monitor } from './monitor.ts';
 import type { Followed } from './monitor.ts';
@@ -92,10 +93,10 @@ export class FollowedElection implements Election {
     return { waiting, openWatches: this.#watches, watchTrouble: trouble };
   }
 
-  getLeader(options: GetLeaderOptions = noOptions): Promise<LeaderResult> {
+  getLeader(given: GetLeaderOptions = noOptions): Promise<LeaderResult> {
     const { clock, counters } = this.#parts;
     counters.calls++;
-    if (options !== noOptions) checkNames.getLeader(options);
+    const options = given === noOptions ? given : checkNames.getLeader(given);
     try {
       const requirement = options === noOptions ? anyLeader : this.#requirementOf(options);
       if (!parseYesNo(options.verify, 'verify') && options.signal?.aborted !== true) {
@@ -117,14 +118,16 @@ export class FollowedElection implements Election {
 
   async withLeader<T>(work: Work<T>, options: WithLeaderOptions = {}): Promise<T> {
     checked(() => takeFunction(work, 'work'));
-    checkNames.withLeader(options);
-    return this.#work(work, options);
+    return this.#work(work, checkNames.withLeader(options));
   }
 
   follow(listener: () => void): () => void {
     const { clock, closing } = this.#parts;
     const { belief, monitor } = this.#followed;
-    checked(() => takeFunction(listener, 'listener'));
+    const notify = harmless(
+      'listener',
+      checked(() => takeFunction(listener, 'listener')),
+    );
     let cancelExpiry: CancelTimer = () => undefined;
     const arm = (): void => {
       const leftMs = belief.known === undefined ? 0 : validForMs(belief.known, clock.nowMs());
@@ -134,18 +137,18 @@ export class FollowedElection implements Election {
       cancelExpiry();
       // Before the listener reads the record: if it is still valid then, the listener is called again.
       arm();
-      listener();
+      notify();
     };
     arm();
-    const cleanups = [monitor.follow(), belief.onChange(tell), onAbort(closing, listener)];
+    const cleanups = [monitor.follow(), belief.onChange(tell), onAbort(closing, notify)];
     return () => {
       cancelExpiry();
       for (const cleanUp of cleanups.splice(0)) cleanUp();
     };
   }
 
-  watchLeader(options: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
-    checkNames.watchLeader(options);
+  watchLeader(given: WatchLeaderOptions = {}): AsyncIterableIterator<LeaderUpdate, undefined> {
+    const options = checkNames.watchLeader(given);
     const includeRenewals = parseYesNo(options.includeRenewals, 'includeRenewals');
     const { signal } = parseCall(options, defaults.timeoutMs);
     const onTrouble = checked(() => ifAny(options.onTrouble, 'onTrouble', takeFunction));
@@ -178,8 +181,8 @@ export class FollowedElection implements Election {
     if (!this.#isClosed) observeRefusal(this.#followed, heard, transitMs(heard.roundTripMs, 0));
   }
 
-  convergence(options: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
-    checkNames.convergence(options);
+  convergence(given: ConvergenceOptions = {}): Promise<ConvergenceAnswer> {
+    const options = checkNames.convergence(given);
     const { timeoutMs = countTuning.timeoutMs } = options;
     const details = parseYesNo(options.details, 'details');
     const request = { election: this.electionName, details };

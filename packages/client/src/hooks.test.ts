@@ -125,7 +125,7 @@ test('a hook that throws harms no call, and its error is not swallowed', async (
   process.removeAllListeners('uncaughtException');
   process.on('uncaughtException', (error) => uncaught.push(error));
   try {
-    harmless(breaks)(undefined);
+    harmless('hook', breaks)();
     await using f = fixture({ hooks: { onCall: breaks, onAttempt: breaks, onChange: breaks } });
     for (const seed of seeds) f.network.at(seed).hold(claim(7));
     assert.equal((await f.client.getLeader()).epoch, 7n);

@@ -4,6 +4,7 @@
  */
 import { takeFunction } from '@herald/core';
 import type { ElectionName } from '@herald/core';
+import { harmless as withReport, warnOfFailure } from '@herald/wire';
 import type { Attempt } from './attempts.ts';
 import { checked } from './errors.ts';
 import type { LeaderResult, LeaderUpdate } from './results.ts';
@@ -40,8 +41,8 @@ export interface CallObserver {
 }
 
 /**
- * Functions that are called as things happen, in the turn in which they happen: they must be quick. What
- * one throws harms no call; it becomes an uncaught exception, as that of an event listener does.
+ * Functions that are called synchronously as things happen, so they must be quick. An error that one throws harms no
+ * call. It goes to the listeners for `uncaughtException` if the process has any, and otherwise becomes a warning.
  */
 export interface ClientHooks {
   /** Called when a call begins. It may return an observer for that call. */
@@ -53,16 +54,24 @@ export interface ClientHooks {
 }
 
 /** `hook`, made harmless. */
-export function harmless<Event>(hook: (event: Event) => void): (event: Event) => void {
-  return (event) => {
-    try {
-      hook(event);
-    } catch (error) {
-      queueMicrotask(() => {
-        throw error;
-      });
-    }
-  };
+export function harmless<Args extends readonly unknown[], Result>(
+  name: string,
+  hook: (...args: Args) => Result,
+): (...args: Args) => Result | undefined {
+  return withReport(name, hook, reportFailure);
+}
+
+/** Programs that listen for uncaught exceptions expect to find these errors there. Any other program would end. */
+function reportFailure(name: string, thrown: unknown): void {
+  // Not every platform has a process.
+  const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+  if (process?.listenerCount?.('uncaughtException') === 0) {
+    warnOfFailure(name, thrown);
+    return;
+  }
+  queueMicrotask(() => {
+    throw thrown;
+  });
 }
 
 /** The hooks of a client, made harmless once. They stay methods: of an instance of a class, too. */
@@ -73,21 +82,21 @@ export function harmlessHooks(given: ClientHooks | null | undefined): ClientHook
   }
   return {
     ...(hooks.onCall && { onCall: (start) => observerOf(hooks, start) }),
-    ...(hooks.onAttempt && { onAttempt: harmless((attempt) => hooks.onAttempt?.(attempt)) }),
-    ...(hooks.onChange && { onChange: harmless((update) => hooks.onChange?.(update)) }),
+    ...(hooks.onAttempt && {
+      onAttempt: harmless('hooks.onAttempt', (attempt: Attempt) => hooks.onAttempt?.(attempt)),
+    }),
+    ...(hooks.onChange && {
+      onChange: harmless('hooks.onChange', (update: LeaderUpdate) => hooks.onChange?.(update)),
+    }),
   };
 }
 
 function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefined {
-  let observer: CallObserver | undefined;
-  harmless<CallStart>((event) => {
-    observer = hooks.onCall?.(event);
-  })(start);
-  if (observer === undefined) return undefined;
-  const given = observer;
+  const observer = harmless('hooks.onCall', () => hooks.onCall?.(start))();
+  if (!observer) return undefined;
   return {
-    onEnd: harmless((end) => given.onEnd?.(end)),
-    aroundWork: (leader, work) => runWithin(given, leader, work),
+    onEnd: harmless('onEnd', (end: CallEnd) => observer.onEnd?.(end)),
+    aroundWork: (leader, work) => runWithin(observer, leader, work),
   };
 }
 
@@ -95,6 +104,10 @@ function observerOf(hooks: ClientHooks, start: CallStart): CallObserver | undefi
 function runWithin<T>(observer: CallObserver, leader: LeaderResult, work: () => T): T {
   let ran: { readonly result: T } | undefined;
   const runOnce = (): T => (ran ??= { result: work() }).result;
-  harmless<LeaderResult>((at) => observer.aroundWork?.(at, runOnce))(leader);
+  harmless('aroundWork', () => {
+    const returned = observer.aroundWork?.(leader, runOnce);
+    // A failure of the work itself is not the hook's, and an `async` hook passes it on.
+    void Promise.resolve(returned).catch(() => undefined);
+  })();
   return runOnce();
 }

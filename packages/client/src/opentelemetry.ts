@@ -8,7 +8,7 @@
  */
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
-import { messageOf } from '@herald/core';
+import { messageOf, tryRead } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { Attempt } from './attempts.ts';
 import { HeraldClientError } from './errors.ts';
@@ -31,9 +31,9 @@ const scope = '@herald/client';
 
 /** For `createClient({ hooks })`. */
 export function openTelemetryHooks(options: OpenTelemetryOptions = {}): Required<ClientHooks> {
-  checkNames(options);
-  const tracer = options.tracer ?? trace.getTracer(scope);
-  const meter = options.meter ?? metrics.getMeter(scope);
+  const given = checkNames(options);
+  const tracer = given.tracer ?? trace.getTracer(scope);
+  const meter = given.meter ?? metrics.getMeter(scope);
   const attempts = meter.createHistogram('herald.client.attempt.duration', {
     description: 'How long one question to one endpoint, or one run of work at a leader, took',
     unit: 'ms',
@@ -104,6 +104,6 @@ function attributesOf({ detail, durationMs, endpoint, outcome }: Attempt): Attri
 function codeOf(error: unknown): string {
   if (error === undefined) return 'ok';
   if (error instanceof HeraldClientError) return error.code;
-  const { name } = fieldsOf(error);
+  const name = tryRead(() => fieldsOf(error)['name']);
   return typeof name === 'string' ? name : 'error';
 }

@@ -179,7 +179,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
   const setPaused = (paused: boolean) => async (sent: TransportCall) =>
     checkedStatus(await transport.setPaused(elector, { paused }, sent));
   const askAboutJob = (what: 'getJob' | 'forgetRuns', call: JobOptions): Promise<JobInfo> => {
-    const election = parseElection(call.election);
+    const election = parseElection(takeCall(call).election);
     return askOnce(
       question,
       what === 'getJob' ? 'job' : 'forget-runs',
@@ -198,7 +198,7 @@ export function createOperatorOver(options: OperatorOptions): Operator {
         (sent) => transport.listJobs?.(elector, sent) ?? refuseJobs(),
       ),
     orderJob: async (call) => {
-      const request = { election: parseElection(call.election), order: call.order };
+      const request = { election: parseElection(takeCall(call).election), order: call.order };
       if (!['run', 'hold', 'release'].includes(request.order)) {
         throw new HeraldClientError(
           'INVALID_ARGUMENT',
@@ -213,13 +213,13 @@ export function createOperatorOver(options: OperatorOptions): Operator {
       );
     },
     status: async (call = {}) => {
-      const election = ifGiven(call.election, 'election', parseElection);
+      const election = ifGiven(takeCall(call).election, 'election', parseElection);
       return askOnce(question, 'status', call, async (sent) =>
         checkedStatus(await transport.status(elector, { election }, sent)),
       );
     },
     stepDown: async (call) => {
-      const election = parseElection(call.election);
+      const election = parseElection(takeCall(call).election);
       const request = checked(() => ({
         election,
         reason: takeText(call.reason ?? '', 'reason'),
@@ -233,18 +233,10 @@ export function createOperatorOver(options: OperatorOptions): Operator {
       );
     },
     pause: async (call = {}) =>
-      askOnce(
-        question,
-        'pause',
-        call,
-        patiently(
-          checked(() => takeObject(call, 'options')),
-          undefined,
-          setPaused(true),
-        ),
-      ),
+      askOnce(question, 'pause', call, patiently(takeCall(call), undefined, setPaused(true))),
     resume: (call = {}) => askOnce(question, 'resume', call, setPaused(false)),
     raiseLineage: async (call = {}) => {
+      takeCall(call);
       const lineage = (field: 'knownLineage' | 'atLeast'): number =>
         checked(() => parseLineage(call[field] ?? 0, field));
       const request = {
@@ -258,6 +250,10 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     },
     [Symbol.asyncDispose]: () => transport[Symbol.asyncDispose](),
   };
+}
+
+function takeCall<Call>(call: Call): Call {
+  return checked(() => takeObject(call, 'options'));
 }
 
 function refuseJobs(): never {

@@ -2,6 +2,7 @@
  * Reads what was thrown by its fields. `instanceof` fails for errors of another realm (Jest runs tests in one)
  * and of another copy of a package.
  */
+import { tryRead } from '@herald/core';
 
 export type Fields = Readonly<Record<PropertyKey, unknown>>;
 
@@ -18,8 +19,9 @@ export function causesOf(thrown: unknown): Fields[] {
   const chain: Fields[] = [];
   let next = thrown;
   while (typeof next === 'object' && next !== null && chain.length < causesMax) {
-    chain.push(fieldsOf(next));
-    next = fieldsOf(next)['cause'];
+    const fields = fieldsOf(next);
+    chain.push(fields);
+    next = tryRead(() => fields['cause']);
   }
   return chain;
 }

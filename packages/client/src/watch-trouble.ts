@@ -31,7 +31,7 @@ export function reportTrouble(
     if (!isLeaderless) reported.clear();
     if (error === undefined || reported.has(error.code)) return;
     reported.add(error.code);
-    harmless(onTrouble)(error);
+    harmless('onTrouble', onTrouble)(error);
   };
   check();
   return () => {

@@ -3,7 +3,7 @@
  * whether the trouble is one of leadership or of the way there. All else is the work's own business.
  * Only what proves that nothing was sent counts as proof: when in doubt, it may have run.
  */
-import { brandErrors, ifGiven, parseEpoch, takeNumber, withJson } from '@herald/core';
+import { brandErrors, ifGiven, parseEpoch, takeNumber, tryRead, withJson } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
 import { readNotLeaderHeaders } from '@herald/wire';
 import type { CarriedRecord, HttpHeaders } from '@herald/wire';
@@ -253,6 +253,11 @@ function peersOfAttempt(error: Fields): Peer[] | undefined {
   const [, attempted = dialled] =
     /\(attempted address(?:es)?: (.+?)(?:, timeout|\))/.exec(text) ?? [];
   return attempted?.split(', ').map(peerAt) ?? [];
+}
+
+/** The same reader. An error whose fields cannot be read is one that it does not recognise. */
+export function tolerant(read: Reader): Reader {
+  return (thrown, address) => tryRead(() => read(thrown, address));
 }
 
 /** The first of `readers` that recognises an error decides. */

@@ -8,7 +8,7 @@
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
  */
-import { messageOf, parseEpoch } from '@herald/core';
+import { messageOf, parseEpoch, tryRead } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from './retry-policy.ts';
 import type { TryEnd } from './retry-policy.ts';
@@ -217,7 +217,7 @@ function readFailure(
   switch (failure?.kind) {
     case undefined:
       // Each library has its own error for an abort, and many drop the signal's reason.
-      return causes.some(mentionsAbort) ? { kind: 'cancelled' } : undefined;
+      return tryRead(() => causes.some(mentionsAbort)) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
       // Who leads in another election is what the work asked for on its own.
       return (failure.election ?? name) === name || failure.final ? failure : undefined;

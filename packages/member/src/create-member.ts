@@ -3,7 +3,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { ServerCredentials } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
 import { ownHost, parseAddress } from '@herald/core';
-import { channelOptions } from '@herald/wire';
+import { channelOptions, harmlessLogger } from '@herald/wire';
 import { Admission } from './admission.ts';
 import { AnsweringServer } from './answering-server.ts';
 import { nowMs } from './clock.ts';
@@ -26,7 +26,8 @@ export interface MemberOptions extends MemberSettings {
  *   cluster, role or node id.
  */
 export async function createMember(options: MemberOptions): Promise<Member> {
-  const { connectionsPerAddressMax: perAddressMax, listen, logger = silentLogger, tls } = options;
+  const { connectionsPerAddressMax: perAddressMax, listen, tls } = options;
+  const logger = options.logger ? harmlessLogger(options.logger) : silentLogger;
   if (tls !== undefined) checkOwnIdentity(tls, options);
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
@@ -48,10 +49,10 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const address = options.advertise ?? parseAddress(`${ownHost(listen.host)}:${listening.port}`);
   const seeds = options.seeds.filter((seed) => !isName(seed));
   const parts = { server, listener, admission, gatekeeper };
-  const member = new Member({ ...options, seeds }, parts, address);
+  const member = new Member({ ...options, logger, seeds }, parts, address);
   const names = new SeedNames(member, listening, seeds);
   for (const seed of options.seeds) if (isName(seed)) void names.follow(seed);
-  if (options.observer !== undefined) member.observers.add(options.observer);
+  if (options.observer) member.observers.add(options.observer);
   options.addServices?.(server, member);
 
   // TLS ends before grpc-js is given a connection, so only peers with a valid certificate reach it.

@@ -1,6 +1,9 @@
 /** All observers of one member: that of its options, and those added later. */
 import type { HeldRecord, MemberView } from '@herald/core';
+import { harmless } from '@herald/wire';
 import type { MemberObserver } from './options.ts';
+
+const tell = harmless('observer', (call: () => unknown) => call());
 
 export class Observers implements Required<MemberObserver> {
   readonly #all = new Set<MemberObserver>();
@@ -10,10 +13,10 @@ export class Observers implements Required<MemberObserver> {
   }
 
   applied(held: HeldRecord, isChange: boolean): void {
-    for (const observer of this.#all) observer.applied?.(held, isChange);
+    for (const observer of this.#all) tell(() => observer.applied?.(held, isChange));
   }
 
   memberChanged(view: MemberView | undefined, previous: MemberView | undefined): void {
-    for (const observer of this.#all) observer.memberChanged?.(view, previous);
+    for (const observer of this.#all) tell(() => observer.memberChanged?.(view, previous));
   }
 }

@@ -27,7 +27,7 @@ export const silentLogger: MemberLogger = {
   error: () => undefined,
 };
 
-/** Called synchronously, so it must be quick and must not throw. */
+/** Called synchronously, so it must be quick. An error that it throws becomes a process warning. */
 export interface MemberObserver {
   /** The member holds a newer record. `isChange` is false for a renewal. */
   applied?(held: HeldRecord, isChange: boolean): void;

@@ -7,7 +7,7 @@
  */
 import { constants } from 'node:os';
 import type { Logger } from 'pino';
-import { nearestName } from '@herald/core';
+import { nearestName, visibleJson } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
 import type { Command, Environment, OptionProblem } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
@@ -71,18 +71,19 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   const logs: LogDestination[] = [];
   const crashes: unknown[] = [];
   const noteError = (text: string): void => {
-    process.stderr.write(isJournal(2) ? withPriority(text, 'error') : text);
+    process.stderr.write(visibleJson(isJournal(2) ? withPriority(text, 'error') : text));
   };
   const exitCode = await runCommandLine(program, {
     noteError,
     unit: claimUnit(process.env),
     argv: process.argv.slice(2),
     env: process.env,
+    // The wire rejects ASCII's control characters in lines of text, but lets the other invisible ones pass.
     print: (text) => {
-      process.stdout.write(text);
+      process.stdout.write(visibleJson(text));
     },
     note: (text) => {
-      process.stderr.write(text);
+      process.stderr.write(visibleJson(text));
     },
     signal: stopping.signal,
     onSecondSignal: (act) => {

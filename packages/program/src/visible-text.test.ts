@@ -25,6 +25,8 @@ const nasty = fc.string({
 
 test('untrusted text becomes one line without control characters', () => {
   assert.equal(visibleText('one\n\x1b[2J\x9b31m\u202egp'), 'one\\n\\u001b[2J\\u009b31m\\u202egp');
+  assert.equal(visibleText('a\u200db\u200b\u{e0041}'), 'a\\u200db\\u200b\\udb40\\udc41');
+  assert.equal(visibleText('👩\u200d💻'), '👩\u200d💻');
   assert.equal(visibleText('C:\\näh 😀'), 'C:\\näh 😀');
   fc.assert(
     fc.property(nasty, (text) => {

@@ -8,8 +8,11 @@ import type { Warn } from '@herald/core';
 /** An object, so that the compiler reports an option that is left out. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
-/** @param warn Default: a process warning, once for each name. */
-export type OptionCheck = (given: unknown, warn?: Warn) => void;
+/**
+ * @param warn Default: a process warning, once for each name.
+ * @returns The given options. `null` counts as no options, so the caller can read any field.
+ */
+export type OptionCheck = <Given>(given: Given, warn?: Warn) => NonNullable<Given>;
 
 /** The limit per function, because option names can come from data and be unbounded. */
 const warningsMax = 32;
@@ -17,7 +20,7 @@ const warningsMax = 32;
 /** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
 export function optionCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
   const warned = new Set<string>();
-  return (given, warn) => {
+  const warnOfUnknown = (given: unknown, warn: Warn | undefined): void => {
     if (typeof given !== 'object' || given === null || Array.isArray(given)) return;
     for (const name of Object.keys(given)) {
       if (Object.hasOwn(known, name) || Reflect.get(given, name) === undefined) continue;
@@ -27,6 +30,10 @@ export function optionCheck<Options>(owner: string, known: OptionNames<Options>)
         process.emitWarning(`${owner}: ${describe(name, Object.keys(known))}`, 'HeraldWarning');
       }
     }
+  };
+  return <Given>(given: Given, warn?: Warn) => {
+    warnOfUnknown(given, warn);
+    return given ?? ({} as NonNullable<Given>);
   };
 }
 

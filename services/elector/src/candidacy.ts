@@ -1,5 +1,15 @@
 /** One election, as a program holds it: whether this elector leads, since when and for how long. */
-import { hostOf, takeTexts, takeYesNo, withJson } from '@herald/core';
+import {
+  hostOf,
+  ifAny,
+  ifGiven,
+  messageOf,
+  takeSignal,
+  takeText,
+  takeTexts,
+  takeYesNo,
+  withJson,
+} from '@herald/core';
 import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { JobInfo } from '@herald/wire';
@@ -183,8 +193,10 @@ export class Candidacy {
   leadership(
     options: { readonly signal?: AbortSignal } = {},
   ): AsyncGenerator<Leadership, void, undefined> {
-    checkNames.leadership(options);
-    return this.#loops.over(this.#campaign.terms(options.signal));
+    const signal = checked(() =>
+      ifAny(checkNames.leadership(options).signal, 'signal', takeSignal),
+    );
+    return this.#loops.over(this.#campaign.terms(signal));
   }
 
   /**
@@ -197,8 +209,7 @@ export class Candidacy {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions = {}): void {
-    checkNames.schedule(options);
-    this.#job.schedule(when, work, options);
+    this.#job.schedule(when, work, checkNames.schedule(options));
   }
 
   /** The last run of its job and the next one, as far as is known; undefined without a schedule. */
@@ -222,8 +233,10 @@ export class Candidacy {
    * @throws ElectorError `HAND_OVER_REFUSED` when `to` cannot lead next: then this one leads on
    */
   async stepDown(reason = '', options: StepDownOptions = {}): Promise<EndedLeadership | undefined> {
-    checkNames.stepDown(options);
-    return this.handOver(reason, mannerOf(options), options.to);
+    const given = checkNames.stepDown(options);
+    const to = checked(() => ifGiven(given.to, 'to', takeText));
+    // Programs pass on what they have caught, and no reason may keep them from stepping down.
+    return this.handOver(ifAny(reason, 'reason', messageOf) ?? '', mannerOf(given), to);
   }
 
   /**
@@ -232,9 +245,10 @@ export class Candidacy {
    * @throws WireError when they break a limit; ElectorError when etcd does not take them now: the next renewal writes them
    */
   async proclaim(change: ProfileChange): Promise<void> {
-    checkNames.proclaim(change);
-    const metadata = takeTexts(change.metadata ?? this.profile.metadata, 'metadata');
-    const profile = { ...this.profile, ...change, metadata };
+    const given = checkNames.proclaim(change);
+    const address = checked(() => takeText(given.address ?? this.profile.address, 'address'));
+    const metadata = takeTexts(given.metadata ?? this.profile.metadata, 'metadata');
+    const profile = { ...this.profile, ...given, address, metadata };
     checkProfile(profile);
     await this.#campaign.proclaim(profile);
   }

@@ -9,7 +9,7 @@ import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
 import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
-import { addNodeService } from '@herald/wire';
+import { addNodeService, harmlessLogger } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { onAnyPort } from './any-port.ts';
 import { startRuntime } from './runtime.ts';
@@ -110,7 +110,7 @@ function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
 
 export function warnerOf({ logger }: GivenOptions): Warn {
   return (field, text) => {
-    if (logger) logger.warn(`${field}: ${text}`);
+    if (logger) harmlessLogger(logger).warn(`${field}: ${text}`);
     else process.emitWarning(`${field}: ${text}`, 'HeraldWarning');
   };
 }

@@ -99,8 +99,7 @@ export class Elector implements AsyncDisposable {
    * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
    */
   async pause(options: GracefulOptions = {}): Promise<void> {
-    checkPauseNames(options);
-    return this.#runtime.pause(undefined, mannerOf(options));
+    return this.#runtime.pause(undefined, mannerOf(checkPauseNames(options)));
   }
 
   /**

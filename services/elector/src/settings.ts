@@ -2,6 +2,7 @@
  * The settings of an elector: the given options, checked, and defaults for the rest. Programs and commands come through here,
  * so that both accept and refuse the same.
  */
+import { harmlessLogger } from '@herald/wire';
 import {
   ifAny,
   ifGiven,
@@ -19,6 +20,7 @@ import {
   takeName,
   takeNumber,
   takeObject,
+  takeSignal,
   takeText,
   takeTexts,
   takeWholeNumber,
@@ -150,12 +152,12 @@ export function takeSettings(
     handleSignals: takeYesNo(options.handleSignals ?? true, 'handleSignals'),
     lastWill: takeYesNo(options.lastWill, 'lastWill'),
     state: ifGiven(state, 'state', takeFilledText),
-    signal: ifAny(signal, 'signal', (given, field) =>
-      takeObject(given, field, 'an AbortSignal', ['addEventListener']),
-    ),
+    signal: ifAny(signal, 'signal', takeSignal),
     logger:
       ifAny(logger, 'logger', (given, field) =>
-        takeObject(given, field, 'a pino logger', loggerMethods),
+        given === silentLogger
+          ? given
+          : harmlessLogger(takeObject(given, field, 'a pino logger', loggerMethods)),
       ) ?? silentLogger,
     metrics: ifAny(options.metrics, 'metrics', (given, field) =>
       takeObject(given, field, 'a Registry of prom-client', registryMethods),

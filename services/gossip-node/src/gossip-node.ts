@@ -5,7 +5,7 @@
 import { createMember, nodeServiceHandlers } from '@herald/member';
 import type { Member, MemberOptions, NodeServiceOptions } from '@herald/member';
 import type { Address, NodeId } from '@herald/core';
-import { addNodeService } from '@herald/wire';
+import { addNodeService, harmlessLogger } from '@herald/wire';
 import { NodeHealth } from './health.ts';
 import { addReflection } from './reflection.ts';
 import { addDiscovery } from './xds/index.ts';
@@ -51,8 +51,11 @@ export async function createGossipNode(options: GossipNodeOptions): Promise<Goss
       if (withReflection) addReflection(server);
     },
   });
-  if (options.seeds.length === 0) {
-    options.logger?.info({ address: member.address }, 'alone: waits for others to join it');
+  if (options.seeds.length === 0 && options.logger) {
+    harmlessLogger(options.logger).info(
+      { address: member.address },
+      'alone: waits for others to join it',
+    );
   }
   health?.follow(() => member.isIsolated());
   const close = async (): Promise<void> => {

@@ -86,10 +86,10 @@ let registration: Registration = { nodes: [], clientOptions: {} };
  *   without `client.tls` and `client.trustedKeys` (or `client.insecure`).
  */
 export function registerHeraldResolver(options: HeraldResolverOptions = {}): void {
-  const { client = {}, nodes = [] } = options;
+  const given = checkResolverNames(options);
+  const nodes = given.nodes ?? [];
   // Errors belong here: the clients themselves are made later, in the middle of a call.
-  checkResolverNames(options);
-  checkNames.client(client);
+  const client = checkNames.client(given.client ?? {});
   parseDelays(client);
   const isAsked = nodes.length > 0 || client.keys !== undefined;
   registration = {
@@ -125,10 +125,10 @@ export function leaderChannelOptions(
   options: LeaderChannelOptions = {},
 ): LeaderStubOptions {
   register();
-  checkChannelNames(options);
-  const { serviceConfig } = options;
-  const allowExpired = parseYesNo(options.allowExpired, 'allowExpired');
-  const waitForReady = parseYesNo(options.waitForReady, 'waitForReady');
+  const given = checkChannelNames(options);
+  const { serviceConfig } = given;
+  const allowExpired = parseYesNo(given.allowExpired, 'allowExpired');
+  const waitForReady = parseYesNo(given.waitForReady, 'waitForReady');
   const followed = typeof source === 'string' ? sourceOf(source) : givenElection(source);
   const settings: ResolverSettings = { source: followed, allowExpired };
   return {

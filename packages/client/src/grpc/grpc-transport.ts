@@ -1,6 +1,6 @@
 /** Questions over gRPC. Decides nothing but which call of grpc-js a question is. */
 import type { Client, ClientUnaryCall, requestCallback } from '@grpc/grpc-js';
-import { limits } from '@herald/core';
+import { limits, takeObject } from '@herald/core';
 import type { Address } from '@herald/core';
 import { channelOptions, ElectorClient, insecureChannel, NodeClient } from '@herald/wire';
 import type {
@@ -10,7 +10,7 @@ import type {
   MemberList,
   WatchLeaderRequest,
 } from '@herald/wire';
-import { HeraldClientError } from '../errors.ts';
+import { checked, HeraldClientError } from '../errors.ts';
 import { onAbort } from '../on-abort.ts';
 import type {
   MemberSample,
@@ -31,7 +31,7 @@ import { checkNames } from '../option-names.ts';
  * @throws HeraldClientError `INVALID_ARGUMENT` unless `keys` or `tls` is given, or `insecure` is true.
  */
 export function createGrpcTransport(options: SecurityOptions): Transport & OperatorTransport {
-  checkNames.transport(options);
+  checkNames.transport(checked(() => takeObject(options, 'options')));
   const transport = createGrpcTransportOver(openSecurity(options, false));
   // The connection that one client no longer needs may be the spare of another.
   delete transport.keepOnly;

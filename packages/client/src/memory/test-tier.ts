@@ -93,9 +93,8 @@ export class TestTier {
    * @returns The epoch, one higher than that of the leader before.
    */
   elect(given: TestLeader): bigint {
-    checkLeaderNames(given);
     const epoch = this.#version.epoch + 1n;
-    const address = takeText(given.address, 'address');
+    const address = takeText(checkLeaderNames(given).address, 'address');
     const metadata = takeTexts(given.metadata ?? {}, 'metadata');
     const validityMs = takeNumber(given.validityMs ?? hourMs, 'validityMs');
     const name = takeName(given.id ?? `leader-${String(epoch)}`, 'id', parseNodeId);
@@ -137,6 +136,5 @@ export class TestTier {
  * @throws InvalidValueError when the election's name, or later an address, breaks its rule.
  */
 export function createTestTier(options: TestTierOptions): TestTier {
-  checkTierNames(options);
-  return new TestTier(options);
+  return new TestTier(checkTierNames(options));
 }

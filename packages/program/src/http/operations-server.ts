@@ -4,7 +4,7 @@
  * HTTP do not pay for it.
  */
 import type { AddressInfo } from 'node:net';
-import { hostToListenOn, joinAddress } from '@herald/core';
+import { hostToListenOn, joinAddress, messageOf, tryRead } from '@herald/core';
 import type { FastifyInstance } from 'fastify';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
@@ -170,7 +170,10 @@ function runCheck(check: () => Readiness): Readiness {
   try {
     return check();
   } catch (error) {
-    return { ready: false, reason: `the check failed: ${String(error)}` };
+    return {
+      ready: false,
+      reason: `the check failed: ${tryRead(() => String(error)) ?? messageOf(error)}`,
+    };
   }
 }
 

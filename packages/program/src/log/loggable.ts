@@ -3,6 +3,7 @@
  * their key at any depth. Size and depth are bounded. Pino's redaction cannot replace this: it needs a list of all
  * paths, and writes bigints as JSON numbers, which readers round.
  */
+import { messageOf } from '@herald/core';
 import { processLimits } from '../limits.ts';
 
 const hidden = '[hidden]';
@@ -45,13 +46,22 @@ function loggable(value: unknown, depth: number): unknown {
         ? `${value.slice(0, processLimits.logStringCharactersMax)}${cut}`
         : value;
     case 'object':
-      return value === null ? null : loggableObject(value, depth);
+      return value === null ? null : loggableOrMessage(value, depth);
     case 'symbol':
       return value.toString();
     case 'function':
       return undefined;
     default:
       return value;
+  }
+}
+
+/** A getter, `toJSON` or a proxy of a program can throw. */
+function loggableOrMessage(value: object, depth: number): unknown {
+  try {
+    return loggableObject(value, depth);
+  } catch {
+    return loggable(messageOf(value), depth);
   }
 }
 
@@ -79,7 +89,7 @@ function loggableError(error: Error, depth: number): Record<string, unknown> {
   if (error.cause !== undefined) inner['cause'] = error.cause;
   if (error instanceof AggregateError) inner['errors'] = error.errors;
   return {
-    type: error.name,
+    type: loggable(error.name, depth + 1),
     message: loggable(error.message, depth + 1),
     ...copyFields(
       { ...Object.fromEntries(Object.entries(error)), ...inner, name: undefined },

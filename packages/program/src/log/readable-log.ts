@@ -37,15 +37,16 @@ function readableLine(line: string, isTerminal: boolean): string {
   const style = (tone: 'dim' | 'red' | 'yellow' | undefined, text: string): string =>
     isTerminal && tone !== undefined ? styleText(tone, text) : text;
   const word = String(level);
-  const values = fields.map(([key, value]) => `${key}=${formatValue(value)}`);
+  const values = fields.map(([key, value]) => `${visibleText(key)}=${formatValue(value)}`);
   const parts = [
     style('dim', timeOfDay(new Date(String(time)))),
     style(colours[word as keyof typeof colours], word.padEnd(5)),
     visibleText(String(msg)),
     ...(values.length === 0 ? [] : [style('dim', values.join(' '))]),
   ];
-  const { stack = '' } = (err ?? {}) as { readonly stack?: string };
-  const frames = stack === '' ? [] : stack.split('\n').map((frame) => `    ${visibleText(frame)}`);
+  const { stack } = (err ?? {}) as { readonly stack?: unknown };
+  const lines = typeof stack === 'string' && stack !== '' ? stack.split('\n') : [];
+  const frames = lines.map((frame) => `    ${visibleText(frame)}`);
   return `${[parts.join('  '), ...frames].join('\n')}\n`;
 }
 

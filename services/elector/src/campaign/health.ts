@@ -3,6 +3,7 @@
  * process, so only several in a row count. A service that was unfit has to give several good answers, so that one which comes
  * and goes does not take the leadership with it each time.
  */
+import { isInstance } from '@herald/core';
 import type { Clock } from '../clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
@@ -89,7 +90,7 @@ async function ask(
       return finding(`the health check took longer than ${timeoutMs} ms`, true);
     return answer ? undefined : finding('the health check said no', false);
   } catch (error) {
-    const isSilence = signal.aborted || error instanceof NoAnswer;
+    const isSilence = signal.aborted || isInstance(error, NoAnswer);
     return finding(`the health check failed: ${describeTrouble(error)}`, isSilence);
   }
 }

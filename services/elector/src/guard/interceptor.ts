@@ -13,7 +13,7 @@
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import { takeFunction, takeYesNo } from '@herald/core';
-import { notLeaderStatus, readCaller } from '@herald/wire';
+import { harmless, notLeaderStatus, readCaller } from '@herald/wire';
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
@@ -35,8 +35,10 @@ const standardServices = /^\/grpc\.(health|reflection)\./;
 export function guardInterceptor(door: Door, options: GuardInterceptorOptions): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
   const endStreams = checked(() => takeYesNo(options.endStreams ?? true, 'endStreams'));
+  // If the function fails, the call is guarded.
+  const isForLeader = harmless('guards', (path: string) => guards(path) || false);
   return ({ path, requestStream, responseStream }, call) => {
-    if (!guards(path)) return new ServerInterceptingCall(call);
+    if (isForLeader(path) === false) return new ServerInterceptingCall(call);
     const guarded = new GuardedCall(door);
     let caller: Caller | undefined;
     const passes = (refusal: NotLeader | undefined): boolean => {

@@ -126,8 +126,7 @@ export class LeaderGuard {
    * The guard in front of the methods of a grpc-js server: `new Server({ interceptors: [guard.interceptor()] })`.
    */
   interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
-    checkInterceptorNames(options);
-    return guardInterceptor(this.#door, options);
+    return guardInterceptor(this.#door, checkInterceptorNames(options));
   }
 
   /**

@@ -1,5 +1,13 @@
 /** An elector whose leaderships a test grants and ends, so that a program can be tested without etcd or ports. */
-import { ifGiven, parseAddress, parseNodeId, takeList, takeName, takeObject } from '@herald/core';
+import {
+  ifGiven,
+  parseAddress,
+  parseNodeId,
+  takeDate,
+  takeList,
+  takeName,
+  takeObject,
+} from '@herald/core';
 import type { NodeId } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import { toLeader } from '../campaign/candidate.ts';
@@ -163,7 +171,7 @@ function profileOf(id: NodeId, ttlSeconds: number): Profile {
 }
 
 function takeTime(given: Date, field: string): number {
-  const timeMs = takeObject(given, field, 'a Date', ['getTime']).getTime();
+  const timeMs = takeDate(given, field).getTime();
   if (Number.isNaN(timeMs)) throw invalidArgument(field, 'must be a valid Date');
   return timeMs;
 }

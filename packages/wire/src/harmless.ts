@@ -1,0 +1,61 @@
+/**
+ * Wraps the callbacks of a program that Herald only informs: listeners, hooks, observers and loggers. They are called
+ * in the middle of Herald's own work, so their failure must neither interrupt that work nor end the process.
+ */
+import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
+
+/** Reports what the callback of this name has thrown or rejected with. */
+export type FailureReport = (name: string, thrown: unknown) => void;
+
+/** The same callback, which reports its failure and then returns undefined. */
+export function harmless<Args extends readonly unknown[], Result>(
+  name: string,
+  callback: (...args: Args) => Result,
+  report: FailureReport = warnOfFailure,
+): (...args: Args) => Result | undefined {
+  return (...args) => {
+    try {
+      const result = callback(...args);
+      // Nobody awaits a callback that is `async`.
+      if (isThenable(result)) result.then(undefined, (thrown: unknown) => report(name, thrown));
+      return result;
+    } catch (thrown) {
+      report(name, thrown);
+      return undefined;
+    }
+  };
+}
+
+function isThenable(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as Partial<PromiseLike<unknown>> | null | undefined)?.then === 'function';
+}
+
+const warnedOf = new Set<string>();
+
+/** One process warning for each name, because a broken callback fails at every call. */
+export function warnOfFailure(name: string, thrown: unknown): void {
+  if (warnedOf.has(name)) return;
+  warnedOf.add(name);
+  const text = `${name} threw an error, and further ones are not reported: ${visibleText(messageOf(thrown))}`;
+  const stack = tryRead(() => (thrown as Error).stack);
+  const detail = typeof stack === 'string' ? visibleLines(messageOf(stack)) : undefined;
+  process.emitWarning(text, { type: 'HeraldWarning', detail });
+}
+
+const levels = ['trace', 'debug', 'info', 'warn', 'error', 'fatal'] as const;
+
+type AnyLogger = Partial<
+  Record<(typeof levels)[number] | 'child', (...args: unknown[]) => unknown>
+>;
+
+/** A logger with the levels and the `child` of pino, none of which throws. */
+export function harmlessLogger<Logger extends object>(logger: Logger): Logger {
+  const given: AnyLogger = logger;
+  const child = harmless('logger', (...args: unknown[]) => given.child?.(...args));
+  const safe: AnyLogger = { child: (...args) => harmlessLogger(child(...args) ?? logger) };
+  for (const level of levels) {
+    // Looked up at each call, because pino replaces its methods when the level changes.
+    safe[level] = harmless('logger', (...args: unknown[]) => given[level]?.(...args));
+  }
+  return safe as Logger;
+}
