@@ -1,4 +1,4 @@
-/** Builds the page into the files that a node serves, compressed beforehand. `vite` alone shows it with a made-up fleet. */
+/** Builds and compresses the files that a node serves. `vite` alone shows the page with a simulated fleet. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
@@ -11,7 +11,7 @@ const outDir = join(import.meta.dirname, '../dist/page/static');
 
 export default defineConfig({
   root: import.meta.dirname,
-  // Also behind a proxy that puts a path before it.
+  // Relative URLs also work behind a proxy that adds a path prefix.
   base: './',
   logLevel: 'warn',
   build: {
@@ -19,7 +19,7 @@ export default defineConfig({
     emptyOutDir: true,
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
-    // Whoever gets the page gets the licences of what is in it.
+    // The page ships with the licences of the libraries that it bundles.
     license: { fileName: 'licenses.md' },
   },
   plugins: [

@@ -86,7 +86,7 @@ function methodOf(name: 'Check' | 'Watch'): MethodDefinition<object, object> {
   return definition as MethodDefinition<object, object>;
 }
 
-test('a node answers with what another one has published', async () => {
+test('a node answers with a record that another node has published', async () => {
   await using first = await start('node-a');
   await using second = await start('node-b', { seeds: [first.address] });
   await eventually('both are linked', () => second.member.links().length === 1);

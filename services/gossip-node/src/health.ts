@@ -3,7 +3,7 @@
  *
  * - `''`, the process: SERVING until the node stops. A restart would not help against any other problem.
  * - `herald.v1.Node`, the answers: NOT_SERVING also while the node is isolated, which means that it knows other
- * members but has had no link for a while. Its answers are still honest (*expired*), but those of other nodes are
+ * members but has had no link for a while. Its answers are still correct (*expired*), but those of other nodes are
  * better, so balancers should send clients there.
  */
 import type { Server } from '@grpc/grpc-js';

@@ -7,7 +7,7 @@ import { madeUpFleet } from './test-support/made-up-fleet.ts';
 import { treePositions } from './tree.ts';
 
 const id = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g');
-/** Whatever members may claim: circles, strangers, themselves, the same name twice. */
+/** Arbitrary answers: cycles, unknown parents, members that are their own parent, duplicate names. */
 const entry: fc.Arbitrary<CensusEntry> = fc.record(
   { nodeId: id, hops: fc.nat(255), ageMs: fc.nat(1_000), parent: id },
   { requiredKeys: ['nodeId', 'hops', 'ageMs'] },

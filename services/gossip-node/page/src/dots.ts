@@ -1,6 +1,6 @@
 /**
- * What is drawn for each member, and where. Members that do not know of the change are outside the rings. Fleets that
- * are too large for a dot each are grouped, by zone or by the path of the news.
+ * The position and appearance of each member's dot. Members that do not know of the change are outside the rings.
+ * Fleets that are too large for a dot each are grouped, by zone or by the path of the news.
  */
 import type { Census, CensusEntry, MemberSummary } from './contract.ts';
 import { holds } from './knowledge.ts';

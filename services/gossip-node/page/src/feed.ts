@@ -32,7 +32,7 @@ export interface News {
   readonly jobs: readonly JobFacts[];
   readonly members: readonly MemberSummary[];
   readonly timeline: readonly PastEvent[];
-  /** Whether the node has yet to send its first state. Until then the empty lists say nothing about it. */
+  /** Whether the node has yet to send its first state. Until then the empty lists must not be shown. */
   readonly isConnecting: boolean;
   /** When the node was last heard. Undefined while connected. */
   readonly lostSinceMs?: number | undefined;

@@ -1,4 +1,4 @@
-/** The drawing of the news' path, for other pictures of it. */
+/** Exports the drawing of the tree for the pictures in the documents. */
 export type { Census } from './contract.ts';
 export { dotsOf } from './dots.ts';
 export type { Dot } from './dots.ts';

@@ -16,15 +16,37 @@ const facts: ElectionFacts = {
 describe('P9: the state of an election', () => {
   const cases = [
     ['a leader leads while its lease lasts', facts, 1_000, false, 'good', 'a'],
-    ['a lease runs out here, too, if no news comes', facts, 2_500, false, 'bad', 'No valid leader'],
-    ['without a connection a leader is believed until then', facts, 2_499, true, 'good', 'a'],
+    [
+      'a lease expires on the page if no update arrives',
+      facts,
+      2_500,
+      false,
+      'bad',
+      'No valid leader',
+    ],
+    [
+      'without a connection a leader is shown until its lease expires',
+      facts,
+      2_499,
+      true,
+      'good',
+      'a',
+    ],
     ['after that it is unknown who leads', facts, 2_500, true, 'unknown', 'Unknown who leads'],
     [
-      ...(['without a connection a vacancy is no news', { ...facts, status: 'vacant' }] as const),
+      ...([
+        'without a connection a vacancy is shown as unknown',
+        { ...facts, status: 'vacant' },
+      ] as const),
       ...([0, true, 'unknown', 'Unknown who leads'] as const),
     ],
     [
-      ...(['a vacancy is called one', { ...facts, status: 'vacant' }, 0, false] as const),
+      ...([
+        'a vacancy is shown as "Nobody leads"',
+        { ...facts, status: 'vacant' },
+        0,
+        false,
+      ] as const),
       ...(['bad', 'Nobody leads'] as const),
     ],
   ] as const;
@@ -35,7 +57,7 @@ describe('P9: the state of an election', () => {
     });
   }
 
-  it('P12: a leader that is handing over is shown with what it waits for, and is well', () => {
+  it('P12: a leader that is handing over is shown as healthy, with the work that it waits for', () => {
     const handOver = { step: 'finishing', waitingFor: 'a run of the job' } as const;
     const { tone, detail } = leaderSummary({ ...facts, handOver }, 0, false);
     assert.deepEqual([tone, detail], ['good', 'is handing over, and waits for a run of the job']);

@@ -49,7 +49,7 @@ describe('texts of the page', () => {
     assert.equal(describeEvent(one).headline, 'a cannot be reached');
   });
 
-  it('say how fast the news was', () => {
+  it('state how fast an update spread', () => {
     const entries = [0, 4, 12, 31].map((ageMs, index) => ({ nodeId: `${index}`, hops: 1, ageMs }));
     const wave = waveOf(entries);
     assert.equal(describeWave(wave), 'half after 4.0 ms, all after 31 ms');

@@ -6,7 +6,7 @@
 import { hierarchy, tree } from 'd3-hierarchy';
 import type { CensusEntry } from './contract.ts';
 
-/** Honest news never takes more hops, and a single liar must not shrink the picture. */
+/** No update takes more hops, and one member's false answer must not shrink the picture. */
 const ringsMax = 16;
 
 export interface TreePosition {

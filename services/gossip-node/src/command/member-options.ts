@@ -148,7 +148,7 @@ export function takeMemberAddresses(
   warn: Warn = () => undefined,
 ): { readonly advertise: Address | undefined; readonly join: readonly Address[] } {
   const { insecure } = options;
-  // To dial a wildcard address reaches this machine, wherever the others are.
+  // A connection to a wildcard address always reaches this machine.
   const join = options.join.map((each) => takeDestination(each, '--join', { isLocal: true, warn }));
   const network = { insecure, listen: listenOf(options, defaultPort), others: join };
   return { join, advertise: takeAdvertised(options.advertise, '--advertise', network, warn) };

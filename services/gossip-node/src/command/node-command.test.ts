@@ -1,4 +1,4 @@
-/** The command: as a real process it starts, answers, shows itself over HTTP and ends in good order; it refuses bad input. */
+/** Runs `herald node` as a real process, and checks its start, its answers, its shutdown and its errors. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -72,7 +72,7 @@ test('SIGTERM ends watches with UNAVAILABLE, and then the process with 0', async
   client.close();
 });
 
-test('a port in use is exit code 3, with what to do', async () => {
+test('a port in use ends the process with 3, and the error names the remedy', async () => {
   const holder = createServer();
   await new Promise<void>((resolve) => holder.listen(0, '127.0.0.1', resolve));
   const { port } = holder.address() as AddressInfo;
@@ -82,7 +82,7 @@ test('a port in use is exit code 3, with what to do', async () => {
   await new Promise((resolve) => holder.close(resolve));
 });
 
-test('bad options are exit code 2, with every field named and nothing started', async () => {
+test('invalid options end the process with 2 before it starts, and the error names each of them', async () => {
   const wrong = ['--fanout', '99', '--joyn', '127.0.0.1:1', '--xds-listen', '0.0.0.0:7411'];
   const { exit, stderr, stdout } = await run(wrong);
   assert.equal(exit, 2);
@@ -92,7 +92,7 @@ test('bad options are exit code 2, with every field named and nothing started', 
   assert.match(stderr, /--joyn: is not a known flag; did you mean --join\?/);
 });
 
-test('a certificate for another cluster is exit code 2, and --cluster is named', async () => {
+test('a certificate for another cluster ends the process with 2, and the error names --cluster', async () => {
   const out = mkdtempSync(join(tmpdir(), 'herald-node-test-'));
   try {
     const certs = ['certs', '--cluster', 'prod', '--elector', 'a', '--out', out];

@@ -165,7 +165,7 @@ interface NodeLabels {
   readonly zone?: string | undefined;
 }
 
-/** Zone, build and metadata, which all other members are told. */
+/** Zone, build and metadata, which gossip spreads to all other members. */
 function factsOf({ metadata, zone = '' }: NodeLabels, build: string): MemberLabels {
   return { zone, build, metadata };
 }

@@ -1,4 +1,4 @@
-/** What the processes of electors and nodes have in common: HTTP, DNS, and errors in the terms of the command line. */
+/** Shared by the processes of electors and nodes: HTTP, DNS, and errors that name the command's options. */
 import { MemberError } from '@herald/member';
 import { exposeCounts, startOperationsServer } from '@herald/program/http';
 import { ProcessError } from '@herald/program';
@@ -48,7 +48,7 @@ export async function serveDns(
   logger.info({ address: joinAddress(address), zone }, 'DNS server ready');
 }
 
-/** Explains with option and remedy why a member could not start. */
+/** Explains why a member could not start, and names the option and the remedy. */
 export function startError(error: unknown, listen: ListenAddress, option = '--listen'): unknown {
   if (!(error instanceof MemberError)) return error;
   if (error.code === 'WRONG_CERTIFICATE') {

@@ -1,5 +1,5 @@
 /**
- * Who leads, in the terms of DNS. Decides which names exist, what is answered for each, and for how long it may be
+ * Answers DNS questions about leaders. Decides which names exist, what is answered for each, and for how long it may be
  * cached. `payments.CLUSTER.herald` is the leader of `payments`; `0a000007.addr.CLUSTER.herald` is the host 10.0.0.7.
  * `_payments._tcp.CLUSTER.herald` and `_http._tcp.payments.CLUSTER.herald` are the names of RFC 2782, which have only `SRV`.
  */
@@ -114,14 +114,14 @@ async function answerOne(
   }
 }
 
-/** Those of the records that have the type. If none has, the reply says for how long that may be cached. */
+/** Replies with the records of this type. If there are none, the reply has the time for which that may be cached. */
 function replyWith(zone: string, type: string, records: readonly Answer[]): Reply {
   const answers = records.filter((record) => record.type === type);
   if (answers.length > 0) return { rcode: rcodes.ok, answers };
   return { rcode: rcodes.ok, authorities: [authorityRecord(zone)] };
 }
 
-/** Which election a name is about. Names of elections cannot begin with an underscore, so none is hidden. */
+/** Finds the election in a name. Labels with an underscore are service names, because no election begins with one. */
 function readLabels(labels: string): {
   readonly electionLabels: string;
   readonly onlyTypes?: readonly string[];
@@ -135,7 +135,7 @@ function readLabels(labels: string): {
     : { electionLabels: between, onlyTypes: [] };
 }
 
-/** Resolvers ask for one more label at a time (RFC 9156), and an error tells them that nothing is below (RFC 8020). */
+/** Resolvers add one label at a time (RFC 9156), and stop at the first name that does not exist (RFC 8020). */
 function hasNamesBelow(source: DnsSource, labels: string): boolean {
   if (labels === '_tcp' || labels === 'addr') return true;
   const elections = source.elections().map((each) => each.toLowerCase());
@@ -143,7 +143,7 @@ function hasNamesBelow(source: DnsSource, labels: string): boolean {
   return elections.some((each) => [each, `${each}._tcp`].some((n) => n.endsWith(`.${labels}`)));
 }
 
-/** The election that has this name in DNS, or the reply if there is none, or more than one: DNS ignores case. */
+/** The election that has this name in DNS, or an error reply if none or several have it. DNS ignores case. */
 function findElection(source: DnsSource, zone: string, labels: string): ElectionName | Reply {
   const [election, ...others] = source.elections().filter((each) => each.toLowerCase() === labels);
   if (others.length > 0) return serverFailure;
@@ -169,7 +169,7 @@ function leaderOf(source: DnsSource, election: ElectionName): CurrentLeader | un
 /**
  * `A` and `AAAA`.
  *
- * @param leaderNow Another may lead by the time that the host name has been looked up.
+ * @param leaderNow Reads the leader again, because it may change while its host name is looked up.
  * @returns undefined if the addresses cannot be known now
  */
 async function addressRecords(
@@ -201,7 +201,7 @@ function serviceReply(name: string, leader: CurrentLeader, zone: string): Reply 
   };
 }
 
-/** What `TXT` says. */
+/** The content of the `TXT` record. */
 function describe({ id, version }: CurrentLeader): string[] {
   return [`lineage=${version.lineage}`, `epoch=${version.epoch}`, `leader=${id}`];
 }
@@ -211,7 +211,7 @@ interface Destination {
   readonly port: number;
 }
 
-/** Undefined for what DNS cannot express: the URL of a foreign candidate, a link-local IPv6 address. */
+/** Undefined if DNS cannot express the address, such as a URL or a link-local IPv6 address. */
 function destinationOf({ address }: Leader): Destination | undefined {
   try {
     parseAddress(address);

@@ -17,16 +17,16 @@ import { openUdpPort } from './udp-port.ts';
 import type { Receive } from './udp-port.ts';
 
 export const dnsLimits = {
-  /** Questions of one address. Further ones are dropped. A local resolver asks once per TTL. */
+  /** The rate limit for one address. Further questions are dropped. A local resolver asks once per TTL. */
   questionsPerAddress: { perSecond: 1_000, burst: 2_000 },
-  /** Questions of all addresses, because the sender of a datagram can claim any address. */
+  /** The rate limit for all addresses together, because the sender of a datagram can claim any address. */
   questions: { perSecond: 4_000, burst: 8_000 },
   addressesMax: 1_024,
-  /** A question with its options. A name has at most 255 bytes. */
+  /** The size limit of a question with its options. A name has at most 255 bytes. */
   questionBytesMax: 4_096,
   connectionsMax: 128,
   connectionIdleMs: 10_000,
-  /** Datagrams that are being answered. Only a leader with a host name takes time. */
+  /** The limit on datagrams that are answered at once. Only a leader with a host name takes time. */
   pendingMax: 256,
 } as const;
 

@@ -1,4 +1,4 @@
-/** A node's answers over DNS, over real sockets: read by dig where it is installed, by Node's resolver, by hand. */
+/** Checks a node's DNS answers over real sockets, with dig if it is installed, Node's resolver and raw packets. */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -244,7 +244,7 @@ describe('P9: who leads, over DNS', () => {
     const cut = await node.ask(asked, 'SRV', { additionals: [opt] });
     assert.ok(cut.bytes <= 512);
     if (spawnSync('dig', ['-v']).error !== undefined) {
-      // The same by Node's resolver, which asks over TCP after an answer that was cut short.
+      // Node's resolver also repeats the question over TCP after a truncated answer.
       assert.equal((await node.resolver.resolveSrv(asked))[0]?.port, 8080);
       return;
     }
@@ -271,7 +271,7 @@ describe('P9: who leads, over DNS', () => {
         bytes[random() % bytes.length] = random() % 256;
       }
       await new Promise((resolve) => socket.send(bytes, node.port, '127.0.0.1', resolve));
-      // Lets the node read it, or the socket's buffer overflows and drops what comes later.
+      // The node needs time to read, or else the socket's buffer overflows and drops later datagrams.
       await new Promise((resolve) => setImmediate(resolve));
     }
     socket.close();
@@ -290,7 +290,7 @@ describe('P9: who leads, over DNS', () => {
     node.publish(1n, '10.0.0.7:8080');
     const question = encode({ id: 7, questions: [{ name, type: 'A' }] });
     const framed = Buffer.concat([Buffer.from([0, question.length]), question]);
-    /** Asks one question more than that, and is cut off. Returns how many were answered. */
+    /** Asks one question more than the limit, so that the server disconnects. Returns the number of answers. */
     const askBeyond = async (count: number): Promise<number> => {
       const { NOERROR: before = 0 } = node.dns.answers;
       const tcp = connect(node.port, '127.0.0.1').resume();

@@ -10,7 +10,7 @@ import type { DecodedPacket, OptAnswer, Packet, Question } from 'dns-packet';
 import { rcodes } from './answer.ts';
 import type { Reply } from './answer.ts';
 
-/** The least that every resolver accepts in a datagram, and the most that no network fragments. */
+/** Datagram sizes: every resolver accepts the smaller one, and no network fragments the larger one. */
 const datagramBytes = { min: 512, max: 1_232 } as const;
 const headerBytes = 12;
 
@@ -24,7 +24,7 @@ export interface Query {
   readonly questionBytes?: Buffer;
 }
 
-/** Returns undefined for a response. To answer responses could make two servers talk to each other for ever. */
+/** Returns undefined for a response. If servers answered responses, two of them could loop for ever. */
 export function readQuery(bytes: Buffer): Query | undefined {
   if (bytes.length < headerBytes || bytes.readUInt8(2) >= 0x80) return undefined;
   const flags = bytes.readUInt16BE(2);

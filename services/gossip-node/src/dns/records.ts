@@ -23,7 +23,7 @@ export function textRecord(name: string, data: string[], ttl: number): TxtAnswer
   return { name, type: 'TXT', ttl, data };
 }
 
-/** The minimum is how long "no" may be cached. The other times are for secondary servers, which do not exist. */
+/** The minimum is the TTL of negative answers. The other times are for secondary servers, which do not exist. */
 export function authorityRecord(zone: string): Answer {
   return {
     name: zone,
@@ -43,7 +43,7 @@ export function authorityRecord(zone: string): Answer {
 
 /** A name for an address, where DNS needs one: `0a000007.addr.ZONE` for 10.0.0.7. */
 export function hostName(address: string, zone: string): string {
-  // The bytes of an address are the last of such a packet.
+  // The packet ends with the bytes of the address.
   const bytes = encode({ answers: [addressRecord('.', address, 0)] });
   const hex = bytes.subarray(isIPv6(address) ? -16 : -4).toString('hex');
   return `${hex}.addr.${zone}`;

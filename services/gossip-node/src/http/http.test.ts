@@ -1,4 +1,4 @@
-/** A node's routes over real sockets; every answer is held against the description that it serves. */
+/** Tests a node's routes over real sockets, and checks every answer against its OpenAPI description. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
@@ -94,7 +94,7 @@ interface Problem {
 const leaderPath = '/v1/elections/payments/leader';
 
 describe('P9: who leads, over HTTP', () => {
-  test('a current leader is 200 with age, validity and headers for caches', async () => {
+  test('a current leader is returned with age, validity and headers for caches', async () => {
     await using node = await startNode();
     node.member.publish(claim(2n ** 53n + 1n), 2_500);
     const { status, headers, body } = await node.http.get(leaderPath);
@@ -172,7 +172,7 @@ describe('P9: who leads, over HTTP', () => {
     assert.equal((await node.http.get(`${leaderPath}?minVersion=0.18.18.7`)).status, 200);
   });
 
-  test('an invalid request is 400 with the rule', async () => {
+  test('an invalid request gets 400, and the answer names the rule', async () => {
     await using node = await startNode();
     const wrong = {
       '/v1/elections/-/leader': /^election: must start with a letter or digit/,
@@ -240,8 +240,8 @@ describe('P9: who leads, over HTTP', () => {
   });
 });
 
-describe('the tier, over HTTP', () => {
-  test('members are the facts of ListMembers, with filters and a limit', async () => {
+describe('members and convergence over HTTP', () => {
+  test('the list of members matches ListMembers, and takes filters and a limit', async () => {
     await using a = await startNode('a');
     await using b = await createGossipNode({
       cluster: parseClusterName('http-tests'),
@@ -367,7 +367,7 @@ describe('P9: changes of leader as events', () => {
     node.member.publish(vacancy(17n));
     assert.deepEqual(await next(stream), { id: '0.17.18.0', status: 'vacant', epoch: '17' });
     node.member.publish(claim(21n, {}, 200));
-    // On a slow machine the expiry overtakes the change: the newest wins.
+    // On a slow machine the change may be skipped, because its expiry is newer.
     let last = await next(stream);
     if (last.status === 'current') last = await next(stream);
     assert.deepEqual(last, { id: '0.21.21.0', status: 'expired', epoch: '21' });

@@ -1,6 +1,6 @@
 /**
- * Who leads, over HTTP. If callers must not act on an answer, its status code is an error, and the last known leader
- * is added to the problem.
+ * The HTTP routes that name leaders. If callers must not act on an answer, its status code is an error, and the last
+ * known leader is added to the problem.
  */
 import type { ElectionName } from '@herald/core';
 import {
@@ -31,7 +31,7 @@ const leaderQuery = z.strictObject({
   redirect: z
     .enum(['', 'http', 'https'])
     .optional()
-    .describe('Answer 307 to the leader, by this scheme where its address is host:port'),
+    .describe('Redirect to the leader with 307, and use this scheme if its address is host:port'),
   minVersion: versionText
     .optional()
     .describe('The newest version that the caller knows, lineage.epoch.sequence.renewal'),
@@ -45,7 +45,7 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
     query: z.strictObject({}),
     answers: {
       200: {
-        description: 'Also elections that nobody leads at present',
+        description: 'Includes elections without a leader',
         schema: z.object({ elections: z.array(leaderReplySchema) }),
       },
       ...invalidRequest,
@@ -63,7 +63,7 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
     query: leaderQuery,
     answers: {
       200: {
-        description: 'A leader whose lease can still live',
+        description: 'A leader whose lease may still be valid',
         schema: leaderReplySchema,
         headers: {
           'cache-control': 'max-age is the validity that the issuer stated',
@@ -74,7 +74,7 @@ export function addLeaderRoutes(routes: HttpRoutes, member: LeaderSource): void 
       304: { description: 'If-None-Match names this version', schema: null },
       307: { description: 'To the leader, when asked to redirect', schema: null },
       ...invalidRequest,
-      404: { description: 'Nobody has heard of this election' },
+      404: { description: 'The election is unknown' },
       409: { description: "The leader's address is no place to redirect to" },
       503: {
         description: 'Nobody leads, the claim has expired, or this node is behind its caller',
@@ -107,7 +107,7 @@ export function knownLeaderIn(answer: LeaderAnswer): KnownLeader | undefined {
 
 const explanations = {
   behind: 'this node holds an older version than its caller knows; it is asking others now',
-  expired: 'the leader has not renewed its lease for too long to be believed',
+  expired: 'the leader has not renewed its lease in time',
   vacant: 'nobody leads',
 } as const satisfies Partial<Record<ProblemKind, string>>;
 const heldByUnknown =

@@ -14,7 +14,7 @@ import { limits } from '@herald/core';
 import { z } from 'zod';
 import { electionPath, sendUnknownElection } from './parameters.ts';
 
-/** Some 500 kB. Callers that want a larger list set `limit`. */
+/** A list of this length has about 500 kB. Callers that want a larger list set `limit`. */
 const membersDefault = 1_000;
 
 const statuses = ['up', 'left'] as const;
@@ -26,22 +26,24 @@ const memberSchema = z.object({
   generation: z.int().min(0),
   address: z.string(),
   role: z.enum(roles),
-  self: z.boolean().describe('It is the member that answers'),
-  linked: z.boolean().describe('The member that answers holds a link to it'),
+  self: z.boolean().describe('Whether this is the member that answers'),
+  linked: z.boolean().describe('Whether the member that answers has a link to it'),
   roundTripMs: z.number().min(0).describe('0 when not linked or not measured'),
-  inTree: z.boolean().describe('The link is of the tree that changes travel'),
+  inTree: z.boolean().describe('Whether the link is part of the tree that carries changes'),
   facts: z
     .object({
       status: z.enum(statuses),
       reachability: z.enum(reachabilities),
-      suspected: z.boolean().describe('Somebody could not reach it, and it has not refuted that'),
+      suspected: z
+        .boolean()
+        .describe('Whether a member could not reach it, and it has not refuted that yet'),
       unreachableForMs: z.int().min(0).describe('Or gone; 0 while it is reachable'),
       zone: z.string(),
       build: z.string(),
       metadata: z.record(z.string(), z.string()),
     })
     .optional()
-    .describe('What it says of itself, and what is made of it'),
+    .describe('The facts that the member has published, and its reachability'),
 });
 
 const membersQuery = z.strictObject({
@@ -55,24 +57,27 @@ const membersQuery = z.strictObject({
     .min(1)
     .max(limits.membersMax)
     .default(membersDefault)
-    .describe('How many are listed at most; total says how many there are'),
+    .describe('The maximum number of members to list; total counts all of them'),
 });
 type MembersQuery = z.output<typeof membersQuery>;
 
 const censusEntrySchema = z.object({
   nodeId: z.string(),
   version: versionSchema.optional().describe('The newest change that it holds'),
-  hops: z.int().min(0).describe('Links that the change crossed to it'),
+  hops: z.int().min(0).describe('The number of links that the change crossed to reach it'),
   ageMs: z.number().min(0).describe('How old the change was when it arrived'),
-  parent: z.string().optional().describe('Who brought it; absent where it was published'),
+  parent: z
+    .string()
+    .optional()
+    .describe('The member that forwarded the change; absent for its publisher'),
 });
 
 const convergenceSchema = z.object({
   election: z.string(),
   newest: versionSchema.describe('The newest change that this node knows'),
   counted: z.int().min(1).describe('Members that answered'),
-  applied: z.int().min(0).describe('Those of them that have it'),
-  live: z.int().min(1).describe('Members that this node takes for alive'),
+  applied: z.int().min(0).describe('The number of those members that have the change'),
+  live: z.int().min(1).describe('The number of members that this node considers alive'),
   behind: z
     .array(censusEntrySchema)
     .describe(`Members that do not have it, at most ${limits.censusBehindMax}`),
@@ -85,7 +90,7 @@ const convergenceQuery = z.strictObject({
   details: z
     .enum(['', 'true'])
     .optional()
-    .describe('List every member, with how the change came to it'),
+    .describe('List every member, with the path by which the change reached it'),
 });
 
 export function addMemberRoutes(
@@ -94,15 +99,15 @@ export function addMemberRoutes(
 ): void {
   addApiRoute(routes, {
     path: '/v1/members',
-    summary: 'Who is in the tier, as far as this node knows',
+    summary: 'The members that this node knows',
     params: noParameters,
     query: membersQuery,
     answers: {
       200: {
-        description: 'Those that left are listed for an hour',
+        description: 'Members that left are listed for an hour',
         schema: z.object({
           cluster: z.string(),
-          total: z.int().min(0).describe('Members that the filters let through'),
+          total: z.int().min(0).describe('The number of members that match the filters'),
           members: z.array(memberSchema),
         }),
       },
@@ -120,17 +125,18 @@ export function addMemberRoutes(
   });
   addApiRoute(routes, {
     path: '/v1/elections/:election/convergence',
-    summary: 'Asks all members who has applied the newest change',
+    summary: 'Asks all members whether they have applied the newest change',
     params: electionPath,
     query: convergenceQuery,
     answers: {
       200: {
-        description: 'Within milliseconds, or 5 s where somebody does not answer; shared for 1 s',
+        description:
+          'Takes milliseconds, or 5 s if a member does not answer. Callers share an answer for 1 s',
         schema: convergenceSchema,
       },
       ...invalidRequest,
-      404: { description: 'Nobody has heard of this election' },
-      503: { description: 'Too many elections are asked for, or this node is stopping' },
+      404: { description: 'The election is unknown' },
+      503: { description: 'Too many elections are being counted, or this node is stopping' },
     },
     handle: async ({ params, query }, reply) => {
       const details = query.details !== undefined;

@@ -9,6 +9,6 @@ import { z } from 'zod';
 export const electionPath = z.object({ election: parsedBy(parseElectionName) });
 
 export function sendUnknownElection(reply: HttpReply, election: ElectionName): HttpReply {
-  const detail = `no member that this one heard of knows election ${election}`;
+  const detail = `this member knows no election named ${election}`;
   return sendProblem(reply, 404, 'unknown-election', detail);
 }

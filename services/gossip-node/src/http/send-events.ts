@@ -4,7 +4,7 @@ import type { EventStreams, HttpReply, ServerEvent } from '@herald/program/http'
 
 /** The answer if this process serves too many streams. */
 export const tooManyStreams = {
-  503: { description: 'This process serves as many streams as it may; ask another member' },
+  503: { description: 'This process has reached its limit of streams; ask another member' },
 } as const;
 
 export function sendEvents(

@@ -27,7 +27,7 @@ const eventStream = z
 
 /** `?renewals` and `?renewals=true` mean the same. Other values are refused. */
 const watchQuery = z.strictObject({
-  renewals: z.enum(['', 'true']).optional().describe('Also tell each renewal of the lease'),
+  renewals: z.enum(['', 'true']).optional().describe('Also send each renewal of the lease'),
 });
 
 export function addWatchRoute(
@@ -42,7 +42,8 @@ export function addWatchRoute(
     query: watchQuery,
     answers: {
       200: {
-        description: 'Until the reader goes or the node ends; Last-Event-ID is honoured',
+        description:
+          'Lasts until the reader disconnects or the node stops; Last-Event-ID is honoured',
         schema: eventStream,
         contentType: 'text/event-stream',
       },
@@ -72,7 +73,7 @@ function parseEventId(lastEventId: string | string[] | undefined): Version | und
 }
 
 /**
- * Skips versions older than the one that the reader has seen. To ask the member with that version makes it catch up.
+ * Skips versions older than the one that the reader has seen. The member catches up if it is asked with that version.
  * The version itself is sent again, because it may have expired meanwhile.
  */
 async function* eventsOf(

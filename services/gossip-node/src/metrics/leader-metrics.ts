@@ -5,23 +5,23 @@ import { dropOldest } from '@herald/member';
 import type { Member } from '@herald/member';
 import type { Metrics } from './metrics.ts';
 
-/** Spanning trees are shallow, so larger values are worth knowing exactly. */
+/** Spanning trees are shallow, so the buckets are narrow. */
 const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
 /** From one hop on loopback to a repair by anti-entropy. */
 const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
-/** What this member has seen of an election. */
+/** The history of an election, as this member has seen it. */
 interface ElectionHistory {
   /** Lineage and epoch. */
   lastLeadership: string;
   leaderships: number;
   /** Time without a leader, up to the last news. */
   missingMs: number;
-  /** Until then the last news can be true. */
+  /** When the last record expires. */
   validUntilMs: number;
 }
 
-/** Counts what scrapes would miss: changes of leader, and short times without one. */
+/** Counts changes of leader and short times without one, which scrapes would miss. */
 export class LeaderMeter {
   readonly #histories = new Map<ElectionName, ElectionHistory>();
   readonly #metrics: Metrics;

@@ -1,5 +1,5 @@
 /**
- * Metrics of any member, elector or node: known members, cost of links, refusals. The member counts itself, and a
+ * Metrics of any member, elector or node: known members, cost of links, refusals. The member does the counting, and a
  * scrape copies the values.
  */
 import type { Member, MemberStats } from '@herald/member';

@@ -37,7 +37,7 @@ export class Metrics {
     this.#all.push({ name, help, type: 'counter', read });
   }
 
-  /** A counter of events. @returns counts one */
+  /** A counter of events. @returns A function that counts one event. */
   events(name: string, help: string): (labels: Labels) => void {
     const series = new Series(() => ({ value: 0 }));
     this.counter(name, help, () => series.all);
@@ -46,7 +46,7 @@ export class Metrics {
     };
   }
 
-  /** @returns observes one value */
+  /** @returns A function that records one value. */
   histogram(
     name: string,
     help: string,

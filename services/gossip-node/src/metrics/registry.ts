@@ -18,7 +18,7 @@ export const registryMethods = ['registerMetric', 'getSingleMetric', 'removeSing
 export interface RegisterOptions {
   /** The value of the label `elector`. Default: no such label, for a process with one member. */
   readonly elector?: string;
-  /** Called for a name that the registry has from elsewhere. That metric is left out. */
+  /** Called if the registry already has another metric of this name. Herald's metric is then left out. */
   readonly warn?: Warn;
 }
 
@@ -61,7 +61,7 @@ class Collector {
   }
 }
 
-/** @returns removes them again */
+/** @returns A function that removes the metrics again. */
 export function register(
   registry: MetricsRegistry,
   { all }: Metrics,

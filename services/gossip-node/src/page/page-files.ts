@@ -34,7 +34,7 @@ const encodings = [
 ] as const;
 
 const notBuilt =
-  'Herald answers here, but its page was not built. In a clone of the repository: npm run build\n' +
+  'Herald is running, but its page was not built. In a clone of the repository, run: npm run build\n' +
   'Everything else works: see /openapi.json\n';
 
 /** Adds `/` and `/assets/…`. Files are read once, at the first request. */

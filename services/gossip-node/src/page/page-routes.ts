@@ -27,7 +27,7 @@ export interface PageOptions {
 const eventStream = z
   .string()
   .describe(
-    'Events node, elections, electors, jobs, members and timeline; the data of each is JSON, and the whole present state',
+    'Events node, elections, electors, jobs, members and timeline; the data of each is the whole state of that part, as JSON',
   );
 
 export function addPageRoutes(
@@ -48,7 +48,7 @@ export function addPageRoutes(
     answers: {
       200: {
         description:
-          'Until the reader goes or the member ends; at most 4 events of a kind a second',
+          'Lasts until the reader disconnects or the member stops; at most 4 events of a kind a second',
         schema: eventStream,
         contentType: 'text/event-stream',
       },

@@ -1,4 +1,4 @@
-/** The page's routes over real sockets, of a real member. */
+/** Tests the page's routes with a real member and real sockets. */
 import assert from 'node:assert/strict';
 import { mkdtemp, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
@@ -56,7 +56,7 @@ interface Overview {
   timeline?: readonly { readonly kind: string; readonly members?: readonly string[] }[];
 }
 
-/** Reads on until the newest parts together are as wanted. */
+/** Reads events until the latest state satisfies the condition. */
 async function readUntil(
   url: string,
   isWanted: (seen: Overview) => boolean | undefined,
@@ -78,7 +78,7 @@ async function readUntil(
 }
 
 describe('the overview', () => {
-  test('sends everything that a member knows at once, and then what changes', async () => {
+  test('sends the whole state first, and then the parts that change', async () => {
     await using node = await startNode('n1');
     await using server = await serve((routes) => addNodeRoutes(routes, node.member));
     node.member.publish(leader('a', 17n, 60_000));
@@ -111,7 +111,7 @@ describe('the overview', () => {
   });
 });
 
-test('has the jobs of leading electors, each of which is asked seldom', async () => {
+test('has the jobs of leading electors, and asks each elector once for all readers', async () => {
   await using node = await startNode('n1');
   const asked: string[] = [];
   const electorId = parseNodeId('a');

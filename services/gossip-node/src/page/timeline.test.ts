@@ -1,4 +1,4 @@
-/** The timeline of a member, told by hand under a clock of its own. */
+/** Feeds events to a timeline under a fake clock. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
@@ -49,7 +49,7 @@ function view(
   };
 }
 
-/** Without what all events of this election have in common. */
+/** Leaves out the fields that all events of this election share. */
 function eventsOf(timeline: Timeline, nowMs: number): readonly Partial<TimelineEvent>[] {
   return timeline.events(nowMs).map(({ at, election: _, ...rest }) => ({
     at: String(Date.parse(at)),
@@ -61,7 +61,7 @@ const start = (): Timeline => new Timeline((ms) => new Date(ms));
 const dead = { isDead: true };
 
 describe('the timeline', () => {
-  test('has each leader once, whatever it renews, and the time without one', () => {
+  test('lists each leader once despite renewals, with the time without a leader', () => {
     const timeline = start();
     timeline.applied(leads(1_000, 'a', 1n));
     timeline.applied(leads(2_000, 'a', 1n));
@@ -87,7 +87,7 @@ describe('the timeline', () => {
     assert.equal(timeline.sinceMs(election), 1_000, 'it is the same epoch');
   });
 
-  test('has an election that was vacant from the start once', () => {
+  test('has one event for an election that was vacant from the start', () => {
     const timeline = start();
     for (const atMs of [1_000, 2_000]) timeline.applied(held(atMs, { kind: 'vacancy' }));
     assert.equal(timeline.sinceMs(election), 1_000);
@@ -98,7 +98,7 @@ describe('the timeline', () => {
     ]);
   });
 
-  test('has members that were lost together as one event, with some of their names', () => {
+  test('groups members that were lost together into one event that names some of them', () => {
     const timeline = start();
     for (let each = 0; each < 30; each++) {
       timeline.memberChanged(view(`n${each}`, dead), view(`n${each}`), 1_000 + 10 * each);
@@ -112,7 +112,7 @@ describe('the timeline', () => {
     assert.equal(others.length, 0);
   });
 
-  test('has members that join, leave, return or restart, but none that were lost before', () => {
+  test('has members that join, leave, return or restart, but none that were lost before its start', () => {
     const timeline = start();
     const changes: readonly (readonly [MemberView | undefined, MemberView | undefined])[] = [
       [view('dead', dead), undefined],

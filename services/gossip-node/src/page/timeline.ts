@@ -1,5 +1,5 @@
 /**
- * What a member has seen since it started: leaders, lost members, returning members. Members that are lost within
+ * The history that a member has seen: leaders, lost members, returning members. Members that are lost within
  * moments of each other share one event, because a switch or a rack is often the cause. If the leader's own member
  * was lost, that is the cause given for the end of its leadership.
  */
@@ -126,7 +126,7 @@ export class Timeline {
     } else if (view.state.status === 'left') {
       if (previous?.state.status === 'up') this.#lose(nodeId, 'left', `${nodeId} left`, nowMs);
     } else if (view.reachability === 'unreachable') {
-      // A member that was lost before this one started is no news.
+      // A member that was lost before this one started gets no event.
       if (previous?.reachability !== 'reachable') return;
       this.#lose(nodeId, 'unreachable', `${nodeId} cannot be reached`, nowMs);
     } else {

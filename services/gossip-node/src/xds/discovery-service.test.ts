@@ -114,7 +114,7 @@ function lead({ member }: GossipNode, epoch: number, at: string, validityMs = 60
   member.publish({ kind: 'leader', election, version, issuer, validityMs, leader });
 }
 
-test('a client gets the address of each leader, and a port that refuses while there is none', async () => {
+test('a client gets the address of each leader, and a closed port while there is none', async () => {
   let answers = 0;
   await using node = await start({ endpointsSent: () => answers++ });
   using follower = new Follower(node.address);
@@ -151,12 +151,12 @@ test('one stream follows many elections, including impossible names', async () =
   follower.ask(['payments', 'no election!'], '1');
   const both = ['payments=10.0.0.1:80', 'no election!=127.0.0.1:1'];
   let answer = await follower.next();
-  // What is known at once may be told first.
+  // Endpoints that need no look-up may be sent first.
   if (answer.length === 1) answer = await follower.next();
   assert.deepEqual(answer, both);
 });
 
-test('P6: streams and followed elections are bounded, and make room when they end', async () => {
+test('P6: streams and followed elections are limited, and those that end no longer count', async () => {
   await using node = await start({ watchesMax: 3 });
   const first = new Follower(node.address);
   first.ask(['a', 'b']);

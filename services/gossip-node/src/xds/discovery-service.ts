@@ -1,5 +1,5 @@
 /**
- * Tells any gRPC client where leaders are, by gRPC's own protocol for finding servers (xDS). One stream serves all
+ * Sends the addresses of leaders to any gRPC client by xDS, gRPC's discovery protocol. One stream serves all
  * elections that a client follows.
  */
 import type { Server } from '@grpc/grpc-js';
@@ -52,7 +52,7 @@ class DiscoveryStream {
   readonly #quota: WatchQuota;
   readonly #endpointsSent: (() => void) | undefined;
   readonly #subscriptions = new Subscriptions();
-  /** What ends the watch of each followed election. */
+  /** For each followed election, the function that ends its watch. */
   readonly #unfollow = new Map<string, () => void>();
   /** Kinds to answer as soon as the client has read the last answer. A slow client skips outdated answers. */
   readonly #due = new Set<ResourceKind>();

@@ -14,7 +14,7 @@ test('every election has a listener and a cluster', () => {
   });
 });
 
-test('endpoints are answered as far as they are known, and not at all while none is', () => {
+test('only known endpoints are sent, and no answer is sent while none is known', () => {
   const subscriptions = new Subscriptions();
   subscriptions.update('endpoints', { names: ['payments', 'invoices'], nonce: '' });
   assert.equal(subscriptions.answer('endpoints', nowhere), undefined);
@@ -25,7 +25,7 @@ test('endpoints are answered as far as they are known, and not at all while none
   assert.deepEqual(answer?.resources, [{ name: 'payments', endpoint }]);
 });
 
-test('an acknowledgement is not answered, nor is a request that crossed an answer', () => {
+test('an acknowledgement gets no answer, nor does a request with an outdated nonce', () => {
   const subscriptions = new Subscriptions();
   const ask = (names: readonly string[], nonce: string): boolean =>
     subscriptions.update('cluster', { names, nonce });

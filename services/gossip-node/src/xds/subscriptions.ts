@@ -1,5 +1,5 @@
 /**
- * What one xDS client has subscribed to, and what it has been sent. In this variant of the protocol (state of the
+ * The subscriptions of one xDS client, and the answers that it was sent. In this variant of the protocol (state of the
  * world) a request names all resources of a kind, and also acknowledges the last answer.
  */
 import type { DiscoveryRequest, DiscoveryResponse, Endpoint, ResourceKind } from '@herald/wire';
