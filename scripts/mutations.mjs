@@ -65,6 +65,18 @@ export const mutations = [
       ],
     ],
   ),
+  editsOf(
+    'guard/interceptor.ts',
+    ['packages/cli/src/user-code'],
+    [
+      [
+        'P8.5',
+        'a call passes if guards throws',
+        'isForLeader(path) === false',
+        '!isForLeader(path)',
+      ],
+    ],
+  ),
   editsOf('packages/client/src/second-opinions.ts', cost, [
     [
       'P13.1',

@@ -61,3 +61,8 @@ test('many names are counted', () => {
   assert.equal(listNames(names.slice(0, 3)), 'n0, n1, n2');
   assert.equal(listNames(names), 'n0, n1, n2, n3, n4, n5, n6, n7 and 12 more');
 });
+
+test('a table escapes invisible characters, and its columns stay aligned', () => {
+  const screen = { size: undefined, tone: (text: string) => text };
+  assert.equal(formatTable(['A', 'B'], [['x\u202e', 'y']], screen), 'A        B\nx\\u202e  y\n');
+});

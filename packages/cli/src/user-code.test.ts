@@ -164,7 +164,7 @@ describe('an elector survives any value from', () => {
     }
   });
 
-  survives("a guard's choice of methods, and guards the call", async ({ callback }) => {
+  survives("a guard's choice of methods, and guards the call (P8.5)", async ({ callback }) => {
     await using kit = createTestElector({ elections });
     const intercept = leaderGuard(kit.elector, 'payments').interceptor({ guards: callback });
     const endings: unknown[] = [];

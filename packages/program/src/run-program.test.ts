@@ -276,3 +276,8 @@ describe('when it is stopped', () => {
     assert.match(child.stdout, /^event closed first$/m);
   });
 });
+
+test('a process escapes invisible characters in whatever its command prints', async () => {
+  const sample = await runSample('--mode', 'return', '--note', 'a\u202eb\x9b');
+  assert.equal(await event(sample, 'note'), 'a\\u202eb\\u009b');
+});
