@@ -160,7 +160,9 @@ describe('an elector survives any value from', () => {
     });
     for (const [name, { title, calls }] of all) {
       await eventually(`a second check that ${title}`, () => calls() > 1);
-      assert.match(elector.election(name).trouble, /^the health check failed: /, title);
+      await eventually(`the report of a check that ${title}`, () =>
+        elector.election(name).trouble.startsWith('the health check failed: '),
+      );
     }
   });
 

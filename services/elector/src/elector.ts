@@ -1,5 +1,5 @@
 /** An elector: a member of the gossip tier that campaigns in elections on behalf of the service it stands beside. */
-import { takeText } from '@herald/core';
+import { takeNumber, takeText, tryRead } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
 import { optionCheck } from '@herald/wire';
@@ -121,7 +121,9 @@ export class Elector implements AsyncDisposable {
     checkCloseNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
-    return this.#close(ownManner(graceful === true), timeoutMs);
+    // It never rejects, so a time that is no number counts as not given.
+    const ms = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
+    return this.#close(ownManner(graceful === true), ms);
   }
 
   /** @internal Leaves all elections in a planned change, and goes on answering calls until `close`. */
