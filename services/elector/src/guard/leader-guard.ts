@@ -6,7 +6,7 @@
  * leadership's signal and, where it matters, a fence (`fence.ts`).
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
-import { parseElectionName, takeObject, withJson } from '@herald/core';
+import { parseElectionName, takeName, takeObject, withJson } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId, TokenLike, Version } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
@@ -101,7 +101,10 @@ export class LeaderGuard {
   refusal(given?: CallerLike | TokenLike | string): NotLeader {
     const caller = this.#callerOf(given);
     // A caller that means another election gets the leader of that one, as far as the tier knows.
-    const election = caller === undefined ? this.election : parseElectionName(caller.election);
+    const election =
+      caller === undefined
+        ? this.election
+        : takeName(caller.election, 'election', parseElectionName);
     const best = this.#elector.member.answer(election, caller && startOf(caller));
     const ttlMs = this.#candidacy.profile.ttlSeconds * 1_000;
     const waitMs = retryAfterMs(best, { id: this.#elector.id, ttlMs });

@@ -1,5 +1,13 @@
 /** The job of one election, as its candidacy holds it: at most one schedule at a time. */
-import { ifAny, ifGiven, takeDate, takeFunction, takeSignal, takeWholeNumber } from '@herald/core';
+import {
+  ifAny,
+  ifGiven,
+  takeDate,
+  takeFunction,
+  takeSignal,
+  takeText,
+  takeWholeNumber,
+} from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import { electorLimits } from '../config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
@@ -118,7 +126,7 @@ export class ElectionJob {
 
 function parseSchedule(when: string, timezone: string | undefined): Schedule {
   try {
-    return new Schedule(when, timezone);
+    return new Schedule(takeText(when, 'when'), ifGiven(timezone, 'timezone', takeText));
   } catch (error) {
     throw invalidArgument('schedule', describeTrouble(error), error);
   }
