@@ -7,8 +7,9 @@ import { ask } from './question.ts';
 import type { TransportCall } from './transport.ts';
 
 /**
- * @param attemptTimeoutMs For each node but the last one, which may take as long as the call has. Default: by the pace.
- * @returns `undefined` when nobody answered.
+ * @param attemptTimeoutMs The time limit for each node except the last, which gets the call's whole limit. Default: the
+ *   limit that `Pace` gives.
+ * @returns `undefined` if no node answered.
  */
 export async function askInTurn<Answer extends object>(
   { clock, endpoints, pace }: ClientParts,

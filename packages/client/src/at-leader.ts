@@ -1,7 +1,7 @@
 /**
- * The one loop behind `getLeader` and `withLeader`: find the leader, have its elector confirm it if that is asked for, act
- * there, and go on if it does not lead. `retry-policy.ts` decides when; where is decided by the newest record, so that a
- * call goes forward only.
+ * The loop behind `getLeader` and `withLeader`. It finds the leader, has its elector confirm it if `verify` is set,
+ * acts there, and tries again if that server does not lead. `retry-policy.ts` decides when to try again. The newest
+ * record decides where, so a call never returns to an older leader.
  */
 import { isSameChange, withJson } from '@herald/core';
 import { shortfall } from './belief.ts';
@@ -20,8 +20,8 @@ import { retry, RetryPolicy } from './retry-policy.ts';
 import type { TryEnd } from './retry-policy.ts';
 
 /**
- * @param first What is known, if that is fresh.
- * @throws HeraldClientError when the call ended first; and what `act` throws.
+ * @param first The cached record, if it is fresh.
+ * @throws HeraldClientError if the call ends before it has a result. Errors of `act` are passed on.
  */
 export async function atLeader<Result>(
   followed: Followed,
@@ -54,7 +54,7 @@ export async function atLeader<Result>(
       known = belief.known;
       continue;
     }
-    // The node that named this leader may be behind, or may not speak the truth.
+    // The node that named this leader may be behind, or may be lying.
     monitor.leaderFailed();
     await untilDue(followed, call, next.delayMs, () => next.endsWithNews && isOvertaken());
     known = await monitor.wait(call);
@@ -79,7 +79,7 @@ async function untilDue(
   for (const cleanUp of cleanups) cleanUp();
 }
 
-/** Why `call` ended without a result. */
+/** The error for a call that ended without a result. */
 export function failedCall(
   { belief, name, parts }: Followed,
   call: PendingCall,
@@ -90,10 +90,11 @@ export function failedCall(
 }
 
 /**
- * The answer to a call. It is made from what is known at the very moment it is given, and not from what was found:
- * otherwise another call could be given a newer one before (P2).
+ * Builds the result from the record that is known now, not from the one that the search found. Otherwise this call
+ * could return an older record after another call has returned a newer one (P2).
  *
- * @returns `undefined` when that is not good enough, or not what was confirmed, so that the call has to go on.
+ * @returns `undefined` if the record does not meet the call's requirement, or is not the one that was confirmed. The
+ *   call then continues.
  */
 function resultOf(
   { belief, parts }: Followed,
@@ -105,7 +106,7 @@ function resultOf(
   if (known === undefined || shortfall(known, call.requirement, nowMs) !== undefined)
     return undefined;
   const { attempts, redirects, retries } = call.log;
-  // What the call does from here on is not how this result came about.
+  // The attempts are copied, so that later ones do not appear in this result.
   const origin = { verified: false, cached: false, attempts: [...attempts], redirects, retries };
   const result = leaderResult(known, nowMs, attempts.length === 0 ? fromCache : origin);
   if (confirmed === undefined || result === undefined) return result;

@@ -1,21 +1,23 @@
-/** What was asked on the way to a result or an error, as users get to see it. */
+/** The log of a call's requests, which users see in its result or its error. */
 import { clientLimits } from './tuning.ts';
 
 /**
- * How a question, or the work at a leader, ended.
+ * How a request, or the work at a leader, ended.
  * - `current`, `expired`, `vacant`, `unknown`: the node's answer.
- * - `behind`: the node knows less than the client.
- * - `leading`, `not-leading`: the elector's answer; `not-leading` also that of a leader to the work.
+ * - `behind`: the node has an older record than the client.
+ * - `leading`, `not-leading`: the elector's answer. `not-leading` is also used if a service refused the work because it
+ *   does not lead.
  * - `answered`: any other answer.
  * - `untrusted`: the answer carried a record that no trusted key has signed.
- * - `unreachable`, `timeout`, `rejected`: no answer that could be used.
- * - `not-listed`: not asked, because it is neither a member nor an allowed target.
- * - `cancelled`: no longer needed, because another question was answered first.
- * - `pending`: still open when the call ended.
- * - `lost`, `busy`, `overtaken`: the connection was lost, the leader has too much to do, a newer one became known; in
- *   all of these the work may have run.
+ * - `unreachable`, `timeout`, `rejected`: there was no usable answer.
+ * - `not-listed`: no request was sent, because the endpoint is neither a member nor an allowed target.
+ * - `cancelled`: the request was no longer needed, because another one was answered first.
+ * - `pending`: the request was still open when the call ended.
+ * - `lost`: the connection was lost. The work may have run.
+ * - `busy`: the leader is overloaded. The work may have run.
+ * - `overtaken`: the leader was replaced during the work. The work may have run.
  * - `failed`: the work threw an error of its own.
- * - `done`: the work was done.
+ * - `done`: the work succeeded.
  */
 export type AttemptOutcome =
   | ('current' | 'expired' | 'vacant' | 'unknown' | 'behind')
@@ -36,9 +38,9 @@ const withoutAnswer = [
   'overtaken',
 ] as const;
 
-/** One question to one endpoint, or one run of the work at a leader. */
+/** One request to one endpoint, or one run of the work at a leader. */
 export interface Attempt {
-  /** `host:port` of the endpoint; where the leader is reached for work. */
+  /** `host:port` of the endpoint. For work, it is the address of the leader's service. */
   readonly endpoint: string;
   readonly what:
     | ('lookup' | 'confirm' | 'members' | 'convergence' | 'work')
@@ -52,20 +54,20 @@ export interface Attempt {
   readonly detail?: string;
 }
 
-/** What a call did, question by question: the newest attempts, and counts of all. */
+/** The newest attempts of a call, and counters that cover all of its attempts. */
 export class AttemptLog {
   readonly attempts: Attempt[] = [];
-  /** Questions without an answer yet, as they would stand here now. */
+  /** Requests that have no answer yet. Each function returns its attempt as it stands now. */
   readonly open = new Set<() => Attempt>();
   readonly #onAttempt: ((attempt: Attempt) => void) | undefined;
   /** Redirects that the call followed. */
   redirects = 0;
   /** Further requests, not counting redirects. */
   retries = 0;
-  /** Whether anybody answered, with good news or bad. */
+  /** Whether any endpoint answered, even if it had no leader to name. */
   isAnswered = false;
 
-  /** @param onAttempt Called for each attempt that is made here, and not for those that are taken over. */
+  /** @param onAttempt Called for attempts passed to `add`, but not for those copied from another log. */
   constructor(onAttempt?: (attempt: Attempt) => void) {
     this.#onAttempt = onAttempt;
   }
@@ -75,9 +77,9 @@ export class AttemptLog {
     this.#onAttempt?.(attempt);
   }
 
-  /** Takes over what a search has done that several calls share. */
+  /** Copies the attempts and counters of a search that several calls share. */
   append(shared: AttemptLog): void {
-    // For a call that asked before, the first question of this search is one more retry.
+    // If the call has sent requests before, the first request of this search counts as a retry.
     if (this.attempts.length > 0) this.retries++;
     this.redirects += shared.redirects;
     this.retries += shared.retries;
@@ -85,7 +87,7 @@ export class AttemptLog {
     for (const pending of shared.open) this.note(pending());
   }
 
-  /** Takes over an attempt that was made for others. */
+  /** Records an attempt without calling `onAttempt`, for example one that several calls share. */
   note(attempt: Attempt): void {
     this.isAnswered ||= !(withoutAnswer as readonly string[]).includes(attempt.outcome);
     this.attempts.push(attempt);

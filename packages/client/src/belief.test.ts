@@ -12,14 +12,14 @@ function observation(renewal: number, ageMs: number, receivedAtMs: number): Obse
   return { carried: { sealed, ageMs, hops: 1 }, receivedAtMs, transitMs: 2, source };
 }
 
-test('P4: an answer that took longer than usual may be as old as all of the delay', () => {
+test('P4: any delay beyond the usual round trip is added in full to the age of an answer', () => {
   assert.equal(transitMs(10, 0), 5, 'nothing to compare with: half');
   assert.equal(transitMs(10, 10), 5, 'as usual: half');
   assert.equal(transitMs(4, 10), 2, 'faster than usual: half');
   assert.equal(transitMs(900, 10), 895, 'a pause of 890 ms, which may have come after the answer');
 });
 
-test('P4: the same record told again never gets younger', () => {
+test('P4: receiving the same record again never lowers its age', () => {
   const belief = newBelief();
   belief.observe(observation(3, 100, 1_000));
   assert.equal(belief.known?.ageAtApplyMs, 102);
@@ -32,7 +32,7 @@ test('P4: the same record told again never gets younger', () => {
   assert.equal(belief.known.sealed.record.version.renewal, 3);
 });
 
-test('P4: a client that was paused does not take what it reads then for fresh', async () => {
+test('P4: a client does not treat an answer that waited during its pause as fresh', async () => {
   await using f = fixture({ seeds: ['a:1'], cacheMs: 0, attemptTimeoutMs: 10_000 });
   const node = f.network.at('a:1');
   node.hold(claim(7));
@@ -40,7 +40,7 @@ test('P4: a client that was paused does not take what it reads then for fresh', 
   const quick = f.client.getLeader();
   await f.clock.advance(2);
   await quick;
-  // The answer is fresh when it is given, and is read 2.9 s later. What is watched tells nothing meanwhile.
+  // The answer is fresh when it is sent, and is read 2.9 s later. The watch delivers nothing meanwhile.
   node.latencyMs = 2_900;
   const { carried } = observation(1, 0, 0);
   node.lie = (honest) => (f.clock.nowMs() < 2_902 ? honest : { ...honest, carried });

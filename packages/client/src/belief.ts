@@ -1,6 +1,6 @@
 /**
- * What the client believes of one election: the newest record that it ever saw, and when a node last confirmed it. P2
- * lives here: `observe` is the one function that takes a record, and it goes forward only.
+ * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. P2 is
+ * enforced here: only `observe` stores a record, and it never replaces a record with an older one.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
@@ -12,7 +12,10 @@ export interface Source {
   /** `host:port` of the sender. */
   readonly endpoint: string;
   readonly nodeId: NodeId;
-  /** `refusal`: a service answered NOT_LEADER; `nodeId` is then the elector that issued the record. */
+  /**
+   * How the record arrived. `refusal` means that a service answered NOT_LEADER, and `nodeId` is then the elector that
+   * issued the record.
+   */
   readonly via: 'lookup' | 'watch' | 'confirm' | 'refusal';
 }
 
@@ -24,12 +27,12 @@ export interface KnownRecord extends HeldRecord {
 export interface Observation {
   readonly carried: CarriedRecord;
   readonly receivedAtMs: number;
-  /** How long it was on its way here, as far as can be known; added to its age. */
+  /** The estimated time in transit, which is added to the record's age. */
   readonly transitMs: number;
   readonly source: Source;
 }
 
-/** Why a record is not accepted; for people, and as the outcome of the question that brought it. */
+/** Why a record is rejected: the outcome to log for the request that brought it, and a text for people. */
 export interface Objection {
   readonly outcome: 'rejected' | 'untrusted';
   readonly detail: string;
@@ -41,7 +44,7 @@ export const untrustedDetails: Readonly<Record<RecordObjection, string>> = {
   'bad-signature': 'its record does not carry the signature that it claims',
 };
 
-/** What decides which records are accepted. */
+/** The parts of the client that decide which records are accepted. */
 export interface BeliefParts {
   /** Checks signatures; without it they are not checked. */
   readonly trust: RecordCheck | undefined;
@@ -73,9 +76,9 @@ export class Belief {
   }
 
   /**
-   * Calls `listener` after each newer record, renewals included, and after a withdrawal.
+   * Calls `listener` after each newer record, renewals included, and after `recheckTrust` has dropped the record.
    *
-   * @returns Stops that.
+   * @returns A function that removes the listener.
    */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
@@ -85,8 +88,11 @@ export class Belief {
   }
 
   /**
-   * The lineage of an epoch that came without one; `undefined` while nothing is known. It is the current lineage, unless
-   * the epoch is far ahead in it and names the last leader before a raise, or its successor: epochs can begin anew.
+   * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is known.
+   *
+   * Normally this is the current lineage. But epochs can restart when the lineage is raised. So an epoch is assigned to
+   * the former lineage if it is that of the last leader before the raise, or one higher, and is also more than one
+   * ahead of the current epoch.
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;
@@ -100,7 +106,7 @@ export class Belief {
   objectionTo(sealed: SealedRecord): Objection | undefined {
     const { counters, targets, trust } = this.#parts;
     const { record } = sealed;
-    // First of all: nothing in a record counts without a signature.
+    // The signature is checked first, because no field can be trusted without it.
     const untrusted = trust?.objectionTo(sealed);
     if (untrusted !== undefined) {
       counters.untrusted++;
@@ -116,9 +122,10 @@ export class Belief {
   }
 
   /**
-   * Takes in a record if it is newer than the known one.
+   * Stores a record if it is newer than the known one.
    *
-   * @returns `same`: it is no newer change. `older`: its sender is behind. `refused`: it is not acceptable.
+   * @returns `same` if it describes the known change and is no newer renewal, `older` if its sender is behind, and
+   *   `refused` if it is not acceptable.
    */
   observe(observation: Observation): 'newer' | 'same' | 'older' | 'refused' {
     const { carried, receivedAtMs, source, transitMs } = observation;
@@ -126,7 +133,7 @@ export class Belief {
     if (this.objectionTo(sealed) !== undefined) return 'refused';
     const known = this.#known?.sealed.record.version;
     if (known !== undefined && !isNewer(sealed.record.version, known)) {
-      // The age stays as first reckoned: no later and luckier estimate makes an old record young again.
+      // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
       if (!isSameChange(sealed.record.version, known)) return 'older';
       this.#confirmedAtMs = receivedAtMs;
       return 'same';
@@ -141,8 +148,8 @@ export class Belief {
   }
 
   /**
-   * Trusted keys were replaced: if the known record is no longer acceptable, it is as if it had never come. What an
-   * untrusted key has signed must not stand in the way of what a trusted one has.
+   * Called after the trusted keys were replaced. Drops the known record if it is no longer acceptable, because a record
+   * signed by an untrusted key must not block records signed by a trusted one.
    */
   recheckTrust(): void {
     if (this.#known === undefined || this.objectionTo(this.#known.sealed) === undefined) return;
@@ -156,13 +163,13 @@ export class Belief {
   }
 }
 
-/** What one caller asks of a record. */
+/** The conditions that a record must meet for one call. */
 export interface Requirement {
   /** The lowest epoch that it accepts. */
   readonly minEpoch: bigint;
-  /** The lineage of `minEpoch`; every leader of a later one is accepted. Default: that of the record. */
+  /** The lineage of `minEpoch`. Any leader of a later lineage is accepted. Default: the record's lineage. */
   readonly lineage?: number | undefined;
-  /** The oldest record that it accepts. */
+  /** The maximum age of the record. */
   readonly maxAgeMs: number;
   /** Whether it takes a leader whose record has expired. */
   readonly allowExpired: boolean;
@@ -173,7 +180,7 @@ export const anyLeader: Requirement = { minEpoch: 0n, maxAgeMs: Infinity, allowE
 
 export type Shortfall = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
 
-/** What `known` lacks to be given to this caller now; `undefined`: nothing. */
+/** Why `known` does not meet the requirement now, or `undefined` if it does. */
 export function shortfall(
   known: KnownRecord | undefined,
   requirement: Requirement,
@@ -191,10 +198,10 @@ export function shortfall(
 }
 
 /**
- * How long an answer was on its way: half the round trip, as long as that is as usual. What it took beyond the usual
- * is counted in full: it may all have passed after the answer was given, in the network or in this process.
+ * Estimates how long an answer was in transit: half of the usual round trip, plus all of any extra delay. The extra
+ * delay counts in full because all of it may have come after the answer was sent, in the network or in this process.
  *
- * @param usualMs The smoothed round trip to that endpoint; 0 when there is none yet.
+ * @param usualMs The smoothed round trip to that endpoint, or 0 if there is none yet.
  */
 export function transitMs(roundTripMs: number, usualMs: number): number {
   const ordinaryMs = usualMs === 0 ? roundTripMs : Math.min(roundTripMs, usualMs);

@@ -1,4 +1,4 @@
-/** One call of a user while it waits: what it asks for, when and why it ends, and what was done for it. */
+/** The state of one pending call: its requirement, its deadline, why it ended, and its attempts. */
 import { AttemptLog } from './attempts.ts';
 import type { Requirement } from './belief.ts';
 import type { Clock } from './clock.ts';
@@ -15,24 +15,24 @@ export type EndReason = 'deadline' | 'aborted' | 'closed';
 export interface CallPlan {
   readonly clock: Clock;
   readonly hooks: ClientHooks;
-  /** The client's, which aborts when it is closed. */
+  /** Aborts when the client is closed. */
   readonly closing: AbortSignal;
   readonly start: CallStart;
   readonly requirement: Requirement;
   readonly limit: TimeLimit;
-  /** The caller's. */
+  /** The signal that the caller passed. */
   readonly signal: AbortSignal | undefined;
 }
 
-/** How far the work of `withLeader` has come; `work.ts` keeps it. */
+/** The progress of the work of `withLeader`. `work.ts` updates it. */
 export interface WorkProgress {
-  /** How often it was begun. */
+  /** How often the work was started. */
   runs: number;
-  /** It may have run, wholly or in part. Only `runAt` sets this, and the call's error reports it. */
+  /** The work may have run, wholly or in part. Only `runAt` sets this, and the call's error reports it. */
   mayHaveRun: boolean;
-  /** The last error after which it was to be repeated. */
+  /** The last error of the work that was considered for a retry. */
   lastFailure: unknown;
-  /** The newest epoch that a refusal named without its record; nodes are asked for it. */
+  /** The newest epoch that a refusal named without its record. Nodes are asked for this epoch. */
   hintedEpoch: bigint;
 }
 
@@ -88,9 +88,9 @@ export class PendingCall implements Disposable {
   }
 
   /**
-   * Calls `listener` once, when the call ends without a result; at once if it has.
+   * Calls `listener` once when the call ends without a result, or immediately if it has already ended.
    *
-   * @returns Stops listening.
+   * @returns A function that removes the listener.
    */
   onEnd(listener: () => void): () => void {
     if (this.endReason !== undefined) listener();
@@ -106,14 +106,14 @@ export class PendingCall implements Disposable {
     return leader;
   }
 
-  /** An error of this call, with what it has done so far. */
+  /** Creates an error that carries the attempts and counters of this call. */
   error(code: ClientErrorCode, message: string, cause?: unknown): HeraldClientError {
     const { attempts, redirects, retries } = this.log;
     const details = { cause, attempts, redirects, retries, mayHaveRun: this.work.mayHaveRun };
     return new HeraldClientError(code, message, details);
   }
 
-  /** Does what the call is for, and tells its observer how it ended. */
+  /** Runs `body`, and reports to the call's observer how it ended. */
   async observe<T>(body: () => Promise<T>): Promise<T> {
     const onEnd = this.observer?.onEnd;
     if (onEnd === undefined) return body();
@@ -130,7 +130,7 @@ export class PendingCall implements Disposable {
     }
   }
 
-  /** Frees timer and listeners; must follow every call. */
+  /** Frees the timer and the listeners. Every call must be disposed of. */
   [Symbol.dispose](): void {
     for (const cleanUp of this.#cleanups) cleanUp();
   }

@@ -1,4 +1,4 @@
-/** Clients that come and go leave nothing behind. */
+/** Clients that are created and closed leak no timers, memory or handles. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
@@ -33,9 +33,9 @@ test('10 000 clients that ask, watch and work leave no timer and no heap behind'
     await clock.advance(1);
     return heapBytes();
   };
-  // Until the code is compiled and all that is made once has been made.
+  // A warm-up, so that code is compiled and one-time allocations are done.
   let before = await churn(1_000);
-  // What each client leaves grows in every batch; what the platform makes for itself, in some.
+  // A leak in the client shows in every batch, while the platform's own allocations show only in some.
   const growths: number[] = [];
   for (let batch = 0; batch < 4; batch++) {
     const after = await churn(2_500);
@@ -43,7 +43,7 @@ test('10 000 clients that ask, watch and work leave no timer and no heap behind'
     before = after;
   }
   t.diagnostic(`heap, bytes a client: ${growths.map((each) => each.toFixed(1)).join(', ')}`);
-  // The smallest object that could be left of each would be more.
+  // Even the smallest leaked object per client would exceed this.
   assert.ok(Math.min(...growths) < 50, `${growths.join(', ')} bytes a client are left`);
   assert.equal(clock.pendingTimers, 0);
 });

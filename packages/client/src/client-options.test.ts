@@ -1,4 +1,4 @@
-/** What programs without a compiler give the client: taken as meant, or refused by the option's name. */
+/** Options from untyped programs are accepted if their meaning is clear, and otherwise rejected by name. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseDelays, parseRequirement, parseSeeds } from './client-options.ts';
@@ -7,7 +7,7 @@ import { heraldTarget } from './grpc-native/index.ts';
 import { VirtualClock, createTestTier } from './memory/index.ts';
 import { claim, failureOf, fixture } from './test-support/fixture.ts';
 
-test('seeds: a list, a set, one address, or several with commas', () => {
+test('seeds may be a list, a set, one address, or several addresses with commas', () => {
   for (const seeds of [['a:1', 'b:2'], new Set(['a:1', 'b:2']), 'a:1, b:2', ['a:1,b:2,a:1']]) {
     assert.deepEqual(parseSeeds(seeds), ['a:1', 'b:2']);
   }
@@ -15,7 +15,7 @@ test('seeds: a list, a set, one address, or several with commas', () => {
   assert.equal(heraldTarget('payments', 'a:1,b:2' as never), 'herald://a:1,b:2/payments');
 });
 
-test('times and epochs as texts count as numbers', () => {
+test('durations and epochs may be given as text', () => {
   const { backoffBaseMs, backoffCapMs, timeoutMs } = parseDelays({
     backoffBaseMs: '20',
     backoffCapMs: '100',
@@ -26,7 +26,7 @@ test('times and epochs as texts count as numbers', () => {
   assert.deepEqual(asked, { minEpoch: 7n, maxAgeMs: 100, allowExpired: false });
 });
 
-test('P10: the text false does not make a client insecure', () => {
+test('P10: the text "false" does not make a client insecure', () => {
   const options = { seeds: 'a:1', election: 'payments' };
   for (const insecure of ['false', '', 'off', null]) {
     const wanted = { code: 'INVALID_ARGUMENT', message: /^keys: must be given/ };
@@ -37,7 +37,7 @@ test('P10: the text false does not make a client insecure', () => {
   assert.throws(() => createClient({ ...options, insecure: 'ja' } as never), wanted);
 });
 
-test('work that may not be done twice is not repeated because the option is a text', async () => {
+test('the text "false" does not make work idempotent', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   let runs = 0;
@@ -51,7 +51,7 @@ test('work that may not be done twice is not repeated because the option is a te
   assert.equal(runs, 1);
 });
 
-test('what has no one meaning is refused with option, rule and value, before anybody is asked', async () => {
+test('an ambiguous option is rejected with its name, rule and value before any request is sent', async () => {
   const wrong: readonly (readonly [Readonly<Record<string, unknown>>, string])[] = [
     [{ seeds: undefined }, 'seeds: must be text, got undefined'],
     [{ timeoutMs: 'soon' }, 'timeoutMs: must be a number from 1 to 86400000, got "soon"'],
@@ -80,7 +80,7 @@ test('what has no one meaning is refused with option, rule and value, before any
   assert.equal(f.network.questions.length, 0);
 });
 
-test('a test tier takes what a real one would', async () => {
+test('a test tier accepts the same forms of options as a real one', async () => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', nodes: '2', clock } as never);
   assert.equal(tier.seeds.length, 2);

@@ -1,4 +1,4 @@
-/** What users give to the client, and the rules it obeys. Decides nothing else. */
+/** The options of the client and of its calls, and their validation. */
 import {
   ifAny,
   parseElectionName,
@@ -44,23 +44,23 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly attemptTimeoutMs?: number;
   /**
-   * After how long a second node is asked because the first is slow, in milliseconds. Default: 50, 500 for a new
+   * How long to wait for a slow node before a second one is asked, in milliseconds. Default: 50, 500 for a new
    * connection, and more while nodes are far away or slow.
    */
   readonly hedgeDelayMs?: number;
-  /** First back-off between questions, in milliseconds. Default: 20. */
+  /** First back-off between requests, in milliseconds. Default: 20. */
   readonly backoffBaseMs?: number;
   /** Longest back-off, in milliseconds. Default: 500. */
   readonly backoffCapMs?: number;
   /**
-   * Where leaders may be: patterns of `host:port`, with `*` for any characters but a colon, or a function that
-   * is given the address. Records of leaders elsewhere are ignored. Default: anywhere, as long as
-   * the elector beside the leader is a member.
+   * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
+   * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
+   * leader's elector is a member.
    */
   readonly allowTargets?: AllowTargets;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
   readonly http?: HttpOptions;
-  /** Called as things happen, for metrics and traces. */
+  /** Callbacks for calls, attempts and changes of leader, for metrics and traces. */
   readonly hooks?: ClientHooks;
   /**
    * Classifies errors of `withLeader`'s work, for protocols with their own way to report "not the leader" or "nothing
@@ -86,13 +86,16 @@ export interface CallOptions {
 }
 
 export interface ConvergenceOptions extends CallOptions {
-  /** Also names each member, with how the change came to it: the tree that it travelled. Default: false. */
+  /**
+   * Also lists each member with the member that it got the change from, which shows the tree that the change travelled.
+   * Default: false.
+   */
   readonly details?: boolean;
 }
 
 export interface GetLeaderOptions extends CallOptions {
   /**
-   * Waits for a leader of this epoch or a later one. Epochs can begin anew when the lineage is raised, so prefer a token
+   * Waits for a leader of this epoch or a later one. Epochs can restart when the lineage is raised, so prefer a token
    * or a `version`, which name their lineage.
    */
   readonly minEpoch?: WholeNumber | TokenLike;
@@ -101,9 +104,7 @@ export interface GetLeaderOptions extends CallOptions {
    * wait for the next renewal.
    */
   readonly maxAgeMs?: number;
-  /**
-   * Also asks the elector beside the leader whether it leads. One more question for each call. Default: false.
-   */
+  /** Also asks the leader's elector to confirm that it leads. This costs one more request per call. Default: false. */
   readonly verify?: boolean;
   /** Also returns a leader whose record has expired, with the `status` `expired`. Default: false. */
   readonly allowExpired?: boolean;
@@ -111,8 +112,8 @@ export interface GetLeaderOptions extends CallOptions {
 
 export interface WithLeaderOptions extends GetLeaderOptions {
   /**
-   * The work can be done twice without harm. Then it is also repeated when it may have run: because the
-   * connection was lost, or a newer leader became known. Default: false.
+   * Declares that the work can run twice without harm. It is then also retried if it may have run, for example after
+   * the connection was lost or the leader was replaced. Default: false.
    */
   readonly idempotent?: boolean;
 }
@@ -120,12 +121,12 @@ export interface WithLeaderOptions extends GetLeaderOptions {
 export interface WatchLeaderOptions {
   /** Ends the watch. */
   readonly signal?: AbortSignal;
-  /** Also gives each renewal of the same leader. Default: false. */
+  /** Also yields each renewal of the same leader. Default: false. */
   readonly includeRenewals?: boolean;
   /**
-   * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw: once for
-   * each `code`, until there is a leader again. The watch goes on. Default: a process warning, if the watch knows
-   * nothing 2 s after its start.
+   * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw. Each
+   * `code` is reported once until there is a leader again, and the watch continues. Default: a process warning, if the
+   * watch has no record 2 s after its start.
    */
   readonly onTrouble?: (error: HeraldClientError) => void;
 }
@@ -160,7 +161,7 @@ export function parseDelays(options: Partial<Delays>): Delays {
 }
 
 /**
- * What every call can be given.
+ * Parses the options that all calls have.
  *
  * @throws HeraldClientError `INVALID_ARGUMENT`
  */

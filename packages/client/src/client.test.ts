@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
 import { claim, type election, failureOf, fixture, vacancy } from './test-support/fixture.ts';
 
-/** Questions for the leader; to watch a node is one, too. */
+/** Counts the requests for the leader, including watches. */
 function lookups(questions: readonly { readonly what: string }[]): number {
   return questions.filter(({ what }) => what === 'lookup' || what === 'watch').length;
 }
 
-test('P4: a result says who leads, how old that is, and for how long it can still be true', async () => {
+test('P4: a result has the leader, the age of its record, and its remaining validity', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7), 100, 3);
   f.network.at('a:1').latencyMs = 10;
@@ -89,7 +89,7 @@ test('P6: during a failover 1000 waiting calls cause one lookup per back-off ste
   const calls = Array.from({ length: 1_000 }, () => f.client.getLeader());
   await f.clock.advance(3_000);
   const asked = lookups(f.network.questions);
-  // The node that is watched tells of the successor; others are asked now and then, in case it is cut off.
+  // The watched node reports the successor. Others are asked occasionally, in case it is cut off.
   assert.ok(asked >= 2 && asked <= 3, `${String(asked)} lookups`);
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(9));
   await f.clock.advance(501);
@@ -97,7 +97,7 @@ test('P6: during a failover 1000 waiting calls cause one lookup per back-off ste
   assert.ok(leaders.every(({ epoch, retries }) => epoch === 9n && retries <= 40));
 });
 
-test('NO_LEADER says that an unknown candidate holds the election', async () => {
+test('NO_LEADER reports that an unknown candidate holds the election', async () => {
   await using f = fixture();
   const withheld = { ...vacancy(7), unknownHolder: true } as const;
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(withheld);
@@ -228,7 +228,7 @@ test('P5: while nobody leads a call waits until its deadline, and fails with NO_
   );
 });
 
-test('P5: NO_LEADER says that no node knows the election', async () => {
+test('P5: NO_LEADER reports that no node knows the election', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1');
   const error = failureOf(f.client.getLeader({ timeoutMs: 200 }));
@@ -263,7 +263,7 @@ test('P4: a valid record is served while no node answers', async () => {
   const leader = await f.client.getLeader();
   assert.equal(leader.epoch, 7n);
   assert.ok(leader.attempts.every(({ outcome }) => outcome === 'unreachable'));
-  // During the back-off that follows nobody is asked, and nobody has to wait.
+  // During the back-off that follows, no request is sent and no call waits.
   const asked = lookups(f.network.questions);
   assert.equal((await f.client.getLeader()).epoch, 7n);
   assert.equal(lookups(f.network.questions), asked);
@@ -338,7 +338,7 @@ test('P5: close ends every call with CLOSED and leaves no timer', async () => {
   await f.client.close();
 });
 
-test('leader is the newest record, and asks nobody', async () => {
+test('the property leader returns the newest record without a request', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const statusNow = (): unknown => f.client.leader?.status;
   assert.equal(statusNow(), undefined);
@@ -378,7 +378,7 @@ test('listMembers asks the next node when one does not answer', async () => {
   assert.equal(error.code, 'UNREACHABLE');
 });
 
-test('listMembers waits for a slow node as long as it may, when there is nobody else to ask', async () => {
+test('listMembers waits for a slow node until its deadline if there is no other node', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').latencyMs = 3_000;
   const list = f.client.listMembers({ timeoutMs: 10_000 });
@@ -400,7 +400,7 @@ test('a waiting call returns as soon as a successor is known', async () => {
   assert.equal((await call).epoch, 9n);
 });
 
-test('a call that follows others says what nodes answer now', async () => {
+test('a later call fails with the current answers of the nodes, not with earlier ones', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   for (let index = 0; index < 20; index++) {
     const error = failureOf(f.client.getLeader({ timeoutMs: 300 }));
@@ -414,7 +414,7 @@ test('a call that follows others says what nodes answer now', async () => {
   assert.ok((await expired).attempts.some(({ outcome }) => outcome === 'expired'));
 });
 
-test('bad options are refused also when the answer is known', async () => {
+test('bad options are refused even if the answer is cached', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   await f.client.getLeader();
@@ -457,7 +457,7 @@ test('P4: a successor is found although the watched node has fallen silent', asy
   assert.equal((await call).epoch, 9n);
 });
 
-test('convergence has a longer time-out than other questions, and lists all members on request', async () => {
+test('convergence has a longer time-out than other calls, and lists all members on request', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
   for (const seed of ['a:1', 'b:1']) {
     const node = f.network.at(seed);

@@ -1,4 +1,4 @@
-/** The client: one belief and one monitor for each election, over one set of connections. */
+/** The client. It has one `Belief` and one `Monitor` for each election, and all of them share its connections. */
 import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
@@ -26,7 +26,7 @@ import { clientLimits } from './tuning.ts';
 import { firstOf, readSocketFailure, tolerant } from './work-failure.ts';
 import { checkNames } from './option-names.ts';
 
-/** Counters since the client was created, and what it holds now. */
+/** Counters since the client was created, and its current state. */
 export interface ClientStats extends Readonly<ClientCounters> {
   /** How often an endpoint was temporarily ejected. */
   readonly ejections: number;
@@ -43,12 +43,12 @@ export interface ClientStats extends Readonly<ClientCounters> {
 /** Follows the election that it was created for, and others on request. */
 export interface Client extends Election, AsyncDisposable {
   /**
-   * Another election, followed over the same connections; ends with the client.
+   * Follows another election over the same connections, until the client is closed.
    *
-   * @throws HeraldClientError `INVALID_ARGUMENT` when that is no name.
+   * @throws HeraldClientError `INVALID_ARGUMENT` if `name` is not a valid election name.
    */
   election(name: string): Election;
-  /** The members that one of the nodes knows, with their own facts, and which of them are unreachable. */
+  /** Lists the members that one node knows, with what each has published about itself and whether it is reachable. */
   listMembers(options?: CallOptions): Promise<MemberList>;
   /** Counters for all elections together. */
   stats(): ClientStats;
@@ -56,16 +56,16 @@ export interface Client extends Election, AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** Options without those of gRPC: a transport, and the keys that are trusted. */
+/** The options of `createClientOver`. A transport and trusted keys replace the security options of gRPC. */
 export interface ClientOverOptions extends Omit<ClientOptions, keyof SecurityOptions> {
   readonly transport: Transport;
   readonly trustedKeys?: RecordCheck | undefined;
 }
 
 /**
- * `createClient` without a default transport: this file and all it imports are platform-free.
+ * `createClient` without a default transport. This file and its imports are platform-free.
  *
- * @param onClosed Called last when the client closes, to dispose of what was made for it alone.
+ * @param onClosed Called last when the client closes, to dispose of resources that only this client uses.
  */
 export function createClientOver(
   options: ClientOverOptions,
@@ -98,7 +98,7 @@ class HeraldClient extends FollowedElection implements Client {
     const { electionsMax } = clientLimits;
     const known = this.#elections.get(election);
     if (known === undefined && this.#elections.size >= electionsMax) {
-      throw new HeraldClientError('REJECTED', `follows ${String(electionsMax)} elections already`);
+      throw new HeraldClientError('REJECTED', `too many elections (limit ${String(electionsMax)})`);
     }
     const followed = known ?? new FollowedElection(election, this.#parts);
     this.#elections.set(election, followed);

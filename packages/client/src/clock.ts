@@ -1,6 +1,6 @@
 /**
- * Time as the client sees it: a monotonic clock and timers, passed in, so that the whole client runs
- * under virtual time. No wall clock is read anywhere.
+ * The client's monotonic clock and timers. They are passed in, so that tests can run the whole client in virtual time.
+ * The wall clock is never used for them.
  */
 import { onAbort } from './on-abort.ts';
 
@@ -8,7 +8,7 @@ import { onAbort } from './on-abort.ts';
 export type CancelTimer = () => void;
 
 export interface Clock {
-  /** Milliseconds from any fixed point; never goes back. */
+  /** Milliseconds since an arbitrary fixed point. The value never decreases. */
   nowMs(): number;
   /** Calls `callback` once, when `delayMs` have passed. */
   startTimer(delayMs: number, callback: () => void): CancelTimer;
@@ -25,14 +25,14 @@ export const systemClock: Clock = {
   },
 };
 
-/** A timer that is later than this was held up by this process, and not by the platform's rounding. */
+/** A timer that fires this late was delayed by a pause of this process, not by the platform's rounding. */
 const lateAfterMs = 20;
 const excusesMax = 3;
 const excuseMaxMs = 1_000;
 
 /**
- * P13.3: a timer that judges others. If it fires late, this process was paused or busy, and answers may wait in its
- * sockets. It then waits again for as long, a few times at most.
+ * P13.3: a timer for time-outs of other processes. If it fires late, this process was paused or busy, and an answer may
+ * be waiting in its socket. The timer then waits again for as long as it was late, a few times at most.
  */
 export function startPatientTimer(
   clock: Clock,

@@ -20,7 +20,7 @@ test('P4: verify asks the elector of the leader, and marks the result as verifie
   const leader = await call;
   assert.equal(leader.verified, true);
   assert.equal(leader.epoch, 7n);
-  // What the elector has left, less the round trip that its answer may be old.
+  // The elector's remaining time, minus the round trip.
   assert.equal(leader.validForMs, 1_980);
   assert.deepEqual(
     leader.attempts.map(({ what, outcome }) => [what, outcome]),
@@ -68,7 +68,7 @@ test('P5: NOT_LEADER without a newer record is repeated after a back-off, until 
     await f.clock.advance(2_000);
     assert.equal((await error).code, 'NOT_LEADER');
     assert.equal((await error).redirects, 0);
-    assert.match((await error).message, /elector-7:70 says that it does not lead payments/);
+    assert.match((await error).message, /elector-7:70 reports that it does not lead payments/);
     assert.ok(f.client.stats().confirms < 60, `${String(f.client.stats().confirms)} confirms`);
   }
 });
@@ -122,10 +122,10 @@ test('P4: a confirmation that took longer than it is valid ends the call with EX
   const error = await failure;
   assert.equal(error.code, 'EXPIRED');
   assert.equal(error.attempts.at(-1)?.outcome, 'leading');
-  assert.match(error.message, /took longer than they could be believed/);
+  assert.match(error.message, /had expired when they arrived/);
 });
 
-test('the error of verify says that the leader is no elector of Herald', async () => {
+test('verify fails with an explanation if the leader is not an elector of Herald', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7, { electorAddress: undefined }));
   const error = await failureOf(f.client.getLeader({ verify: true }));
@@ -147,7 +147,7 @@ test('the elector can verify a record that has expired at the nodes', async () =
   assert.equal(leader.version.renewal, 4);
 });
 
-test('P5: electors that name newer leaders without end are followed five times for each call', async () => {
+test('P5: a call follows at most five redirects from electors that keep naming newer leaders', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(1));
   for (let epoch = 1; epoch < 100; epoch++) f.network.at(electorOf(epoch)).hold(claim(epoch + 1));

@@ -1,6 +1,6 @@
 /**
- * `verify`: asks the elector beside the leader. Its "I lead" is the only yes. A no with a newer record is followed
- * forward; everything else is asked again later.
+ * Implements `verify` by asking the leader's elector. Only its answer that it leads confirms the leader. If it does not
+ * lead and sends a newer record, the call follows that record. In other cases the call asks again later.
  */
 import { isSameChange } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
@@ -18,7 +18,7 @@ import { announcesHandOver } from './time-limit.ts';
 export interface Confirmed {
   readonly kind: 'confirmed';
   readonly known: KnownRecord;
-  /** How long the elector can lead without another renewal, as far as can be known here. */
+  /** How long the elector can lead without another renewal, minus the round trip. */
   readonly leadingForMs: number;
 }
 
@@ -83,14 +83,14 @@ export function checkTrusted({ carried }: LeaderAnswer, trust: RecordCheck | und
     throw new HeraldClientError('UNTRUSTED', untrustedDetails[untrusted]);
 }
 
-/** Nobody speaks for a leader that is not Herald's; to wait would not change that. */
+/** A leader from outside Herald has no elector that could confirm it, so the call fails instead of waiting. */
 function foreignLeader({ sealed: { record } }: KnownRecord, call: PendingCall): HeraldClientError {
   const id = record.kind === 'leader' ? record.leader.id : 'nobody';
   const { attempts, redirects, retries } = call.log;
   return new HeraldClientError(
     'REJECTED',
-    `${id} leads ${record.election}, but cannot be verified: it is no elector of Herald, so that ` +
-      `nobody answers for it; call without verify, or let an elector campaign for it`,
+    `${id} leads ${record.election}, but cannot be verified: it is no elector of Herald, so ` +
+      `no elector can confirm it; call without verify, or let an elector campaign for it`,
     { attempts, redirects, retries },
   );
 }

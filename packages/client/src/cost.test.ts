@@ -1,4 +1,4 @@
-/** P13: what one client costs the members in each kind of trouble, counted in virtual time. */
+/** P13: the requests and connections that one client costs the members in each kind of failure, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom, pickSome } from '@herald/core';
@@ -84,7 +84,7 @@ test('P13.1: if opinions are slow, further connections are postponed', async () 
   assert.equal((await fleet.costOf(10_000)).handshakes, 0);
 });
 
-test('P13.1: a leader that is late again and again is one trouble', async () => {
+test('P13.1: a leader that is late repeatedly counts as one incident', async () => {
   await using fleet = new Fleet({ nodes: 5 });
   await fleet.start();
   let questions = 0;
@@ -210,7 +210,7 @@ test('P13.3: delays that the program has set hold exactly', async () => {
   assert.deepEqual([attempts[0]?.outcome, attempts[0]?.durationMs], ['timeout', 700]);
 });
 
-test('P13.3: a call with a short time limit is not lost to a seed that hangs', async () => {
+test('P13.3: a call with a short time limit succeeds although a seed hangs', async () => {
   await using fleet = new Fleet({ random: () => 0 });
   fleet.nodes[0]!.behaviour = 'hangs';
   const call = fleet.client.getLeader({ timeoutMs: 200 });

@@ -1,4 +1,4 @@
-/** Puts the platform under the client and the operator: gRPC, unless another transport is given. */
+/** Creates clients and operators for Node. They use gRPC unless another transport is given. */
 import { ifAny, takeFunction, takeObject } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
@@ -17,7 +17,7 @@ import { firstOf, tolerant } from './work-failure.ts';
 import { securityNames } from './option-names.ts';
 
 /**
- * A client of one election. Nothing is asked before the first call.
+ * Creates a client that follows one election. It sends no request before the first call.
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` that names the option.
  */
@@ -36,7 +36,7 @@ export function createClient(options: ClientOptions): Client {
       return createClientOver({ ...common, transport, trustedKeys });
     throw invalid(
       'trustedKeys',
-      'must be what createTrustSet({ cluster, trustedKeys }) returned, beside a transport',
+      'must be the result of createTrustSet({ cluster, trustedKeys }) if a transport is given',
     );
   }
   const security = openSecurity(options, true);
@@ -61,10 +61,10 @@ const checkOperatorNames = optionCheck<OperatorOptions & SecurityOptions>('creat
 });
 
 /**
- * Asks one elector, steps it down, and pauses it: what `herald` does for operators.
+ * Creates an operator, which reads the status of one elector, steps it down or pauses it, as the `herald` command does.
  *
- * @throws HeraldClientError `INVALID_ARGUMENT` when `elector` is no address, or it is not said how it is reached:
- *   by `keys`, `tls` or `insecure`.
+ * @throws HeraldClientError `INVALID_ARGUMENT` if `elector` is not an address, or if none of `keys`, `tls` and
+ *   `insecure` is given.
  */
 export function createOperator(options: CreateOperatorOptions): Operator {
   checked(() => takeObject(options, 'options'));
@@ -76,7 +76,7 @@ export function createOperator(options: CreateOperatorOptions): Operator {
   );
 }
 
-/** What is made disposes of the transport; if it cannot be made, nothing stays open. */
+/** The object that `make` returns owns the transport. If `make` throws, the transport is disposed of here. */
 function withTransport<Made>(
   security: Credentials,
   make: (transport: Transport & OperatorTransport) => Made,

@@ -1,6 +1,6 @@
 /**
- * The calls and followers that want to know the leader of one election, and when the last call was made. Decides for
- * how long a node is watched for them, and what the next search has to find.
+ * Tracks the calls and followers that need the leader of one election, and the time of the last call. From these it
+ * decides how long a node is watched, and which version the next search must find.
  */
 import { isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -10,7 +10,7 @@ import type { PendingCall } from './call.ts';
 import { clientLimits, monitorTuning as tuning } from './tuning.ts';
 
 export class Demand {
-  /** Each call that waits, with what ends its waiting. */
+  /** Each pending call, with the function that ends its wait. */
   readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
   #followers = 0;
   #askedSinceMs = 0;
@@ -22,8 +22,9 @@ export class Demand {
   }
 
   /**
-   * Until when a node is watched. For nobody, it is for as long as there were questions before, so that a program which
-   * forgets to close its client ends soon, and a service does not open a watch for each question.
+   * When the watch of a node ends. Without calls or followers, it stays open for as long as calls had been coming in,
+   * within `keepMinMs` and `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does not
+   * open a new watch for each call.
    */
   get endsAtMs(): number {
     if (this.#followers + this.#waiting.size > 0) return Infinity;
@@ -36,17 +37,17 @@ export class Demand {
     this.#askedAtMs = nowMs;
   }
 
-  /** @returns Removes the follower, and tells whether it was the last one; to be called once. */
+  /** @returns A function, to be called once, that removes the follower and returns whether it was the last one. */
   addFollower(): () => boolean {
     this.#followers++;
     return () => --this.#followers === 0;
   }
 
   /**
-   * Lets `call` wait until `answerCalls` has what it requires.
+   * Lets `call` wait until `answerCalls` gets a record that meets its requirement.
    *
-   * @param onLeave Called when the waiting ends, however it does.
-   * @returns `undefined` when the call ended first.
+   * @param onLeave Called when the wait ends, for any reason.
+   * @returns `undefined` if the call ended first.
    */
   wait(call: PendingCall, onLeave: () => void): Promise<KnownRecord | undefined> {
     return new Promise((resolve) => {
@@ -63,14 +64,14 @@ export class Demand {
     });
   }
 
-  /** Lets those go whose requirement `known` meets. */
+  /** Resolves the calls whose requirement `known` meets. */
   answerCalls(known: KnownRecord | undefined, nowMs: number): void {
     for (const [call, leave] of this.#waiting) {
       if (shortfall(known, call.requirement, nowMs) === undefined) leave(known);
     }
   }
 
-  /** Adds what a search has done to all calls that wait for it. */
+  /** Adds the attempts of a search to all calls that wait for it. */
   shareLog(log: PendingCall['log']): void {
     for (const call of this.#waiting.keys()) call.log.append(log);
   }
@@ -86,14 +87,14 @@ export class Demand {
     return version;
   }
 
-  /** The time limit of the most hurried call; infinite if none waits. */
+  /** The shortest time limit among the pending calls, or `Infinity` if there are none. */
   get shortestTimeoutMs(): number {
     let shortestMs = Infinity;
     for (const { limit } of this.#waiting.keys()) shortestMs = Math.min(shortestMs, limit.ms);
     return shortestMs;
   }
 
-  /** No call may be led through more hints than it is allowed, so the most led one decides. */
+  /** A search counts towards the redirect limit of every pending call, so the call with the most redirects decides. */
   redirectsLeft(): number {
     let most = 0;
     for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);

@@ -1,4 +1,4 @@
-/** One election as a program sees it. */
+/** The public interface of one election that a client follows. */
 import type { ElectionName } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
 import type {
@@ -28,13 +28,13 @@ export interface Election {
    */
   getLeader(options?: GetLeaderOptions): Promise<LeaderResult>;
   /**
-   * Runs `work` at the leader. Retries with back-off, at the successor if there is one, when the work did not run: the
-   * server was unreachable, or refused by Herald's guard or a `NotLeaderError`. Work that is `idempotent` is also
-   * retried if it may have run. Other errors of the work are rethrown. The call ends at its deadline, even if the work
-   * does not.
+   * Runs `work` at the leader. If the work did not run, it is retried with back-off, at the successor if there is one.
+   * That is the case if the server was unreachable, if Herald's guard refused, or if the work threw a `NotLeaderError`.
+   * Work that is `idempotent` is also retried if it may have run. Other errors of the work are rethrown. The call ends
+   * at its deadline, even if the work does not.
    *
-   * @throws HeraldClientError (as a rejection) for all else, with the attempts; `mayHaveRun` says whether the work may
-   * have run.
+   * @throws HeraldClientError (as a rejection) for all other failures, with the attempts. Its `mayHaveRun` shows
+   *   whether the work may have run.
    */
   withLeader<T>(work: Work<T>, options?: WithLeaderOptions): Promise<T>;
   /**
@@ -57,8 +57,8 @@ export interface Election {
    */
   watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**
-   * Takes a record that a service sent, e.g. with a refusal NOT_LEADER. It is adopted if it is newer than the known one
-   * (P2), and all watches yield it. Records of other elections are ignored.
+   * Passes the client a record that a service sent, e.g. with a NOT_LEADER refusal. If it is newer than the known one
+   * (P2), the client adopts it and all watches yield it. Records of other elections are ignored.
    */
   hear(heard: HeardRecord): void;
   /**

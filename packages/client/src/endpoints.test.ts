@@ -64,7 +64,7 @@ test('a failed endpoint is avoided, for longer each time, until it answers', () 
   assert.equal(ejectedForMs(0), 0);
 });
 
-test('the home is asked first, unless it shall be avoided', () => {
+test('the home is asked first, unless it is passed as avoid', () => {
   const seeds = addresses(8);
   const pool = new EndpointPool(seeds, seededRandom(1));
   const preferred = seeds[5]!;

@@ -1,7 +1,8 @@
 /**
- * What a client knows of the members that it may ask, for all of its elections: seeds, which are never forgotten, and
- * members of a sample. Two connections stand: to the home, which is watched, and to the spare. The others are asked in
- * a random order that stays the same, so that many elections in the same trouble share one new connection.
+ * The members that a client may ask, shared by all of its elections: the seeds, which are never forgotten, and a sample
+ * of the cluster. The client keeps two connections open: one to the *home*, which it watches, and one to the *spare*.
+ * Other members are asked in a random but stable order, so that elections that fail over at the same time share one new
+ * connection.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';
@@ -12,15 +13,15 @@ interface Endpoint {
   readonly isSeed: boolean;
   /** Its place in the order, lowest first. */
   turn: number;
-  /** False until a sample says otherwise. */
+  /** False until a sample lists it as an elector. */
   isElector: boolean;
   /** Ejections since its last answer. */
   failures: number;
-  /** Not asked before this, unless nobody else is left; 0 when it is in good standing. */
+  /** Until then it is asked only as a last resort. 0 if it is not ejected. */
   ejectedUntilMs: number;
-  /** It has too much to do and asked not to be asked before this; 0 when it did not. */
+  /** Until then it is not asked at all, because it is overloaded and sent a push-back. 0 if it sent none. */
   pushedBackUntilMs: number;
-  /** Smoothed; `undefined` until it answered. */
+  /** The smoothed round trip, or `undefined` until it has answered. */
   roundTripMs: number | undefined;
 }
 
@@ -59,18 +60,18 @@ export class EndpointPool {
     return this.#home?.address;
   }
 
-  /** Home and spare, as far as there are any. */
+  /** The addresses of the home and the spare, if they exist. */
   get standing(): readonly Address[] {
     return [this.#home, this.#spare].flatMap((endpoint) => endpoint?.address ?? []);
   }
 
   /**
-   * Whom to ask next: home, spare, other nodes, electors, `avoid`, and last the ejected ones.
+   * Picks the member to ask next, in this order: home, spare, other nodes, electors, `avoid`, ejected members.
    *
-   * @param exclude Never these.
-   * @param unanswered Questions that brought no answer so far. After one, seeds come before other nodes, because
-   *   their user can reach them. After a few, so do electors.
-   * @returns `undefined` when all are excluded, or have asked to be left alone.
+   * @param exclude Members that are never picked.
+   * @param unanswered The number of requests without an answer so far. After one, seeds come before other nodes,
+   *   because the user chose them as reachable. After `electorsAfter`, electors do too.
+   * @returns `undefined` if all members are excluded or have sent a push-back.
    */
   pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
@@ -79,14 +80,14 @@ export class EndpointPool {
       if (ejectedUntilMs > nowMs) return 8;
       if (address === avoid) return 7;
       if (endpoint === this.#home) return 0;
-      // Its first failure may be a pause, after which its connection still stands.
+      // The spare's first failure may be only a pause, after which its connection is still open.
       if (endpoint === this.#spare && endpoint.failures < 2) return 1;
       if (isElector) return unanswered >= tuning.electorsAfter ? 3 : 5;
       return isSeed && unanswered > 0 ? 2 : 4;
     });
   }
 
-  /** The next member of that role to which no connection stands. */
+  /** The next member of that role to which no connection is open. */
   pickNew(nowMs: number, role: Role): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
       const isNew = endpoint !== this.#home && endpoint !== this.#spare;
@@ -103,7 +104,7 @@ export class EndpointPool {
     return (this.#endpoints.get(address)?.ejectedUntilMs ?? 0) > nowMs;
   }
 
-  /** Whether a question to it needs no handshake, as far as the client can know. */
+  /** Whether the client expects an open connection to it, so that a request needs no handshake. */
   isConnected(address: Address): boolean {
     const endpoint = this.#endpoints.get(address);
     return endpoint?.failures === 0 && (endpoint === this.#home || endpoint === this.#spare);
@@ -114,14 +115,14 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.roundTripMs ?? 0;
   }
 
-  /** It answered, whatever the answer was. Its connection is the newest, so it becomes the spare. */
+  /** Records an answer of any kind. The endpoint has the newest connection, so it usually becomes the spare. */
   answered(address: Address, roundTripMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint === undefined) return;
     endpoint.failures = 0;
     endpoint.ejectedUntilMs = 0;
     endpoint.pushedBackUntilMs = 0;
-    // A quicker one counts at once, because the first one includes a handshake.
+    // A shorter round trip replaces the average at once, because the first one includes a handshake.
     const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
     endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
     endpoint.turn = ++this.#lastTurn;
@@ -130,7 +131,7 @@ export class EndpointPool {
     if (endpoint !== this.#home && !(endpoint.isElector && hasSpareNode)) this.#spare = endpoint;
   }
 
-  /** Its watch has brought an answer, so its connection stands. */
+  /** Records an answer on its watch, which shows that its connection is open. */
   heardFrom(address: Address, nowMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
@@ -146,19 +147,19 @@ export class EndpointPool {
   }
 
   /**
-   * It did not answer, or what it answered was of no use. Failures during an ejection do not prolong it, because they
-   * are the same failure in other elections.
+   * Ejects an endpoint that gave no usable answer. Further failures during an ejection do not count, because they are
+   * the same failure as seen by other elections.
    *
-   * @param retryAfterMs For how long it asked to be left alone; 0 when it did not.
+   * @param retryAfterMs The delay that its push-back asked for, or 0 if it sent none.
    */
   failed(address: Address, nowMs: number, retryAfterMs = 0): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint === undefined) return;
-    // Spread upwards only: what it asked for is the least.
+    // Jitter only lengthens the delay, because the server asked for a minimum.
     const pushbackMs = Math.min(tuning.ejectCapMs, retryAfterMs);
     const spread = 1 + tuning.ejectJitter * this.#random();
     endpoint.pushedBackUntilMs = pushbackMs > 0 ? nowMs + pushbackMs * spread : 0;
-    // A push-back has come over a connection that stands.
+    // A push-back is not counted as a failure, because it shows that the connection works.
     if (pushbackMs === 0 && endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
     const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
     const ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
@@ -167,10 +168,7 @@ export class EndpointPool {
     this.ejections++;
   }
 
-  /**
-   * For how long nobody may be asked, because all there are have asked to be left alone; 0 when
-   * somebody may.
-   */
+  /** The time until a member may be asked again if all have sent a push-back, and otherwise 0. */
   pushbackMs(nowMs: number): number {
     let firstMs = Infinity;
     for (const { pushedBackUntilMs } of this.#endpoints.values()) {
@@ -179,7 +177,7 @@ export class EndpointPool {
     return Math.max(0, firstMs - nowMs);
   }
 
-  /** Replaces what was learnt by a random choice of `members`. Seeds, home and spare stay. */
+  /** Replaces the learnt endpoints with a random choice of `members`. Seeds, home and spare stay. */
   learn(members: readonly { readonly address: Address; readonly role: Role }[]): void {
     const some = (role: Role, max: number): readonly Address[] => {
       const all = members.filter((member) => member.role === role).map(({ address }) => address);

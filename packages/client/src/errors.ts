@@ -1,6 +1,6 @@
 /**
- * The one error of the client. Its `code` is what a program switches on; its message says what was
- * known, what was tried, and what to do, for the person who reads the log.
+ * The client's error class. Programs switch on its `code`. Its message is for people: it states what was known, what
+ * was tried, and what to do.
  */
 import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import type { Attempt } from './attempts.ts';
@@ -54,7 +54,7 @@ export class HeraldClientError extends Error {
   readonly retries: number;
   /** Whether the work of `withLeader` may have run, wholly or in part. If false, it is safe to retry. */
   readonly mayHaveRun: boolean;
-  /** How long the server asks to wait before the next question, in milliseconds; 0: it did not ask. */
+  /** The delay that the server asked for before the next request, in milliseconds, or 0 if it asked for none. */
   readonly retryAfterMs: number;
 
   constructor(code: ClientErrorCode, message: string, details: FailureDetails = {}) {
@@ -70,7 +70,7 @@ export class HeraldClientError extends Error {
     foldAway(this, 'cause');
   }
 
-  /** `thrown` itself when it is a HeraldClientError, else one with `code` that has it as its cause. */
+  /** Returns `thrown` if it is a HeraldClientError, and otherwise wraps it in one with `code`. */
   static from(thrown: unknown, code: ClientErrorCode = 'UNREACHABLE'): HeraldClientError {
     if (thrown instanceof HeraldClientError) return thrown;
     const message = messageOf(thrown);
@@ -94,8 +94,8 @@ function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
 }
 
 /**
- * Reports that work ran before the call that failed with `error`: the work that made this nested call, or the request
- * that was redirected. The error stays the same object, because callers compare it and may have subclassed it.
+ * Sets `mayHaveRun` on `error`, because work ran before the failed call: the outer work of a nested call, or the
+ * request that was redirected. The error stays the same object, because callers compare it and may have subclassed it.
  */
 export function afterWorkRan(error: HeraldClientError): HeraldClientError {
   // An assignment would throw if the program has frozen the error.
@@ -103,12 +103,12 @@ export function afterWorkRan(error: HeraldClientError): HeraldClientError {
   return error;
 }
 
-/** An option breaks its rule. */
+/** The error for an invalid option. */
 export function invalid(field: string, rule: string, cause?: unknown): HeraldClientError {
   return new HeraldClientError('INVALID_ARGUMENT', `${field}: ${rule}`, { cause });
 }
 
-/** What `read` refuses of what was given is `INVALID_ARGUMENT`, with the option's name. */
+/** Runs `read`, and turns its validation errors into `INVALID_ARGUMENT` with the option's name. */
 export function checked<T>(read: () => T): T {
   try {
     return read();

@@ -1,4 +1,4 @@
-/** What a failover costs the nodes: clients that wait share what they ask, and do not return together. */
+/** The load of a failover on the nodes: pending calls share their requests, and clients do not retry in step. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@herald/core';
@@ -15,13 +15,13 @@ test('1000 concurrent calls during a failover cause at most two lookups per back
   for (const seed of seeds) f.network.at(seed).hold(vacancy(7));
   const calls: Promise<unknown>[] = [];
   const forMs = 4_000;
-  // They also arrive all the time, not only at the beginning.
+  // Calls also keep arriving during the failover.
   for (let index = 0; index < 1_000; index++) {
     calls.push(f.client.getLeader({ timeoutMs: 60_000 }));
     await f.clock.advance(forMs / 1_000);
   }
   const asked = f.network.questions.filter(({ what }) => what === 'lookup' || what === 'watch');
-  // A step is one full-jitter pause, and each lookup has at most two questions where all nodes answer.
+  // A step is one full-jitter pause. If all nodes answer, each lookup sends at most two requests.
   assert.ok(f.client.stats().asks <= 2 * f.client.stats().lookups);
   assert.equal(asked.length, f.client.stats().asks);
   const mean = forMs / (backoffMs / 2);
@@ -62,7 +62,7 @@ function tierOf(nodes: readonly string[]): Tier {
   };
 }
 
-/** Keeps `clients` asking as programs do: each call when the last one has ended, and a moment later. */
+/** Keeps `clients` calling as programs do: each call starts shortly after the previous one has ended. */
 test('1000 clients do not stampede: per node and second under 3 × the steady rate + their number', async (t) => {
   const clientCount = 1_000;
   const { clock, hold, network, perSecond } = tierOf(seeds);

@@ -1,6 +1,6 @@
 /**
- * The error of a call that ended without a result: what the nodes answered decides, if any did, else how the questions
- * failed. The message says what to do.
+ * Builds the error of a call that ended without a result. If a node answered, the answers determine the code. Otherwise
+ * the way the requests failed does. The message tells the user what to do.
  */
 import { ageMs } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -35,7 +35,7 @@ function judge(context: FailureContext): Judgement {
     return ['ABORTED', message, call.callerSignal?.reason];
   }
   const { attempts, isAnswered } = call.log;
-  // An elector or a leader is gone to only when a leader is known: then what is known decides, too.
+  // An elector or a leader is contacted only if a leader is known, so the known record decides then too.
   const wasLed = attempts.some(({ what }) => what === 'confirm' || what === 'work');
   return isAnswered || wasLed ? judgeAnswers(context) : judgeSilence(context);
 }
@@ -86,7 +86,7 @@ function judgeAnswers(context: FailureContext): Judgement {
   }
 }
 
-/** A leader is known, so it was the leader itself, or its elector, that did not say yes. */
+/** A suitable leader is known, so the call failed at that leader or at its elector. */
 function judgeLed({ call, election }: FailureContext): Judgement {
   const within = withinOf(call);
   const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
@@ -107,7 +107,7 @@ function judgeLed({ call, election }: FailureContext): Judgement {
     }
     if (outcome === 'not-listed') {
       const advice = 'check who named it, or allow it with allowTargets';
-      return ['REJECTED', `${leader} is no allowed target${detailOf(last)}; ${advice}`];
+      return ['REJECTED', `${leader} is not an allowed target${detailOf(last)}; ${advice}`];
     }
     const work = `the work could not be done at the leader of ${election} at ${endpoint}`;
     return ['UNREACHABLE', `${work} (${outcome}), ${noNewer}${detailOf(last)}`, cause];
@@ -115,15 +115,15 @@ function judgeLed({ call, election }: FailureContext): Judgement {
   const elector = `the elector at ${endpoint}`;
   switch (outcome) {
     case 'not-leading':
-      return ['NOT_LEADER', `${elector} says that it does not lead ${election}, ${noNewer}`];
+      return ['NOT_LEADER', `${elector} reports that it does not lead ${election}, ${noNewer}`];
     case 'leading': {
-      const says = `${elector} says that it leads ${election}`;
-      return ['EXPIRED', `${says}, but its answers took longer than they could be believed`];
+      const says = `${elector} reports that it leads ${election}`;
+      return ['EXPIRED', `${says}, but its answers had expired when they arrived`];
     }
     case 'pending':
     case 'timeout': {
       const silent = `${elector} did not answer ${within}`;
-      return ['DEADLINE_EXCEEDED', `${silent}, so that the leader of ${election} is not verified`];
+      return ['DEADLINE_EXCEEDED', `${silent}, so the leader of ${election} is not verified`];
     }
     default: {
       const codes = { untrusted: 'UNTRUSTED', unreachable: 'UNREACHABLE' } as const;
@@ -133,7 +133,7 @@ function judgeLed({ call, election }: FailureContext): Judgement {
   }
 }
 
-/** Nobody answered: how the questions failed decides. */
+/** No node answered, so the code depends on how the requests failed. */
 function judgeSilence({ call, question }: FailureContext): Judgement {
   const { attempts } = call.log;
   const within = withinOf(call);
@@ -142,14 +142,14 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
     attempts.findLast((attempt) => attempt.outcome === outcome);
   const untrusted = lastThatWas('untrusted');
   if (untrusted !== undefined) {
-    const message = `nobody answered the question for ${question} with a record that a trusted key has signed (asked ${asked})`;
+    const message = `no node answered the request for ${question} with a record that a trusted key has signed (asked ${asked})`;
     const advice = 'check that trustedKeys and its cluster are those of the electors';
     return ['UNTRUSTED', `${message}${detailOf(untrusted)}; ${advice}`];
   }
   const unreachable = lastThatWas('unreachable');
   if (unreachable !== undefined) {
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
-    // No seed can be reached then, whatever the other attempts report.
+    // After a local failure no seed can be reached, so the other attempts explain nothing.
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
     const isOfTls = unreachable.detail?.includes('certificate') === true;
@@ -158,11 +158,11 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
   }
   const rejected = lastThatWas('rejected');
   if (rejected !== undefined) {
-    const message = `the question for ${question} was refused (by ${asked})${detailOf(rejected)}`;
-    return ['REJECTED', `${message}; check the seeds for addresses that are no Herald nodes`];
+    const message = `the request for ${question} was refused (by ${asked})${detailOf(rejected)}`;
+    return ['REJECTED', `${message}; check the seeds for addresses that are not Herald nodes`];
   }
   if (attempts.length === 0 && call.endReason === undefined) {
-    const why = 'all nodes that are known have asked to be left alone for a while';
+    const why = 'all known nodes are busy and have asked the client to retry later';
     return ['UNREACHABLE', `nobody could be asked for ${question}: ${why}`];
   }
   const why = attempts.length === 0 ? 'nobody was asked' : `no answer came from ${asked}`;

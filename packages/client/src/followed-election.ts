@@ -1,4 +1,4 @@
-/** The calls of one election: decides whether one is answered from what is known, or has to wait. */
+/** Implements the calls of one election, and decides whether a call is answered from the cache or has to wait. */
 import { ifAny, isSameChange, takeFunction, validForMs, withJson } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
@@ -52,7 +52,7 @@ export class FollowedElection implements Election {
   readonly #followed: Followed;
   readonly #parts: ClientParts;
   #watches = 0;
-  /** As the closing signal says, which takes longer to ask than a cached answer. */
+  /** Mirrors `closing.aborted`, because reading that would take longer than the rest of a cached call. */
   #isClosed = false;
 
   constructor(name: ElectionName, parts: ClientParts) {
@@ -83,7 +83,7 @@ export class FollowedElection implements Election {
     return this.#isClosed;
   }
 
-  /** What `stats()` of the client adds up. */
+  /** This election's share of the client's `stats()`. */
   get state(): {
     readonly waiting: number;
     readonly openWatches: number;
@@ -135,7 +135,7 @@ export class FollowedElection implements Election {
     };
     const tell = (): void => {
       cancelExpiry();
-      // Before the listener reads the record: if it is still valid then, the listener is called again.
+      // The timer is set first, so if the listener sees a valid record, it is called again when that expires.
       arm();
       notify();
     };
@@ -194,13 +194,13 @@ export class FollowedElection implements Election {
     );
   }
 
-  /** Resolves when nothing is asked any longer; the closing signal has ended it. */
+  /** Stops the monitor. The closing signal has already ended all requests. */
   stopped(): Promise<void> {
     this.#followed.monitor.stop();
     return Promise.resolve();
   }
 
-  /** Asks what any node can answer. */
+  /** Sends a request that any node can answer, to one node after another. */
   protected async askAnyNode<Answer extends object>(
     { about, what }: { readonly what: 'members' | 'convergence'; readonly about: string },
     options: CallOptions,
@@ -226,7 +226,7 @@ export class FollowedElection implements Election {
     );
   }
 
-  /** A call that is led to the leader, where `act` is done. */
+  /** Finds the leader and runs `act` there. */
   async #lead<T>(
     what: CallStart['what'],
     options: GetLeaderOptions,
@@ -240,7 +240,7 @@ export class FollowedElection implements Election {
     try {
       const asked = this.#requirementOf(options);
       const verify = parseYesNo(options.verify, 'verify');
-      // Whether a record has expired is a guess about its elector, who is going to be asked.
+      // With `verify` an expired record is good enough, because its elector is asked anyway.
       using call = this.#begin(
         what,
         options,
@@ -280,7 +280,10 @@ export class FollowedElection implements Election {
     });
   }
 
-  /** Refuses bad options whatever is known. A bare epoch gets its lineage now, so that a later raise ends the wait. */
+  /**
+   * Rejects invalid options even if the cache could answer. An epoch without a lineage is assigned one now, so that a
+   * later raise of the lineage ends the wait.
+   */
   #requirementOf(options: GetLeaderOptions): Requirement {
     parseCall(options, defaults.timeoutMs);
     const requirement = parseRequirement(options);
@@ -289,7 +292,7 @@ export class FollowedElection implements Election {
     return { allowExpired, maxAgeMs, minEpoch, lineage: this.#followed.belief.lineageOf(minEpoch) };
   }
 
-  /** What is known, if it meets the requirement and a node has confirmed it lately. */
+  /** The known record, if it meets the requirement and a node has confirmed it within `cacheMs`. */
   #fresh(requirement: Requirement, nowMs: number): KnownRecord | undefined {
     const { confirmedAtMs, known } = this.#followed.belief;
     if (nowMs - confirmedAtMs >= this.#parts.delays.cacheMs || this.#isClosed) return undefined;
@@ -297,7 +300,7 @@ export class FollowedElection implements Election {
   }
 }
 
-/** Counts what the belief learns, and tells the user's hook of changes. */
+/** Counts adopted records, and calls the `onChange` hook for those that are not renewals. */
 function changeReporter(belief: Belief, { clock, counters, hooks }: ClientParts): () => void {
   let reported: Version | undefined;
   return () => {

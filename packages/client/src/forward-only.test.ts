@@ -1,4 +1,4 @@
-/** P2 and P5 for any behaviour of any nodes: what a client gives never goes back, and never hangs. */
+/** P2 and P5 for any behaviour of the nodes: a client never returns an older record, and its calls never hang. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareVersions } from '@herald/core';

@@ -95,7 +95,7 @@ test('onChange is called for changes, and not for renewals', async () => {
   );
 });
 
-test('work runs within what the observer puts around it', async () => {
+test('work runs inside aroundWork of the observer', async () => {
   let isWithin = false;
   const hooks = {
     onCall: () => ({
@@ -138,7 +138,7 @@ test('a hook that throws harms no call, and its error is not swallowed', async (
   assert.ok(uncaught.every((error) => error === broken));
 });
 
-/** Hooks as people write them who count something. */
+/** Hooks as an instance of a class, with counters in its fields. */
 class CountingHooks implements ClientHooks {
   calls = 0;
   attempts = 0;
@@ -181,7 +181,7 @@ test('hooks and observers may be instances of classes', async () => {
   assert.ok(attempts >= 2);
 });
 
-test('work is run once, and its call goes on, whatever an observer does around it', async () => {
+test('work runs once and its call continues, whatever aroundWork does', async () => {
   const broken = new Error('a broken hook');
   const uncaught: unknown[] = [];
   const others = process.listeners('uncaughtException');

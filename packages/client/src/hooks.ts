@@ -1,6 +1,6 @@
 /**
- * What a program can be told of the inner life of its client, for metrics and traces. Nothing is decided
- * here, and nothing is paid for what is not listened to.
+ * The hooks through which a program observes its client, for metrics and traces. They do not affect what the client
+ * does, and a hook that is not set costs nothing.
  */
 import { takeFunction } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -20,7 +20,7 @@ export interface CallStart {
 export interface CallEnd {
   /** How long the call took, in milliseconds. */
   readonly durationMs: number;
-  /** What the call rejects with; `undefined` when it succeeded. Mostly a `HeraldClientError`. */
+  /** The error that the call rejects with, usually a `HeraldClientError`. `undefined` if the call succeeded. */
   readonly error: unknown;
   /** The leader that was found, or at which the work was done; `undefined` where there is none. */
   readonly leader: LeaderResult | undefined;
@@ -32,11 +32,11 @@ export interface CallEnd {
   readonly retries: number;
 }
 
-/** Follows one call. */
+/** Observes one call. */
 export interface CallObserver {
   /** Called when the call has ended. */
   readonly onEnd?: (end: CallEnd) => void;
-  /** Runs the work of `withLeader`, each time it is run: to put it into the context of a span. */
+  /** Wraps each run of the work of `withLeader`, for example to run it in the context of a span. */
   readonly aroundWork?: <T>(leader: LeaderResult, work: () => T) => T;
 }
 
@@ -47,13 +47,13 @@ export interface CallObserver {
 export interface ClientHooks {
   /** Called when a call begins. It may return an observer for that call. */
   readonly onCall?: (start: CallStart) => CallObserver | undefined;
-  /** One question to one endpoint, or one run of the work, has ended. Called once for an attempt that calls share. */
+  /** Called when a request or a run of the work has ended. An attempt that several calls share is reported once. */
   readonly onAttempt?: (attempt: Attempt) => void;
-  /** Another change became known: a leader or a vacancy. Not called for renewals. */
+  /** Called when the client learns of a change, which is a leader or a vacancy. Not called for renewals. */
   readonly onChange?: (update: LeaderUpdate) => void;
 }
 
-/** `hook`, made harmless. */
+/** Wraps `hook`, so that its errors are reported and do not reach the client. */
 export function harmless<Args extends readonly unknown[], Result>(
   name: string,
   hook: (...args: Args) => Result,
@@ -74,7 +74,7 @@ function reportFailure(name: string, thrown: unknown): void {
   });
 }
 
-/** The hooks of a client, made harmless once. They stay methods: of an instance of a class, too. */
+/** Wraps each hook with `harmless`. Hooks are still called as methods, so an instance of a class works too. */
 export function harmlessHooks(given: ClientHooks | null | undefined): ClientHooks {
   const hooks = given ?? {};
   for (const name of ['onCall', 'onAttempt', 'onChange'] as const) {

@@ -103,7 +103,7 @@ for (const [name, post] of Object.entries(libraries)) {
 
   test(`P5.3: ${name}: a lost connection is repeated only for idempotent work`, async () => {
     for (const [when, answer] of Object.entries(breaks)) {
-      // It throws nothing then, and waits until its signal aborts.
+      // In this case the library throws nothing, and waits until its signal aborts.
       if (name === 'node-fetch 2' && when === 'within its answer') continue;
       using leader = await startServer(answer);
       assertMayHaveRun(await postAt(leader.address), 'UNREACHABLE', when);
@@ -125,7 +125,7 @@ for (const [name, post] of Object.entries(libraries)) {
     assert.equal(outcome, atSuccessor);
   });
 
-  // It follows no redirects.
+  // This library follows no redirects.
   if (name === 'request of undici') continue;
 
   test(`P5.3: ${name}: a refusal after a redirect proves nothing`, async () => {

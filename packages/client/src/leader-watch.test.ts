@@ -12,7 +12,7 @@ import type { Transport } from './transport.ts';
 
 const seeds = ['a:1', 'b:1', 'c:1'];
 
-/** Reads a watch to its end, noting what it gave. */
+/** Reads a watch to its end, and collects its updates. */
 function read(watch: AsyncIterable<LeaderUpdate>): {
   readonly updates: string[];
   readonly ended: Promise<void>;
@@ -54,7 +54,7 @@ test('P4: a watch yields the known leader, then each change, each expiry and eac
   await ended;
 });
 
-test('includeRenewals gives each renewal', async () => {
+test('includeRenewals yields each renewal', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7));
   const { updates } = read(f.client.watchLeader({ includeRenewals: true }));
@@ -66,7 +66,7 @@ test('includeRenewals gives each renewal', async () => {
   assert.deepEqual(updates, ['current 7.0', 'current 7.1', 'current 7.2', 'current 7.3']);
 });
 
-test('the latest wins: a slow reader skips what was overtaken', async () => {
+test('a slow reader gets only the latest update', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const node = f.network.at('a:1');
   node.hold(claim(1));
@@ -96,14 +96,14 @@ test('all watches share one stream to one node, and it ends with the last of the
   await f.clock.advance(1);
   assert.equal(f.client.stats().openWatches, 0);
   assert.equal(f.clock.pendingTimers, 0);
-  // And another one opens another.
+  // A new watch opens a new stream.
   const { updates } = read(f.client.watchLeader());
   await f.clock.advance(1);
   assert.deepEqual(updates, ['current 7.0']);
   assert.equal(f.client.stats().watches, 2);
 });
 
-test('while a node is watched, getLeader asks nobody', async () => {
+test('getLeader sends no request while a node is watched', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   read(f.client.watchLeader());
@@ -115,7 +115,7 @@ test('while a node is watched, getLeader asks nobody', async () => {
   assert.ok(f.network.questions.every(({ what }) => what !== 'lookup'));
 });
 
-test('a waiting getLeader is answered by what a watch brings', async () => {
+test('a pending getLeader is answered by a record from the watch', async () => {
   await using f = fixture({ seeds: ['a:1'], backoffBaseMs: 400, backoffCapMs: 400 });
   f.network.at('a:1').hold(vacancy(7));
   read(f.client.watchLeader());
@@ -182,7 +182,7 @@ test('a node that pauses keeps its clients, so others are not flooded', async ()
   await f.clock.advance(20);
   const paused = f.network.questions.find(({ what }) => what === 'watch')?.endpoint ?? '';
   f.network.at(paused).behaviour = 'hangs';
-  // Doubted after 1,250 to 1,350 ms; the other one answers 10 ms later.
+  // The node counts as silent after 1,250 to 1,350 ms, and the other one answers 10 ms later.
   for (let waitedMs = 0; f.client.stats().watches === 1 && waitedMs < 1_500; waitedMs++) {
     await f.clock.advance(1);
   }
@@ -197,7 +197,7 @@ test('a node that pauses keeps its clients, so others are not flooded', async ()
   assert.equal(f.client.leader?.epoch, 9n);
 });
 
-test('P7: when the key that signed a leader is removed, watches are told at once', async () => {
+test('P7: watches are notified at once when the key that signed the record is removed', async () => {
   const { trust, distrust } = revocable();
   await using f = fixture({ seeds: ['a:1'], trustedKeys: trust });
   f.network.at('a:1').hold(claim(7));
@@ -240,7 +240,7 @@ test('a watch has one reader at a time, and its return ends it', async () => {
 });
 
 test('P4: a watch yields an expiry even if the clock moves while readers are notified', async () => {
-  // Each look at this clock is later than the one before, and timers fire early, as with a real one.
+  // Like a real clock, this one advances between any two readings, and its timers fire early.
   const base = new VirtualClock();
   const random = seededRandom(5);
   let looksMs = 0;
@@ -305,7 +305,7 @@ test('P4: an answer of a watch that waited 8 s in a socket is 8 s older', async 
   assert.deepEqual([client.leader?.version.renewal, client.leader?.ageMs], [2, 0]);
 });
 
-test('P4: the first answer of a watch may have waited, too', async () => {
+test('P4: the time that the first answer of a watch waited counts towards its age', async () => {
   await using f = withSocket();
   const { client, clock, network, socket } = f;
   const node = network.at('a:1');

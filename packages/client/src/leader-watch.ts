@@ -1,7 +1,7 @@
 /**
- * One `watchLeader`: decides what its reader gets to see. It holds no queue: what comes next is made from the belief at
- * the moment of the question, so that the latest wins. An update is due when the change or its status differs from what
- * was given last.
+ * The iterator of one `watchLeader`. It has no queue: each update is built from the current record when the reader
+ * asks, so a slow reader gets only the latest. An update is due if the change or its status differs from the last one
+ * that was yielded.
  */
 import { isNewer, isSameChange, withJson } from '@herald/core';
 import { HeraldClientError } from './errors.ts';
@@ -46,7 +46,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     return Promise.resolve(done);
   }
 
-  /** Something may have changed: tells the reader if it waits. */
+  /** Gives a waiting reader the next update, if one is due. */
   offer(): void {
     if (this.#reader === undefined) return;
     const update = this.#due();
@@ -73,7 +73,7 @@ export class LeaderWatch implements AsyncIterableIterator<LeaderUpdate, undefine
     const { leader } = this.#election;
     if (leader === undefined) {
       if (given === undefined || given.status === 'vacant') return undefined;
-      // Its key is trusted no longer: whom it named is not to be followed.
+      // The record's key is no longer trusted, so the reader must stop following the leader that it named.
       const { ageMs, epoch, hops, source, version } = given;
       return withJson({
         status: 'vacant',

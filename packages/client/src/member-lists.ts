@@ -1,6 +1,6 @@
 /**
- * Learns from samples of the members: further endpoints, so that a client outlives its seeds, and the addresses that it
- * may be led to. Older members and custom transports answer with all members, which serves as well.
+ * Fetches samples of the members. From them the client learns further endpoints, so that it outlives its seeds, and the
+ * addresses that it may be redirected to. Older members and custom transports answer with all members, which works too.
  */
 import type { Address } from '@herald/core';
 import type { MemberInfo } from '@herald/wire';
@@ -15,7 +15,7 @@ import type { MemberSample, OwnTransport } from './transport.ts';
 import { clientLimits, endpointTuning as tuning } from './tuning.ts';
 import type { Delays } from './tuning.ts';
 
-/** What it takes to ask for a sample, and whom it tells. */
+/** The parts of the client that `MemberLists` uses and updates. */
 export interface ListParts {
   readonly clock: Clock;
   readonly delays: Delays;
@@ -59,8 +59,8 @@ export class MemberLists {
   }
 
   /**
-   * Whether `address`, which `namedBy` names, may be asked. If it is not in the sample, another member than `namedBy`
-   * has to confirm that it is a member, unless there is no other.
+   * Whether the client may contact `address`, which it got from `namedBy`. If the address is not in the sample, a
+   * second member must confirm that it is a member. `namedBy` itself is asked only if there is no other.
    */
   async mayAsk(address: Address, namedBy: string): Promise<boolean> {
     const { clock, closing, targets } = this.#parts;
@@ -74,7 +74,7 @@ export class MemberLists {
     return true;
   }
 
-  /** Waits for questions that are under way; the closing signal has ended them. */
+  /** Waits for open requests to end after the closing signal has aborted them. */
   async settled(): Promise<void> {
     await Promise.all([this.#sampling, this.#checking]);
   }

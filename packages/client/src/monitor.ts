@@ -1,7 +1,8 @@
 /**
- * Keeps the belief of one election up to date: while calls are made, ONE watch to one node feeds it. Calls wait for that
- * watch, and cause a question only if it cannot tell them what they need. However many calls wait, there is one search at
- * a time. `watch-keeper.ts` decides when the watch moves, and `second-opinions.ts` when others are asked beside it.
+ * Keeps the record of one election up to date. While calls are made, a single watch of one node supplies it. Calls wait
+ * for that watch, and cause a request only if it cannot give them what they need. However many calls wait, there is one
+ * search at a time. `watch-keeper.ts` decides when the watch moves, and `second-opinions.ts` when other members are
+ * asked as well.
  *
  *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
  *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
@@ -30,9 +31,9 @@ export interface Followed {
 }
 
 /**
- * - `find`: a node to watch, because there is none that speaks.
- * - `ask`: the watched node, for calls that need a confirmation or know of something newer.
- * - `reopen`: a better watch.
+ * - `find`: look for a node to watch, because there is none or it is silent.
+ * - `ask`: ask the watched node, for calls that need a confirmation or know of a newer version.
+ * - `reopen`: replace the watch with a better one.
  */
 type Task = 'find' | 'ask' | 'reopen';
 
@@ -47,15 +48,15 @@ export class Monitor {
   readonly #keeper: WatchKeeper;
   readonly #opinions = new Set<Search>();
   #running: { readonly task: Task; readonly search: Search } | undefined;
-  /** What the last search did; calls that arrive during the back-off after it have that in common. */
+  /** The log of the last search. Calls that arrive during the back-off after it get a copy. */
   #lastLog: AttemptLog | undefined;
   /** Since when searches have brought no answer. */
   #unansweredSinceMs: number | undefined;
   #pausedUntilMs = 0;
   #shouldAsk = false;
-  /** The last version that a call wanted and the client did not know. Once asked for, it is left to the watch. */
+  /** The last unknown version that a call wanted. It is requested once, and after that the watch has to deliver it. */
   #askedFor: Version | undefined;
-  /** Nobody could be watched: the next search asks for a single answer, which a node with too many watches gives. */
+  /** No watch could be opened, so the next search uses a lookup, which a node with too many watches still answers. */
   #hasFailedToWatch = false;
   #isActive = false;
   #cancelTimer: CancelTimer = () => undefined;
@@ -83,7 +84,7 @@ export class Monitor {
     return this.#demand.waiting;
   }
 
-  /** Why nothing is known, or why the last node was left; for people. */
+  /** Why there is no record, or why the last node was left. The text is for people. */
   get trouble(): string | undefined {
     const last = this.#lastLog?.attempts.findLast(({ outcome }) => outcome === 'unknown');
     if (last === undefined || this.#belief.known !== undefined) return this.#keeper.trouble;
@@ -97,9 +98,9 @@ export class Monitor {
   }
 
   /**
-   * Keeps what is known up to date until the returned function is called.
+   * Keeps the record up to date for a follower.
    *
-   * @returns To be called once.
+   * @returns A function, to be called once, that removes the follower.
    */
   follow(): () => void {
     const release = this.#demand.addFollower();
@@ -110,10 +111,10 @@ export class Monitor {
   }
 
   /**
-   * Waits for a record that meets the call's requirement. What is known is good enough if a node has confirmed it
-   * lately, or if nodes do not answer: a record within its validity is not withheld because they are in trouble.
+   * Waits for a record that meets the call's requirement. The known record is enough if a node has confirmed it
+   * recently. It is also enough if nodes do not answer, because their failure does not make a valid record invalid.
    *
-   * @returns `undefined` when the call ended first.
+   * @returns `undefined` if the call ended first.
    */
   wait(call: PendingCall): Promise<KnownRecord | undefined> {
     const { clock, delays } = this.#parts;
@@ -128,7 +129,7 @@ export class Monitor {
       this.keepFresh(nowMs);
       return Promise.resolve(known);
     }
-    // During a back-off, what the last search found is what this call has to wait for: it counts as asked with it.
+    // A call that arrives during a back-off gets the attempts of the last search, because they explain its wait.
     const last = this.#parts.pace.failedSearch ?? this.#lastLog;
     if (isPaused && last !== undefined && call.log.attempts.length === 0) call.log.append(last);
     const found = this.#demand.wait(call, () => {
@@ -141,19 +142,19 @@ export class Monitor {
     return found;
   }
 
-  /** Adds to `log` what the last search did, what the one under way has done so far, and the watch's last answer. */
+  /** Adds the attempts of the last search and of the running one to `log`, and the watch's last answer. */
   copySearchesTo(log: AttemptLog): void {
     const last = this.#lastLog ?? this.#parts.pace.failedSearch;
     for (const each of [last, this.#running?.search.log]) if (each !== undefined) log.append(each);
     if (this.#keeper.speaking !== undefined) log.note(this.#keeper.speaking.attempt);
   }
 
-  /** A call has failed at the leader that the node names, so the node may be behind, or lie. */
+  /** Reports that a call failed at the leader that the node names. The node may be behind, or may be lying. */
   leaderFailed(): void {
     this.#keeper.leaderFailed();
   }
 
-  /** Asks nothing any longer, until there is demand again. */
+  /** Stops all requests and the watch, until the next call or follower. */
   stop(): void {
     this.#isActive = false;
     this.#unansweredSinceMs = undefined;
@@ -168,7 +169,7 @@ export class Monitor {
     return Math.max(this.#pausedUntilMs, forAllMs);
   }
 
-  /** From then on, calls no longer wait for a confirmation. */
+  /** The time after which calls no longer wait for a node to confirm the known record. */
   get #stalledAtMs(): number {
     return (this.#unansweredSinceMs ?? Infinity) + this.#parts.delays.attemptTimeoutMs;
   }
@@ -181,7 +182,7 @@ export class Monitor {
     return askedFor === undefined || !isSameChange(wanted, askedFor);
   }
 
-  /** Gives a call that ends its waiting the attempts that it has waited for. */
+  /** Adds the attempts that a call has waited for to its log, when its wait ends. */
   #tell({ endReason, log }: PendingCall): void {
     if (this.#running !== undefined) log.append(this.#running.search.log);
     const watch = this.#keeper.speaking;
@@ -326,7 +327,7 @@ export class Monitor {
     return found;
   }
 
-  /** Whatever was being asked, it was for the node's former state. */
+  /** Aborts the running search, because it was started for the node's former state. */
   #nodeChanged(hasFailed: boolean): void {
     this.#abortSearch();
     this.#unansweredSinceMs = undefined;
@@ -334,7 +335,6 @@ export class Monitor {
     this.#advance();
   }
 
-  /** Lets those go whose requirement is met. */
   #answerCalls(): void {
     this.#demand.answerCalls(this.#belief.known, this.#parts.clock.nowMs());
   }

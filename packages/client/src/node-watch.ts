@@ -1,7 +1,7 @@
 /**
- * The watch of one node, which feeds the belief. Decides when the node is *silent*: it hangs, or the way to it does. And
- * when its leader is *overdue*: the node may be cut off, or nobody leads. Only a timer decides either, so that a pause of
- * this process is no evidence against the node.
+ * The watch of one node, which passes its records to `Belief`. It detects two conditions. The node is *silent* if it or
+ * the network hangs. Its leader is *overdue* if renewals are missing, because the node is cut off or there is no
+ * leader. Only a patient timer sets either, so a pause of this process is not blamed on the node.
  */
 import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';
@@ -19,9 +19,9 @@ export interface WatchListener {
   /** `isSilent` has changed. */
   onSilenceChanged(): void;
   onOverdue(): void;
-  /** It has lasted, and not only been opened. */
+  /** The watch has delivered an answer at least `stableAfterMs` after its first. */
   onStable(): void;
-  /** @param trouble Why, for people. */
+  /** @param trouble Why the watch ended, as a text for people. */
   onEnd(trouble: string): void;
 }
 
@@ -40,7 +40,7 @@ export class NodeWatch {
   readonly #found: Found;
   readonly #listener: WatchListener;
   readonly #linkClock = new LinkClock();
-  /** How long an answer is on its way if it does not wait anywhere. */
+  /** The one-way delay of an answer that is not queued anywhere. */
   readonly #oneWayMs: number;
   readonly #silenceMs: number;
   #heardAtMs = 0;
@@ -62,7 +62,7 @@ export class NodeWatch {
     this.#listener = listener;
     this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
     this.#oneWayMs = Math.min(roundTripMs, usualMs || Infinity) / 2;
-    // The first answer may have waited, too. Later ones are compared with when it should have come.
+    // The first answer may have been delayed too, so the baseline is the time when it should have arrived.
     const waitedMs = roundTripMs - (usualMs === 0 ? 1 : 2) * this.#oneWayMs;
     this.#linkClock.delayMs(answer.sentAtMs, receivedAtMs - waitedMs);
     this.#assess(0, parts.clock.nowMs());
@@ -83,7 +83,7 @@ export class NodeWatch {
     endStream(this.#found);
   }
 
-  /** Takes what the node tells until the watch ends, for a reason that is returned for people. */
+  /** Reads the node's answers until the watch ends, and returns the reason as a text for people. */
   async #read(): Promise<string> {
     try {
       for (;;) {
@@ -104,7 +104,8 @@ export class NodeWatch {
     const { carried, nodeId, sentAtMs } = answer;
     const { endpoint, isSilent: wasSilent } = this;
     const receivedAtMs = clock.nowMs();
-    // What it took above the quickest answer it has waited: in the network, or in our socket while we were paused.
+    // Any delay beyond that of the quickest answer was spent in the network, or in our socket while this process was
+    // paused.
     const waitedMs = this.#linkClock.delayMs(sentAtMs, receivedAtMs);
     this.answer = answer;
     this.isSilent = false;
@@ -124,13 +125,14 @@ export class NodeWatch {
     const record = carried?.sealed.record;
     const isLate = isBehind(record?.version, this.#belief.known?.sealed.record.version);
     if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
-      // Further answers without a leader do not move these.
+      // Further answers without a leader do not postpone the two times below.
       this.#named = undefined;
       this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
       const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
       this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
     } else if (isNewer(record.version, this.#named)) {
-      // Renewed every third of its validity: two are overdue by then. Spread, since they are for all clients.
+      // A record is renewed every third of its validity, so two renewals are overdue at this share. The jitter keeps
+      // all clients from reacting at once.
       const share = tuning.overdueShare + tuning.overdueSpread * random();
       const issuedAtMs = nowMs - carried.ageMs - waitedMs;
       this.#named = record.version;

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { abort, onAbort } from './on-abort.ts';
 
-test('a signal tells each listener once, and not those that left', () => {
+test('an abort calls each callback once, except those that were removed', () => {
   const controller = new AbortController();
   const told: string[] = [];
   const listen = (name: string) => onAbort(controller.signal, () => told.push(name));
@@ -16,7 +16,7 @@ test('a signal tells each listener once, and not those that left', () => {
   assert.deepEqual(told, ['a', 'a', 'late']);
 });
 
-test('however many listen, a signal gets one listener of the platform, also after everybody left', () => {
+test('a signal gets one event listener for any number of callbacks, even after all were removed', () => {
   const { signal } = new AbortController();
   for (let round = 0; round < 3; round++) {
     const stops = Array.from({ length: 20 }, () => onAbort(signal, () => undefined));

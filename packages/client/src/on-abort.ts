@@ -1,13 +1,13 @@
 /**
- * Abort signals that many listen to. However many calls share one, such as that of a whole process, it gets one listener,
- * so that the platform does not warn of a leak.
+ * Lets many callbacks share one listener on an abort signal. Otherwise Node would warn of a leak when many calls use
+ * the same signal, such as that of the whole process.
  */
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `callback` once, when `signal` aborts; at once if it has.
+ * Calls `callback` once when `signal` aborts, or immediately if it has already aborted.
  *
- * @returns Stops listening.
+ * @returns A function that removes the callback.
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   if (signal.aborted) {
@@ -35,7 +35,7 @@ function listenTo(signal: AbortSignal): Set<() => void> {
   return callbacks;
 }
 
-/** Where nobody reads the reason: without one the platform makes an exception with a stack for each abort. */
+/** A shared reason for aborts whose reason is never read. Without one, each abort creates an exception with a stack. */
 const noLongerNeeded = new Error('no longer needed');
 
 export function abort(controller: AbortController): void {

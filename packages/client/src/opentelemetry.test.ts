@@ -16,7 +16,7 @@ interface SeenSpan {
   isEnded: boolean;
 }
 
-/** As much of a tracer as the adapter uses, writing down what it is told. */
+/** A minimal tracer that records its spans. */
 function spyTracer(): { readonly tracer: Tracer; readonly spans: SeenSpan[] } {
   const spans: SeenSpan[] = [];
   const startSpan = (name: string, { attributes = {} }: { attributes?: Attributes } = {}): Span => {
@@ -116,7 +116,7 @@ test('a call is a span with its attempts, the leader, and the code of its error'
   assert.ok((recorded.get('herald.client.attempt.duration')?.length ?? 0) >= 2);
 });
 
-test('work runs within the span of its call, and its own errors are told by their name', async () => {
+test('work runs within the span of its call, and its own errors are reported by their name', async () => {
   context.setGlobalContextManager(contextManager());
   try {
     const { spans, tracer } = spyTracer();

@@ -1,10 +1,9 @@
 /**
- * `@herald/client/opentelemetry`: the client's hooks as spans and measurements. Decides their names and
- * attributes. An entry of its own, so that nobody needs `@opentelemetry/api` who does not use it.
+ * `@herald/client/opentelemetry`: turns the client's hooks into spans and metrics. It is a separate entry point, so
+ * only its users need `@opentelemetry/api`.
  *
- * A span for each call that waits (what is answered from the cache is none), with an event for each of
- * its attempts; the work of `withLeader` runs within its span. Metrics have no attribute that grows with
- * the fleet: neither endpoints nor epochs.
+ * Each call that is not answered from the cache gets a span, with an event for each attempt. The work of `withLeader`
+ * runs within that span. Metrics have no endpoints or epochs as attributes, so their number of series stays bounded.
  */
 import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetry/api';
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
@@ -29,7 +28,7 @@ const checkNames = optionCheck<OpenTelemetryOptions>('openTelemetryHooks', {
 
 const scope = '@herald/client';
 
-/** For `createClient({ hooks })`. */
+/** Creates hooks that report spans and metrics. Pass them to `createClient({ hooks })`. */
 export function openTelemetryHooks(options: OpenTelemetryOptions = {}): Required<ClientHooks> {
   const given = checkNames(options);
   const tracer = given.tracer ?? trace.getTracer(scope);
@@ -85,7 +84,7 @@ function finish(span: Span, end: CallEnd): void {
     span.setAttributes({
       'herald.leader.id': leader.leaderId,
       'herald.leader.address': leader.address,
-      // An attribute is a double at most; an epoch is an integer of 64 bits.
+      // Numeric attributes are doubles, which cannot hold every 64-bit epoch.
       'herald.epoch': String(leader.epoch),
     });
   }

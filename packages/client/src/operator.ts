@@ -1,6 +1,6 @@
 /**
- * What an operator asks an elector: its state, to step down, to pause, to raise the lineage. Each is one question to
- * one address that the operator chose, and never repeated: to step down twice would end two leaderships.
+ * An operator's requests to an elector: status, step-down, pause, raising the lineage, and jobs. Each goes to the one
+ * address that the operator chose. None is retried, because a repeated step-down would end two leaderships.
  */
 import {
   ifGiven,
@@ -65,9 +65,9 @@ export interface StepDownOptions extends CallOptions {
 export interface RaiseLineageOptions extends CallOptions {
   /** Only reports what was found and what would be done. Default: false. */
   readonly dryRun?: boolean;
-  /** The highest lineage that is known of from elsewhere; the new one will be above it. */
+  /** The highest lineage that you know from another source. The new lineage will be above it. */
   readonly knownLineage?: WholeNumber;
-  /** Raises to at least this lineage, also where nothing is wrong. */
+  /** Raises the lineage to at least this value, even if no raise is needed. */
   readonly atLeast?: WholeNumber;
 }
 
@@ -101,9 +101,9 @@ export interface Operator extends AsyncDisposable {
    * `atLeast` requires it, and only when no former leader can still lead.
    */
   raiseLineage(options?: RaiseLineageOptions): Promise<RaiseLineageResponse>;
-  /** When the job of an election is due, and its last runs. Any elector of the cluster knows. */
+  /** Returns when the job of an election is due, and its last runs. Any elector of the cluster can answer. */
   job(options: JobOptions): Promise<JobInfo>;
-  /** Forgets the runs of a job: from now on its due times count. */
+  /** Forgets the past runs of a job, so that only due times from now on count. */
   forgetRuns(options: JobOptions): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
   jobs(options?: CallOptions): Promise<JobList>;
@@ -148,7 +148,10 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     for (const { best } of status.elections) checkTrusted(best, trustedKeys);
     return status;
   };
-  /** For an order that is answered after a hand-over. The elector's own limits bound that, and only it knows them. */
+  /**
+   * For an order that is answered only after a hand-over. The time-out restarts while the elector reports a hand-over,
+   * because only the elector knows how long that may take.
+   */
   const patiently =
     <Answer>(
       { timeoutMs }: CallOptions,
@@ -280,11 +283,11 @@ async function askOnce<Answer>(
       throw new HeraldClientError('DEADLINE_EXCEEDED', message, { attempts });
     }
     case 'pending': {
-      const message = `the question to ${who} was aborted by its signal`;
+      const message = `the request to ${who} was aborted by its signal`;
       throw new HeraldClientError('ABORTED', message, { attempts, cause: signal.reason });
     }
     default: {
-      const verbs = { untrusted: 'is not believed', rejected: 'refused' } as const;
+      const verbs = { untrusted: 'sent an untrusted record', rejected: 'refused' } as const;
       const verb = outcome in verbs ? verbs[outcome as keyof typeof verbs] : 'could not be reached';
       const message = `${who} ${verb}: ${error.message}`;
       throw new HeraldClientError(error.code, message, { attempts, cause: error });

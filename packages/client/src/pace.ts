@@ -1,6 +1,6 @@
 /**
- * How long a client waits for members, for all of its elections. A delay that the program has set holds exactly. The
- * defaults grow with the lateness that the client has seen, because a late answer is cheaper than another connection.
+ * Decides how long a client waits for members, for all of its elections. A delay that the program has set is used
+ * exactly. The defaults grow when members have been slow, because a late answer is cheaper than another connection.
  */
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
@@ -8,13 +8,13 @@ import type { AttemptLog } from './attempts.ts';
 import { paceTuning as tuning } from './tuning.ts';
 import type { Delays } from './tuning.ts';
 
-/** What decides when a search asks one more member. */
+/** The inputs that decide when a search asks one more member. */
 export interface Hedge {
   /** The usual round trip to the member that was asked last; `undefined` if it needs a new connection. */
   readonly roundTripMs: number | undefined;
   /** For how long nobody has answered. */
   readonly waitedMs: number;
-  /** The time limit of the most hurried call that waits. */
+  /** The shortest time limit among the pending calls. */
   readonly timeoutMs: number;
 }
 
@@ -39,12 +39,14 @@ export class Pace {
     this.#backoff = new Backoff({ baseMs, capMs, random });
   }
 
-  /** P13.3: the time limit of a question that does not hold up the next one, so that a slow answer is still used. */
+  /**
+   * P13.3: the time limit of a request that does not block the next one. It is long, so a slow answer is still used.
+   */
   get openTimeoutMs(): number {
     return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.questionMaxMs;
   }
 
-  /** The time limit of a question that the next one has to wait for. It doubles with each time-out in `log`. */
+  /** The time limit of a request that blocks the next one. It doubles with each time-out in `log`. */
   attemptTimeoutMs({ attempts }: AttemptLog): number {
     const timeouts = attempts.filter(({ outcome }) => outcome === 'timeout').length;
     return Math.min(this.openTimeoutMs, this.#delays.attemptTimeoutMs * 2 ** timeouts);
@@ -58,23 +60,23 @@ export class Pace {
     return Math.min(tuning.questionMaxMs, Math.max(hedgeDelayMs, expectedMs) + waitedMs / 2);
   }
 
-  /** The time that members get in addition, because they were slow lately. */
+  /** Extra time that members get because they were slow recently. */
   slackMs(nowMs: number): number {
     return nowMs < this.#slackUntilMs ? this.#slackMs : 0;
   }
 
-  /** A watched node was given up as silent, and then spoke again, `lateMs` after the usual limit. */
+  /** Records that a node which was marked as silent answered again, `lateMs` after the usual limit. */
   falseAlarm(lateMs: number, nowMs: number): void {
     this.#slackMs = Math.min(tuning.slackMaxMs, Math.max(this.slackMs(nowMs), 2 * lateMs));
     this.#slackUntilMs = nowMs + tuning.slackLastsMs;
   }
 
-  /** P13.2: while nobody can be reached, one election tries for all. */
+  /** P13.2: while no member can be reached, only one election searches at a time. */
   searchBegins(nowMs: number): void {
     if (this.failedSearch !== undefined) this.pausedUntilMs = nowMs + this.#delays.backoffCapMs;
   }
 
-  /** @param leastMs For how long members have asked to be left alone. */
+  /** @param leastMs The delay that members asked for in their push-back. */
   reachedNobody(log: AttemptLog, leastMs: number, nowMs: number): void {
     this.failedSearch = log;
     this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);

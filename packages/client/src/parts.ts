@@ -1,4 +1,4 @@
-/** What the modules of a client share. */
+/** The state and services that the modules of a client share. */
 import type { Random } from '@herald/core';
 import type { BeliefParts } from './belief.ts';
 import type { HttpOptions } from './http/http-options.ts';
@@ -22,25 +22,25 @@ export interface ClientParts extends ListParts, BeliefParts {
 export class ClientCounters {
   /** Calls of `getLeader`. */
   calls = 0;
-  /** Of these, answered from what was known, without asking. */
+  /** Calls of `getLeader` that were answered from the cache. */
   cacheHits = 0;
   /** Calls that ended in an error. */
   failures = 0;
   /** Searches among the nodes, each shared by all calls that waited for it. */
   lookups = 0;
-  /** Questions of searches to nodes. */
+  /** Requests that searches sent to nodes. */
   asks = 0;
-  /** Of these, asked because another one was slow. */
+  /** Requests among `asks` that were sent because another one was slow. */
   hedges = 0;
-  /** Of these, asked at once after a failure, or because another one was slow. */
+  /** Requests among `asks` that were sent right after a failure, or because another one was slow. */
   retries = 0;
-  /** Hints followed, of nodes and electors. */
+  /** Redirects from nodes and electors that were followed. */
   redirects = 0;
-  /** Questions to electors. */
+  /** Requests to electors, for `verify`. */
   confirms = 0;
   /** Runs of the work of `withLeader`. */
   runs = 0;
-  /** Of these, followed by another try, because the leader refused or was lost. */
+  /** Runs that failed in a way that can lead to a retry, such as a refusal or a lost connection. */
   repeats = 0;
   /** Records adopted, renewals included. */
   adopted = 0;

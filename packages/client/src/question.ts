@@ -1,4 +1,4 @@
-/** One question to one endpoint: ends with an answer, a failure or its time-out, and is in the log either way. */
+/** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
 import type { Attempt, AttemptLog, AttemptOutcome } from './attempts.ts';
 import { startPatientTimer } from './clock.ts';
 import type { Clock } from './clock.ts';
@@ -15,9 +15,9 @@ export interface Question<Answer> {
   readonly log: AttemptLog;
   /** @param restart Starts the time-out again. */
   readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
-  /** What the log says of an answer. Default: `answered`. */
+  /** Returns the outcome to log for an answer. Default: `answered`. */
   readonly judge?: (answer: Answer) => AttemptOutcome;
-  /** What it says of a question that `signal` ended. Default: `pending`. */
+  /** The outcome to log if `signal` ends the request. Default: `pending`. */
   readonly whenEnded?: AttemptOutcome;
 }
 
@@ -43,7 +43,7 @@ export async function ask<Answer>(question: Question<Answer>): Promise<QuestionE
     return { endpoint, what, durationMs: clock.nowMs() - startedAtMs, outcome };
   };
   const pending = (): Attempt => attempt('pending');
-  /** Once: a question that is given up may still be answered. */
+  /** Logs only the first outcome, because an abandoned request may still be answered. */
   const write = (outcome: AttemptOutcome, detail?: string): void => {
     if (!log.open.delete(pending)) return;
     log.add(detail === undefined ? attempt(outcome) : { ...attempt(outcome), detail });
@@ -64,7 +64,7 @@ export async function ask<Answer>(question: Question<Answer>): Promise<QuestionE
   const stopListening = onAbort(signal, endWith(whenEnded));
   try {
     const answer = await question.ask({ signal: asking.signal }, restart);
-    // Too late, however it was answered.
+    // An answer that arrives after the time-out or an abort is discarded.
     asking.signal.throwIfAborted();
     write(question.judge?.(answer) ?? 'answered');
     return { kind: 'answered', answer, roundTripMs: clock.nowMs() - startedAtMs };

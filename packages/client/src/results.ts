@@ -1,6 +1,6 @@
 /**
- * What users get to see of a record. Everything that changes with time is reckoned at the moment
- * the result is made, by the client's own clock.
+ * The public form of a record. Values that change with time are computed by the client's own clock when the result is
+ * created.
  */
 import { ageMs, fieldsToJson, withJson } from '@herald/core';
 import type { Address, LeaderClaim, NodeId, Version } from '@herald/core';
@@ -32,7 +32,7 @@ export interface LeaderFacts extends RecordFacts {
   readonly electorAddress: Address | undefined;
   /** The leader's metadata, such as a zone or a version. */
   readonly metadata: Readonly<Record<string, string>>;
-  /** For how long this can still be true, in milliseconds; 0 when expired. */
+  /** How much longer the record is valid, in milliseconds. 0 if it has expired. */
   readonly validForMs: number;
 }
 
@@ -53,7 +53,10 @@ export interface LeaderResult extends LeaderFacts {
   readonly verified: boolean;
   /** True if the answer came from the cache, without a request. */
   readonly cached: boolean;
-  /** The newest attempts of this call, oldest first; those of a shared lookup are in all its calls. */
+  /**
+   * The newest attempts of this call, oldest first. The attempts of a shared lookup appear in every call that waited
+   * for it.
+   */
   readonly attempts: readonly Attempt[];
   /** Redirects that the call followed. */
   readonly redirects: number;
@@ -73,8 +76,8 @@ export const fromCache: ResultOrigin = {
 };
 
 /**
- * A class only for the speed of a cached call: to hide `toJSON` on each object, as `withJson` does, takes three times
- * as long, and to spread objects a hundred times.
+ * This is a class only to make cached calls fast. Hiding `toJSON` on each object, as `withJson` does, takes three times
+ * as long, and spreading objects takes a hundred times as long.
  */
 class Leader implements LeaderResult {
   readonly status: LeaderResult['status'];
@@ -118,7 +121,7 @@ class Leader implements LeaderResult {
     return fieldsToJson.call(this);
   }
 }
-// Consoles and test frameworks go by the constructor, and shall see a plain object.
+// Consoles and test frameworks look at the constructor. Without it they show and compare a plain object.
 Reflect.deleteProperty(Leader.prototype, 'constructor');
 
 /** The leader, if the record names one. */
@@ -131,7 +134,7 @@ export function leaderResult(
   return record.kind === 'leader' ? new Leader(record, known, nowMs, origin) : undefined;
 }
 
-/** What is known, whatever it is. */
+/** The public form of the known record, which is a leader or a vacancy. */
 export function leaderUpdate(known: KnownRecord, nowMs: number): LeaderUpdate {
   const leader = leaderResult(known, nowMs, fromCache);
   if (leader !== undefined) {

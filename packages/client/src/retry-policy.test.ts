@@ -13,7 +13,7 @@ const tries = fc.array(
   }),
 );
 
-test('P5: a newer leader is followed at once, a bounded number of times for each call; else the call is paced', () => {
+test('P5: a call follows a newer leader at once, a limited number of times, and otherwise backs off', () => {
   fc.assert(
     fc.property(fc.integer(), fc.nat(clientLimits.redirectsMax), tries, (seed, hints, script) => {
       const log = { redirects: hints };

@@ -1,6 +1,6 @@
 /**
- * Decides what a call does after a leader has refused it or did not answer. `getLeader` and `withLeader` ask here, and
- * gRPC stubs by `withLeader`.
+ * Decides what a call does after a leader has refused it or did not answer. `getLeader` and `withLeader` use it, and
+ * gRPC stubs do through `withLeader`.
  *
  *   a newer leader is known ──► that one, at once
  *   none is                 ──► after a back-off, or as soon as a newer leader becomes known
@@ -12,14 +12,14 @@ import type { Random } from '@herald/core';
 import { clientLimits, endpointTuning } from './tuning.ts';
 import type { Delays } from './tuning.ts';
 
-/** How one try to have something done by the leader ended. */
+/** The outcome of one attempt at the leader. */
 export type TryEnd<Result> = { readonly kind: 'done'; readonly result: Result } | Retry;
 
 export interface Retry {
   readonly kind: 'retry';
-  /** When there may be news, or a busy server has time again. */
+  /** The delay after which the server expects a new leader, or expects to be no longer busy. */
   readonly retryAfterMs: number;
-  /** The server is busy. Otherwise `retryAfterMs` is a guess, and counts up to the longest back-off. */
+  /** The server is busy. If false, `retryAfterMs` is only an estimate, and is capped at the longest back-off. */
   readonly isPushback: boolean;
 }
 
@@ -35,7 +35,7 @@ export class RetryPolicy {
   readonly #capMs: number;
   readonly #log: { redirects: number };
 
-  /** @param log Of the call; it also counts the hints of nodes. */
+  /** @param log The call's log. Its `redirects` also include redirects from nodes. */
   constructor(
     { backoffBaseMs: baseMs, backoffCapMs: capMs }: Delays,
     random: Random,

@@ -19,7 +19,7 @@ test('a node that hangs costs one hedge, not the call', async () => {
     ['current', 'cancelled'],
   );
   assert.equal(f.client.stats().hedges, 1);
-  // And it costs that once: from then on the other one is asked.
+  // The cost is paid once, because the other node is asked from then on.
   for (let index = 0; index < 5; index++) {
     assert.equal((await f.client.getLeader()).retries, 0);
   }
@@ -128,7 +128,7 @@ test('P5: an endless chain of hints is followed five times per call', async () =
   assert.equal((await error).redirects, clientLimits.redirectsMax);
 });
 
-test('P2: a node that hides that it is behind is found out', async () => {
+test('P2: the client detects a node that is behind, even if the node does not report it', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'], cacheMs: 0 });
   f.network.at('a:1').hold(claim(9));
   f.network.at('b:1').hold(claim(9));

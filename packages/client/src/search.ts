@@ -1,7 +1,7 @@
 /**
- * One hedged question to the nodes: who leads? Decides when another node is asked as well, which hint is followed, and
- * when there is an answer. All calls that wait share it. It ends with the first answer that is not behind, or when
- * asking on at once makes no sense; the monitor decides when to try again.
+ * One hedged search for the leader, which all pending calls share. It decides when another node is asked as well, and
+ * which redirect is followed. It ends with the first answer that is not behind, or when no further member is worth
+ * asking right now. The monitor decides when to search again.
  */
 import { isBehind } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
@@ -20,7 +20,7 @@ import { clientLimits, paceTuning } from './tuning.ts';
 
 export interface SearchPlan {
   readonly election: ElectionName;
-  /** `watch`: the node that answers goes on telling, over the stream of `found`. */
+  /** With `watch`, the node that answers keeps sending updates on the stream in `Found`. */
   readonly how: 'lookup' | 'watch';
   /** The newest version that is known or hinted at; a node that holds an older one answers *behind*. */
   readonly minVersion: Version | undefined;
@@ -34,11 +34,11 @@ export interface SearchPlan {
   readonly avoid?: Address | undefined;
   /** Since when nobody has answered, earlier searches included. */
   readonly sinceMs: number;
-  /** The time limit of the most hurried call that waits. */
+  /** The shortest time limit among the pending calls. */
   readonly timeoutMs: number;
 }
 
-/** One question, which goes on as a stream if it is a watch. */
+/** One request, which continues as a stream if it is a watch. */
 export interface Stream {
   readonly endpoint: Address;
   readonly controller: AbortController;
@@ -58,7 +58,7 @@ export interface Found extends Stream {
 
 export class Search {
   readonly log: AttemptLog;
-  /** For how long nobody should be asked, because several members are busy. */
+  /** How long the client should send no request, because several members are busy. */
   pushbackMs = 0;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
@@ -92,7 +92,7 @@ export class Search {
     });
   }
 
-  /** Ends the search without blame on anybody. */
+  /** Ends the search without counting a failure against any member. */
   abort(): void {
     this.#finish(undefined);
   }
@@ -188,7 +188,7 @@ export class Search {
       else endStream(stream);
       void this.#follow(endpoint, answer.ask);
     } else {
-      // A member that was overtaken costs one hedge, and not one in every search.
+      // Members that were asked earlier and have not answered are ejected, so that they do not slow every search.
       for (const slow of overtaken) endpoints.failed(slow.endpoint, receivedAtMs);
       this.#finish(found);
     }
@@ -209,7 +209,7 @@ export class Search {
     }
   }
 
-  /** Goes where a member that is behind says, if that is a member too, and hints are not used up. */
+  /** Follows the redirect of a member that is behind, if the target is a member too and redirects are left. */
   async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
     const { counters, endpoints, lists, targets } = this.#parts;
     const mayFollow = (address: Address): boolean =>
@@ -240,7 +240,7 @@ export class Search {
     return this.#asked.length < clientLimits.asksPerSearchMax;
   }
 
-  /** After a question that brought nothing. Members that have failed lately are left to the next search. */
+  /** Continues after a request without a usable answer. Ejected members are left to the next search. */
   #goOn(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;
     const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
@@ -248,7 +248,10 @@ export class Search {
     else if (this.#open.size === 0 && !this.#isCheckingHint) this.#finish(this.#behind);
   }
 
-  /** Open questions stay open. If everybody has been asked, one is asked again, because a question can get lost. */
+  /**
+   * Schedules the next hedge, which leaves open requests open. If all members have been asked, one is asked again,
+   * because a request can get lost.
+   */
   #armHedge(asked: Address): void {
     const { clock, counters, delays, endpoints, pace } = this.#parts;
     this.#cancelHedge();
@@ -288,7 +291,7 @@ export class Search {
   }
 }
 
-/** Ends a question, and the stream of a watch: a stream that nobody reads frees nothing by itself. */
+/** Ends a request and its stream, because an unread stream does not free its resources by itself. */
 export function endStream({ answers, controller }: Stream): void {
   abort(controller);
   void answers?.return?.();

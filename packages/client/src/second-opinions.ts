@@ -1,9 +1,10 @@
 /**
- * P13.1: decides when a client asks others than its node, and whom, for all of its elections. A node without a leader
- * may be cut off, or lie, but nearly always nobody leads. So the first opinion is asked at once, of the spare, whose
- * connection stands. Later ones become rarer but never stop, and few of them open a connection.
+ * P13.1: decides when a client asks a member other than its watched node, and which one, for all of its elections. A
+ * node that reports no leader may be cut off or lying, but nearly always there really is no leader. So the first
+ * opinion is requested at once from the spare, whose connection is open. Later ones become rarer but never stop, and
+ * few of them open a connection.
  *
- * At rest the same question keeps a spare connected, and finds a node for a client that watches an elector.
+ * While all is well, the same request keeps a spare connected, and finds a node for a client that watches an elector.
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';
@@ -13,7 +14,7 @@ import type { CancelTimer } from './clock.ts';
 import type { ListParts, MemberLists } from './member-lists.ts';
 import { endpointTuning, monitorTuning, opinionTuning as tuning } from './tuning.ts';
 
-/** What opinions depend on of a `NodeWatch`. */
+/** The part of a `NodeWatch` that this file reads. */
 interface WatchState {
   readonly endpoint: Address;
   readonly answer: LeaderAnswer;
@@ -27,7 +28,7 @@ export interface Subject {
   readonly watch: WatchState;
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
-  /** The client has another home. */
+  /** Called when the client's home has changed. */
   onMove(): void;
 }
 
@@ -35,7 +36,7 @@ type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random 
 
 export class SecondOpinions {
   readonly #parts: Parts;
-  /** The last one is asked about next. */
+  /** The last subject in the set gets the next opinion. */
   #subjects = new Set<Subject>();
   readonly #dials: TokenBucket;
   /** When the latest trouble began, or the client last moved. */
@@ -83,7 +84,7 @@ export class SecondOpinions {
     this.#ask(subject, this.#spareFor(subject));
   }
 
-  /** A call has failed at the leader that `subject` names. However many do, they share one opinion for each pause. */
+  /** A call has failed at the leader that `subject` names. Such failures cause at most one opinion per `pauseMinMs`. */
   leaderFailed(subject: Subject): void {
     if (this.#parts.clock.nowMs() - this.#askedAtMs < tuning.pauseMinMs) return;
     if (!isInDoubt(subject)) this.#ask(subject, this.#spareFor(subject));
@@ -117,7 +118,7 @@ export class SecondOpinions {
     const isBusy = this.#open > 0 || nowMs < this.#busyUntilMs;
     const endpoint = isBusy ? undefined : (this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs));
     this.#ask(subject, endpoint ?? (doubted && this.#spareFor(doubted)));
-    // The latest trouble gets all new connections. Afterwards the elections take turns.
+    // At first, the election that became overdue last gets all new connections. Afterwards the elections take turns.
     if (doubted !== undefined && pauseMs > pauseMinMs) {
       this.#subjects = new Set([doubted, ...this.#subjects]);
     }
@@ -129,9 +130,10 @@ export class SecondOpinions {
   }
 
   /**
-   * A member that has not been asked yet, because the spare may be cut off too. The third of every four is an elector,
-   * because all nodes may be. If an elector has published that nobody leads, it is the fourth, a minute later: the node
-   * has heard from the electors, and these have trouble with etcd.
+   * Picks a member that has not been asked yet, because the spare may be cut off too. The third of every four is an
+   * elector, because all nodes may be cut off. If an elector has published that there is no leader, the elector comes
+   * fourth instead, a minute later. That record shows that the node hears the electors, and that their trouble is with
+   * etcd.
    */
   #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;

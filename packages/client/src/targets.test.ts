@@ -7,7 +7,7 @@ import { Targets, parseAllowTargets } from './targets.ts';
 
 const address = parseAddress;
 
-test('before members are listed anything may be asked; then seeds, members, and what is allowed', () => {
+test('any address may be asked until members are listed, and then only seeds, members and allowed targets', () => {
   const targets = new Targets([address('seed:1')], parseAllowTargets(['*.svc:80', '10.0.*:*']));
   assert.ok(targets.mayAsk('stranger:1'));
   targets.setMembers([address('member:1')]);
@@ -35,7 +35,7 @@ test('a star stands for anything but a colon', () => {
   assert.ok(!new Targets([]).allows('x:1'));
 });
 
-test('patterns that are none are refused with their place', () => {
+test('an invalid pattern is refused with its position in the list', () => {
   for (const pattern of ['', 'host', 'host:', 'host:80x', 'two words:80']) {
     assert.throws(() => parseAllowTargets(['ok:1', pattern]), {
       code: 'INVALID_ARGUMENT',
@@ -48,14 +48,14 @@ test('patterns that are none are refused with their place', () => {
   });
 });
 
-/** Node a:1 names leader 7 where it is not; the others tell the truth. */
+/** Node a:1 names a false address for leader 7. The other nodes are honest. */
 function withLiar(f: Fixture, epoch = 7): void {
   for (const seed of ['a:1', 'b:1', 'c:1']) f.network.at(seed).hold(claim(7));
   const lie = claim(epoch);
   f.network.at('a:1').hold({ ...lie, leader: { ...lie.leader, address: 'evil:80' } });
 }
 
-test('a node that lies about the address costs one question where leaders are allowed by name', async () => {
+test('with allowTargets, a node that lies about the address costs one request', async () => {
   for (const epoch of [7, 1_000_000]) {
     for (let seed = 1; seed <= 10; seed++) {
       await using f = fixture({ seed, allowTargets: ['leader-*:80'] });
@@ -106,7 +106,7 @@ test('without a list of targets, a wrong address costs work a few tries, never t
       throw Object.assign(new Error(message), { code: 'ECONNREFUSED', syscall: 'connect' });
     });
     await f.clock.advance(700);
-    // Renewals are told by all; the liar goes on lying.
+    // All nodes pass on renewals, and the dishonest one keeps its false address.
     for (const node of ['b:1', 'c:1']) f.network.at(node).hold(claim(7, { renewal: 1 }));
     await f.clock.advance(2_800);
     assert.equal(await call, 7n);
@@ -155,7 +155,7 @@ test('an elector is confirmed by a third member if the spare is dead or has not 
 
 test('an elector that is not a member is not asked, and no work is sent to its leader', async () => {
   await using f = fixture({ seeds: ['a:1', 'b:1'] });
-  // So that it is listed by nobody: only what nodes hold is.
+  // Only the electors of held records are listed as members, so the one in the lie below is not.
   f.network.at('b:1').hold(claim(7, { validityMs: 60_000 }));
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   await f.client.getLeader();
@@ -176,7 +176,7 @@ test('an elector that is not a member is not asked, and no work is sent to its l
   await f.clock.advance(1_500);
   const verify = failureOf(f.client.getLeader({ verify: true, timeoutMs: 1_000 }));
   const work = failureOf(
-    f.client.withLeader(async () => assert.fail('it must not be gone to'), { timeoutMs: 1_000 }),
+    f.client.withLeader(async () => assert.fail('the work must not run'), { timeoutMs: 1_000 }),
   );
   await f.clock.advance(1_000);
   assert.equal((await verify).code, 'REJECTED');

@@ -1,7 +1,7 @@
 /**
- * Where a client lets itself be led: what it may ask because a node named it, and which leaders it takes from records.
- * It may ask its seeds, the members that a node listed, and what its user allows. This bounds what a node can do to
- * its clients; what proves a record is its signature.
+ * Limits the addresses that a client follows: the members that a node may redirect it to, and the leaders that it
+ * accepts from records. It may contact its seeds, the members that a node listed, and the addresses that its user
+ * allows. This limits the harm that a bad node can do. Only its signature proves that a record is authentic.
  */
 import { refuse, takeList, takeText } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -9,8 +9,8 @@ import { checked } from './errors.ts';
 import { clientLimits } from './tuning.ts';
 
 /**
- * `host:port`, where `*` stands for any characters but a colon: `10.0.*:8080`, `*.payments.svc:*`. Or a
- * function of such an address.
+ * Patterns of `host:port`, where `*` stands for any characters but a colon: `10.0.*:8080`, `*.payments.svc:*`. Or a
+ * function that is given an address and returns whether it is allowed.
  */
 export type AllowTargets = readonly string[] | ((address: string) => boolean);
 
@@ -26,7 +26,7 @@ export class Targets {
     this.#isAllowed = isAllowed;
   }
 
-  /** What a node lists replaces what was listed before. */
+  /** Replaces the list of members. */
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
   }
@@ -36,13 +36,13 @@ export class Targets {
     this.#members?.add(address);
   }
 
-  /** Whether `address`, which a node named, may be asked. Before there is a list: anything. */
+  /** Whether the client may contact `address`, which a node named. Until there is a list, any address is allowed. */
   mayAsk(address: string): boolean {
     if (this.#members === undefined || this.#members.has(address)) return true;
     return this.#seeds.has(address) || this.allows(address);
   }
 
-  /** Whether the user allows `address`, by name. */
+  /** Whether `allowTargets` is set and allows `address`. */
   allows(address: string): boolean {
     return this.#isAllowed?.(address) === true;
   }

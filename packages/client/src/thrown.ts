@@ -11,7 +11,7 @@ export function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
 }
 
-/** `fetch` wraps the socket's error once, libraries and programs once more each. Also ends a cycle. */
+/** `fetch` wraps a socket's error once, and libraries and programs each once more. The limit also ends a cycle. */
 const causesMax = 8;
 
 /** `thrown` and its causes, outermost first. */

@@ -1,6 +1,6 @@
 /**
- * How long a call may take. A limit that the user has set is exact. The default one starts again whenever the leader
- * announces that it hands over, because the leader may wait longer for its work than a call waits for anything else.
+ * The time limit of a call. A limit that the user has set is exact. The default limit restarts whenever the leader
+ * announces a hand-over, because the leader may wait for its work for longer than a call normally waits.
  */
 import { defaults, handOverTuning } from './tuning.ts';
 
@@ -12,8 +12,8 @@ interface Refusal {
 }
 
 /**
- * Whether the leader of `epoch` announces a hand-over with this refusal: it still knows itself as the leader, and asks
- * the caller to come back. Electors of every release answer so (`retry-after.ts`).
+ * Whether this refusal announces a hand-over by the leader of `epoch`: it still names itself as the leader, and asks
+ * the caller to retry. Electors of every release answer this way (`retry-after.ts`).
  */
 export function announcesHandOver(refusal: Refusal, epoch: bigint): boolean {
   return refusal.epoch === epoch && refusal.retryAfterMs > 0;

@@ -1,6 +1,6 @@
 /**
- * The line between what the client decides and how it talks. The client calls these few functions
- * and knows nothing of gRPC; a transport moves questions and answers and decides nothing.
+ * The interface between the client's logic and the network. The client calls these few functions and knows nothing of
+ * gRPC. A transport only carries requests and answers.
  */
 import type { Address } from '@herald/core';
 import type {
@@ -26,23 +26,26 @@ import type {
 } from '@herald/wire';
 
 export interface TransportCall {
-  /** Ends the question at once; time-outs arrive this way, too. */
+  /** Aborts the request. Time-outs use this signal too. */
   readonly signal: AbortSignal;
 }
 
-/** A few reachable nodes and electors, the member that answers, and the members at `addresses`. */
+/** Asks for a sample: a few reachable nodes and electors, the member that answers, and the members at `addresses`. */
 export interface MemberSample {
   readonly sampleSize: number;
   readonly addresses?: readonly Address[];
 }
 
 /**
- * Questions to nodes. Each rejects with a `HeraldClientError`: `REJECTED` when the other end
- * understood and refused, else `UNREACHABLE`. Anything else that is thrown counts as `UNREACHABLE`.
+ * The client's requests to members. Each rejects with a `HeraldClientError`: `REJECTED` if the other end understood the
+ * request and refused it, and otherwise `UNREACHABLE`. Any other error counts as `UNREACHABLE`.
  */
 export interface Transport extends AsyncDisposable {
   lookup(endpoint: Address, request: GetLeaderRequest, call: TransportCall): Promise<LeaderAnswer>;
-  /** With renewals a node says something every second. Ends, or throws, when it or the connection goes away. */
+  /**
+   * Streams a node's answers, at least about one a second if renewals are included. Ends or throws when the node or the
+   * connection goes away.
+   */
   watch(
     endpoint: Address,
     request: WatchLeaderRequest,
@@ -61,11 +64,11 @@ export interface Transport extends AsyncDisposable {
 
 /** A transport that serves one client only, which can therefore say which connections it needs. */
 export interface OwnTransport extends Transport {
-  /** Closes all other connections to members, each as soon as nothing is asked on it. */
+  /** Closes all other connections to members, each as soon as it has no open request. */
   keepOnly?(endpoints: readonly Address[]): void;
 }
 
-/** Questions of an operator to an elector. */
+/** An operator's requests to an elector. */
 export interface OperatorTransport extends AsyncDisposable {
   status(elector: Address, request: StatusRequest, call: TransportCall): Promise<StatusResponse>;
   stepDown(
@@ -83,7 +86,7 @@ export interface OperatorTransport extends AsyncDisposable {
     request: RaiseLineageRequest,
     call: TransportCall,
   ): Promise<RaiseLineageResponse>;
-  /** A transport without them cannot ask about jobs. */
+  /** The methods for jobs are optional. Without them, the operator's calls about jobs fail with `REJECTED`. */
   getJob?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
   forgetRuns?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
   listJobs?(elector: Address, call: TransportCall): Promise<JobList>;

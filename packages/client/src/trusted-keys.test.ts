@@ -1,4 +1,4 @@
-/** P7 in the client: what no trusted key has signed is as good as no answer, at every way in. */
+/** P7 in the client: a record without a trusted signature is ignored, however it arrives. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseClusterName } from '@herald/core';
@@ -22,7 +22,7 @@ const otherSigner = createRecordSigner({ cluster, signingKey: others.signingKey 
 
 const signed = (record: LeaderRecord): SealedRecord => encodeRecord(record, signer);
 
-/** Ways to make up a record that would win, were it believed. */
+/** Ways to forge a record that would win if it were accepted. */
 const forgeries: Readonly<Record<string, (record: LeaderRecord) => SealedRecord>> = {
   'not signed': (record) => encodeRecord(record),
   'signed by a key that is not among the trusted keys': (record) =>
@@ -75,7 +75,7 @@ describe('P7: a client with trusted keys', () => {
       assert.ok(stats.endpoints.some(({ address, ejected }) => address === 'a:1' && ejected));
     });
 
-    it(`does not believe a refusal whose record is ${detail}`, async () => {
+    it(`ignores a refusal whose record is ${detail}`, async () => {
       await using f = stage();
       for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).hold(claim(7));
       await settled(f, f.client.getLeader());
@@ -87,7 +87,7 @@ describe('P7: a client with trusted keys', () => {
       assert.equal(f.client.leader.epoch, 8n);
     });
 
-    it(`leaves a node that it watches when what it says is ${detail}`, async () => {
+    it(`leaves a watched node whose answer is ${detail}`, async () => {
       await using f = stage();
       f.network.at('a:1').seal = forge;
       for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).hold(claim(7));
@@ -98,7 +98,7 @@ describe('P7: a client with trusted keys', () => {
     });
   }
 
-  it('ends with UNTRUSTED, and says what to check, when nobody tells anything else', async () => {
+  it('fails with UNTRUSTED and advice if no node has a trusted record', async () => {
     await using f = stage();
     for (const address of ['a:1', 'b:1', 'c:1']) {
       f.network.at(address).seal = (record) => encodeRecord(record, otherSigner);
@@ -114,7 +114,7 @@ describe('P7: a client with trusted keys', () => {
     assert.equal(f.client.leader, undefined);
   });
 
-  it('does not take an elector at its word when the record beside it is forged', async () => {
+  it('rejects a confirmation from an elector if its record is forged', async () => {
     await using f = stage();
     for (const address of ['a:1', 'b:1', 'c:1']) f.network.at(address).hold(claim(7));
     const elector = f.network.at(electorOf(7));
@@ -133,7 +133,7 @@ describe('P7: a client with trusted keys', () => {
     assert.equal(leader.verified, true);
   });
 
-  it('goes on while keys are rotated, and forgets what a key has signed that is trusted no longer', async () => {
+  it('keeps working while keys are rotated, and drops the records of a removed key', async () => {
     const trust = trusting(ours);
     await using f = stage(trust);
     const nodes = ['a:1', 'b:1', 'c:1'].map((address) => f.network.at(address));
@@ -150,7 +150,7 @@ describe('P7: a client with trusted keys', () => {
     assert.equal(next.epoch, 9n);
     assert.equal(f.client.stats().untrusted, 0);
 
-    // The new key was stolen: it has made up an epoch that nothing will ever reach.
+    // The new key was stolen, and the thief has signed an epoch that no real leader will reach.
     f.client.hear({
       carried: { sealed: encodeRecord(claim(2 ** 50), otherSigner), ageMs: 0, hops: 0 },
       endpoint: 'x:1',
@@ -168,7 +168,7 @@ describe('P7: a client with trusted keys', () => {
 });
 
 describe('P7: an operator with trusted keys', () => {
-  it('is not told of leaders that nobody has signed', async () => {
+  it('rejects a status whose record no trusted key has signed', async () => {
     await using f = stage();
     const elector = f.network.at(electorOf(7));
     elector.hold(claim(7));
@@ -206,7 +206,7 @@ describe('P7: an operator with trusted keys', () => {
       assert.equal(error.code, 'UNTRUSTED');
       assert.match(
         error.message,
-        /the elector at elector-7:70 is not believed: its record is signed/,
+        /the elector at elector-7:70 sent an untrusted record: its record is signed/,
       );
     }
   });

@@ -1,4 +1,4 @@
-/** Every delay and bound of the client, named once, with its reason. What a user may want to change is in `defaults`. */
+/** The client's delays and limits, each with its reason. Those that a user can change are in `defaults`. */
 
 /** The delays that a user can choose. */
 export interface Delays {
@@ -16,9 +16,9 @@ export const defaults: Delays = {
    * with a TTL of 3 s a call that began at the worst moment still succeeds.
    */
   timeoutMs: 5_000,
-  /** A node that is watched says something every second; this is the longest silence before another one is watched. */
+  /** How long a confirmed record is served from the cache. A watched node confirms it every second. */
   cacheMs: 1_500,
-  /** When a question is overdue: many round trips and a garbage collection. Unless it is set, it adapts (`pace.ts`). */
+  /** When a request is overdue: many round trips and a garbage collection. Unless it is set, it adapts (`pace.ts`). */
   attemptTimeoutMs: 1_000,
   /**
    * When a second node is asked as well. Well above the p99 of a healthy node, so that hedges stay rare; well below
@@ -27,34 +27,34 @@ export const defaults: Delays = {
   hedgeDelayMs: 50,
   /** First back-off: waits a uniform random time up to this, then up to twice this, and so on. */
   backoffBaseMs: 20,
-  /** Longest back-off. Twice its inverse is the questions per second of each waiting client that nobody answers: 4. */
+  /** Longest back-off. On average a client waits half of it, so it sends 4 requests a second while no node answers. */
   backoffCapMs: 500,
 };
 
 export const clientLimits = {
-  /** Hints followed per call. A chain of nodes that each know a little more is shorter than this. */
+  /** Redirects followed per call. In practice, a chain of nodes that each know a little more is shorter than this. */
   redirectsMax: 5,
   /** Attempts kept for a result or an error. */
   attemptsKeptMax: 32,
-  /** Questions of one search, hedges, retries and redirects included. */
+  /** Requests of one search, including hedges, retries and redirects. */
   asksPerSearchMax: 8,
-  /** Open questions of one search, beyond which a hedge waits until they are overdue. */
+  /** Open requests of one search. At this number, a further hedge waits until they are overdue. */
   asksAtOnceMax: 3,
   /** Seeds given to `createClient`. */
   seedsMax: 64,
-  /** Nodes remembered beside the seeds. Enough to survive them, few enough to list. */
+  /** Nodes remembered in addition to the seeds: enough to outlive the seeds, and few enough to list. */
   learntEndpointsMax: 32,
   /** Patterns of allowed targets given to `createClient`. */
   allowTargetsMax: 64,
   /** Elections that one client follows. */
   electionsMax: 1_024,
-  /** Calls that wait at the same time for one election; more than this is a program gone wrong. */
+  /** Pending calls for one election. A program that exceeds this has a bug. */
   waitingCallsMax: 100_000,
   /** Watches open at the same time. */
   watchesMax: 10_000,
-  /** Longest time-out and cache time that may be asked for: a timer of the platform takes 2^31 ms. */
+  /** Longest time-out and cache time that may be set. It is well below the 2^31 ms that a timer can wait. */
   durationMsMax: 86_400_000,
-  /** Back-off never waits less: a generator that draws zeros must not make a busy loop. */
+  /** Shortest back-off, so that a random generator that returns zeros cannot cause a busy loop. */
   backoffMinMs: 2,
   /** Bytes that `fetch` keeps of a stream, to send them to the next leader. */
   fetchBodyBytesMax: 1_048_576,
@@ -63,8 +63,9 @@ export const clientLimits = {
 } as const;
 
 /**
- * How long work that cannot be repeated goes on after its leader was replaced. News of a successor can overtake the former
- * leader's last answer or its refusal, and to abort would fail a call that is about to succeed. Covers one lost packet.
+ * How long work that is not idempotent may continue after its leader was replaced. News of a successor can overtake the
+ * former leader's last answer or its refusal, and aborting would fail a call that is about to succeed. The time covers
+ * one lost packet.
  */
 export const lastAnswerMs = 500;
 
@@ -82,7 +83,7 @@ export const countTuning = {
   timeoutMs: 10_000,
 } as const;
 
-/** What is known of other nodes, and for how long one that failed is left alone. */
+/** How many other members a client remembers, and how long it avoids one that has failed. */
 export const endpointTuning = {
   /** After the first failure; doubles with each further one. */
   ejectBaseMs: 500,
@@ -99,7 +100,10 @@ export const endpointTuning = {
   upkeepMs: 240_000,
   /** The shortest time between two samples, for a client that moves again and again. */
   sampleAgainMs: 3_000,
-  /** After an address turned out to be no member. A node that names strangers costs its clients one question a second. */
+  /**
+   * The pause after an address turned out not to be a member. So a node that names false addresses costs its clients
+   * one request a second.
+   */
   checkAgainMs: 1_000,
 } as const;
 
@@ -108,7 +112,7 @@ export const paceTuning = {
   connectMs: 500,
   /** The longest that a question stays open, and the longest hedge delay. */
   questionMaxMs: 8_000,
-  /** The most time that nodes get in addition after they turned out to be slow, and for how long they get it. */
+  /** The most extra time that nodes get after they were slow, and for how long they get it. */
   slackMaxMs: 4_000,
   slackLastsMs: 30_000,
   /** The longest that two busy members keep a client from asking a third one. */
@@ -117,8 +121,8 @@ export const paceTuning = {
 
 export const opinionTuning = {
   /**
-   * The shortest pause. The second of them comes after a crashed leader was replaced, and the fourth within 10 s of the
-   * last renewal, if the lease is 3 s.
+   * The shortest pause between opinions. With a lease of 3 s, the second pause ends after a crashed leader was
+   * replaced, and the fourth within 10 s of the last renewal.
    */
   pauseMinMs: 2_200,
   pauseMaxMs: 15_000,
@@ -129,23 +133,27 @@ export const opinionTuning = {
   restPerMs: 4,
   /** From a change of node until the spare is connected, spread up to twice this. A short script has ended by then. */
   spareAfterMs: 1_000,
-  /** New connections for opinions. With the spare they find the leader 15 times in 16 if half of the nodes are cut off. */
+  /**
+   * The rate limit of new connections for opinions. If half of the nodes are cut off, the spare and these find the
+   * leader 15 times in 16.
+   */
   dials: { burst: 3, perSecond: 1 / 60 },
 } as const;
 
 export const monitorTuning = {
   /**
-   * A watched node that says nothing for so long is doubted, and another one watched beside it. Nodes repeat their
-   * answer after 1.05 s without news; the rest is for the way and for a busy machine.
+   * After this long without an answer, a watched node counts as silent, and the client looks for another. Nodes repeat
+   * their answer after 1.05 s without news. The rest is a margin for the network and for a busy machine.
    */
   silenceMs: 1_250,
-  /** Spread, so that not all clients of a node that pauses turn to its neighbours at once. */
+  /** Jitter, so that the clients of a paused node do not all turn to other nodes at once. */
   silenceSpreadMs: 100,
   /** The longest silence while nodes are slow. */
   silenceMaxMs: 3_000,
   /**
-   * A leader renews its record every third of its validity. When two renewals are overdue others are asked: the leader
-   * may be dead, or the node cut off. A share of the validity, and the share over which clients spread.
+   * A leader renews its record every third of its validity. When two renewals are overdue, other members are asked,
+   * because the leader may be dead or the node cut off. Both values are shares of the validity: the threshold and its
+   * jitter.
    */
   overdueShare: 2 / 3,
   overdueSpread: 1 / 6,
@@ -153,13 +161,16 @@ export const monitorTuning = {
   changeMs: 1_000,
   /** A leader that is overdue again within this time is the same trouble, and does not restart the second opinions. */
   sameTroubleMs: 5_000,
-  /** After a watch that lasted this long the back-off begins anew: it paced itself. */
+  /**
+   * After a watch has lasted this long, the back-off is reset, because the watch's duration has already limited the
+   * rate.
+   */
   stableAfterMs: 900,
   /** A first answer that takes longer makes all later records of its watch look too old, so the watch is opened again. */
   slowStartMs: 400,
   /** Pauses before a watch is opened again. */
   reopen: { baseMs: 1_000, capMs: 60_000 },
-  /** For how long a node is watched after the last question, at least and at most. */
+  /** The shortest and the longest time for which a node is watched after the last call. */
   keepMinMs: 2_000,
   keepMaxMs: 60_000,
 } as const;

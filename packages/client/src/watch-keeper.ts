@@ -15,9 +15,9 @@ import { monitorTuning as tuning } from './tuning.ts';
 
 /** What the keeper needs of its monitor. */
 export interface WatchOwner {
-  /** The node fell silent, spoke again, or was left. `hasFailed`: its watch has ended. */
+  /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
   onChange(hasFailed: boolean): void;
-  /** The watch has lasted, and not only been opened. */
+  /** The watch has delivered an answer at least `stableAfterMs` after its first. */
   onStable(): void;
   /** There may be a better place for the watch. */
   onMove(): void;
@@ -67,7 +67,10 @@ export class WatchKeeper {
     return watch.isProvisional ? watch.endpoint : undefined;
   }
 
-  /** A search for a watch has ended. Goes on with `found`, unless the watched node speaks and has more to tell. */
+  /**
+   * Called when a search for a watch has ended. Switches to `found`, unless the watched node is responsive and better
+   * informed.
+   */
   offer(found: Found | undefined, nowMs: number): void {
     const { speaking } = this;
     if (found !== undefined && (speaking === undefined || isAsGood(found, speaking))) {
@@ -76,7 +79,7 @@ export class WatchKeeper {
     this.reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
   }
 
-  /** A call has failed at the leader that the node names, so the node may be behind, or lie. */
+  /** Reports that a call failed at the leader that the node names. The node may be behind, or may be lying. */
   leaderFailed(): void {
     if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
   }

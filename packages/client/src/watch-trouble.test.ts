@@ -5,7 +5,7 @@ import { claim, fixture, revocable, vacancy } from './test-support/fixture.ts';
 
 const mistakes = [
   ['refuses', 'UNREACHABLE', /check the seeds/],
-  ['rejects', 'REJECTED', /no Herald nodes/],
+  ['rejects', 'REJECTED', /not Herald nodes/],
   ['hangs', 'DEADLINE_EXCEEDED', /no answer came from a:1/],
   ['answers', 'NO_LEADER', /heard of election payments: check the name/],
 ] as const;
@@ -40,7 +40,7 @@ test('a watch reports records that no trusted key has signed', async () => {
   assert.deepEqual(codes, ['UNTRUSTED']);
 });
 
-test('a short vacancy is no trouble, each long one is, and a watch that has ended reports nothing', async () => {
+test('a watch reports each long vacancy but not a short one, and nothing after it has ended', async () => {
   await using f = fixture({ seeds: ['a:1'] });
   const node = f.network.at('a:1');
   const codes: string[] = [];

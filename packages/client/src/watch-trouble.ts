@@ -1,6 +1,6 @@
 /**
- * Tells why a watch has no leader to yield. A watch never gives up, so wrong seeds, keys or names would otherwise look
- * like a quiet cluster. It reads what the monitor has tried anyway, and sends nothing.
+ * Reports why a watch has no leader to yield. A watch never gives up, so wrong seeds, keys or names would otherwise
+ * look like a quiet cluster. This file reads the monitor's attempts, and sends no requests of its own.
  */
 import { failedCall } from './at-leader.ts';
 import { anyLeader, shortfall } from './belief.ts';
@@ -53,7 +53,7 @@ export function warnOfSilence(followed: Followed): CancelTimer {
   });
 }
 
-/** The error of a call that has waited as long. */
+/** The error that `getLeader` would throw after waiting for `patienceMs`. */
 function troubleOf(followed: Followed): HeraldClientError {
   const { monitor, name, parts } = followed;
   using call = new PendingCall({

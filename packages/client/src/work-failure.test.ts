@@ -25,14 +25,14 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-test('fetch to a port where nobody listens: nothing was sent', async () => {
+test('a fetch to a closed port counts as not sent', async () => {
   const port = await freePort();
   const error = await thrownBy(() => fetch(`http://127.0.0.1:${String(port)}/`));
   const peers = [{ host: '127.0.0.1', port }];
   assert.deepEqual(readSocketFailure(error, at), { kind: 'not-sent', peers });
 });
 
-test('fetch whose connection is closed in the middle: it may have run', async () => {
+test('a fetch whose connection closes during the request may have run', async () => {
   const server = createServer((socket) => {
     socket.once('data', () => socket.destroy());
   });
@@ -43,7 +43,7 @@ test('fetch whose connection is closed in the middle: it may have run', async ()
   assert.deepEqual(readSocketFailure(error, at), { kind: 'lost', retryAfterMs: 0 });
 });
 
-test('fetch that is aborted: cancelled', async () => {
+test('an aborted fetch counts as cancelled', async () => {
   const error = await thrownBy(() => fetch('http://127.0.0.1:9/', { signal: AbortSignal.abort() }));
   assert.deepEqual(readSocketFailure(error, at), { kind: 'cancelled' });
 });
@@ -57,7 +57,7 @@ test('an attempt at several addresses was not sent only if none of them was reac
   assert.equal(readSocketFailure(new AggregateError([]), at), undefined);
 });
 
-test('NotLeaderError is found as a cause, within reason; all else is the work’s own', () => {
+test('NotLeaderError is found among a limited number of causes, and other errors belong to the work', () => {
   const refusal = new NotLeaderError('no', { epoch: 9n, retryAfterMs: 5 });
   const wrapped = new Error('outer', { cause: new Error('inner', { cause: refusal }) });
   const expected = {
@@ -75,7 +75,7 @@ test('NotLeaderError is found as a cause, within reason; all else is the work’
   }
 });
 
-test('the first reader that understands decides', () => {
+test('the first reader that recognises an error decides', () => {
   const reader = firstOf(
     (thrown) => (thrown === 421 ? { kind: 'not-sent' } : undefined),
     readSocketFailure,
@@ -85,7 +85,7 @@ test('the first reader that understands decides', () => {
   assert.equal(reader(new NotLeaderError(), at)?.kind, 'not-leader');
 });
 
-test("a 421 and the guard's refusal with any status are refusals, another server's 425 is none", () => {
+test("a 421 and the guard's refusal with any status are refusals, but another server's 425 is not", () => {
   const mark = { 'herald-reason': 'NOT_LEADER' };
   const headers = { ...mark, 'herald-epoch': '17', 'herald-retry-after-ms': '100' };
   const wanted = { name: 'NotLeaderError', epoch: 17n, retryAfterMs: 100 };

@@ -1,7 +1,7 @@
 /**
- * Decides what an error thrown by the work of `withLeader` says of it: whether it can have run, and
- * whether the trouble is one of leadership or of the way there. All else is the work's own business.
- * Only what proves that nothing was sent counts as proof: when in doubt, it may have run.
+ * Classifies an error that the work of `withLeader` threw: whether the work may have run, and whether the cause is
+ * leadership or the network. Any other error belongs to the work itself. Unless an error proves that nothing was sent
+ * or that the leader refused, the work may have run.
  */
 import { brandErrors, ifGiven, parseEpoch, takeNumber, tryRead, withJson } from '@herald/core';
 import type { ElectionName, WholeNumber } from '@herald/core';
@@ -21,7 +21,7 @@ export interface NotLeaderDetails {
   readonly epoch?: WholeNumber | null;
   /** The newest record that the server knows; followed at once if it is newer. */
   readonly known?: CarriedRecord;
-  /** Ask again after this many milliseconds at the earliest; 0 or more. */
+  /** The shortest delay before the next attempt, in milliseconds. Must be 0 or more. */
   readonly retryAfterMs?: number;
   readonly cause?: unknown;
 }
@@ -38,16 +38,16 @@ const misdirectedRequest = 421;
 /** Where a `NotLeaderError` that was made from a response keeps its `Origin`. Shared by all copies of this package. */
 const originKey = Symbol.for('herald.NotLeaderError.origin');
 
-/** Who refused, as far as the response shows it. */
+/** The election and the server that a refusal came from, if the response shows them. */
 interface Origin {
   readonly election?: ElectionName | undefined;
   readonly peers?: readonly Peer[] | undefined;
 }
 
 /**
- * To be thrown by the work of `withLeader` when the service it asked refused because it does not lead,
- * and did nothing else: a 421 or a 503 of an HTTP service, say. The work is done again where the leader
- * is. What gRPC services answer through Herald's guard is understood as it is.
+ * Throw this from the work of `withLeader` if the service refused because it does not lead, and did nothing else. An
+ * example is a 421 or a 503 of an HTTP service. The work is then retried at the leader. Refusals of gRPC services that
+ * use Herald's guard are recognised without it.
  */
 export class NotLeaderError extends Error {
   static {
@@ -58,8 +58,8 @@ export class NotLeaderError extends Error {
   readonly known: CarriedRecord | undefined;
   readonly retryAfterMs: number;
 
-  /** @throws HeraldClientError `INVALID_ARGUMENT` when the epoch or the time is none. */
-  constructor(message = 'whoever was asked does not lead', details: NotLeaderDetails = {}) {
+  /** @throws HeraldClientError `INVALID_ARGUMENT` if `epoch` or `retryAfterMs` is invalid. */
+  constructor(message = 'the server does not lead', details: NotLeaderDetails = {}) {
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.name = 'NotLeaderError';
     this.epoch = checked(() => ifGiven(details.epoch, 'epoch', parseEpoch));
@@ -69,9 +69,9 @@ export class NotLeaderError extends Error {
   }
 
   /**
-   * Throws a `NotLeaderError` if `response` is a refusal: one of the guard's middleware, whatever its status, or any 421.
-   * Another server's 425 or 503 is none. If the response came after a redirect or from another address than the
-   * leader's, the work may have run.
+   * Throws a `NotLeaderError` if `response` is a refusal: any 421, or a refusal of the guard's middleware, whatever its
+   * status. A 425 or 503 without the guard's headers is not a refusal. If the response came after a redirect or from
+   * another address than the leader's, the work may have run.
    */
   static throwIfRefused(response: HttpResponseHead): void {
     const refusal = refusalIn(response);
@@ -126,20 +126,20 @@ export type WorkFailure =
   /** Refused before it ran: the server does not lead. */
   | {
       readonly kind: 'not-leader';
-      /** Of which election; `undefined` when the refusal does not say, and so means the one asked for. */
+      /** The election that the refusal is about. If `undefined`, it is taken to be that of the call. */
       readonly election: ElectionName | undefined;
       readonly known: CarriedRecord | undefined;
-      /** The newest epoch that it knows of; absent or 0n: unknown. */
+      /** The newest epoch that the server knows of. Absent or 0n if it is unknown. */
       readonly epoch?: WholeNumber | undefined;
       readonly retryAfterMs: number;
     }
   /** The leader accepted no connection, so nothing was sent. */
   | { readonly kind: 'not-sent' }
-  /** It was sent, or may have been, and no answer came: it may have run. */
+  /** The request may have been sent, and no answer came. The work may have run. */
   | { readonly kind: 'lost'; readonly retryAfterMs: number }
-  /** The server is overloaded, and says when to come back. The work may have run in part. */
+  /** The server is overloaded, and asks for a retry after `retryAfterMs`. The work may have run in part. */
   | { readonly kind: 'busy'; readonly retryAfterMs: number }
-  /** It was given up because its signal aborted: it may have run. */
+  /** The work was cancelled because its signal aborted. It may have run. */
   | { readonly kind: 'cancelled' };
 
 /**
@@ -150,8 +150,8 @@ export type WorkFailure =
 export type FailureReader = (thrown: unknown, address: string) => WorkFailure | undefined;
 
 /**
- * A failure as Herald's own readers report it. With `peers`, a refusal proves that the work did not run only
- * if they are the leader; an empty list proves nothing. Without, the reader vouches for it.
+ * A failure as Herald's own readers report it. If `peers` is set, a refusal proves that the work did not run only if
+ * all of them are the leader, and an empty list proves nothing. If it is absent, the refusal counts as proof.
  */
 export type Reading = WorkFailure & {
   readonly peers?: readonly Peer[];
@@ -161,10 +161,10 @@ export type Reading = WorkFailure & {
 
 export type Reader = (thrown: unknown, address: string) => Reading | undefined;
 
-/** System calls before a connection stands. */
+/** System calls that occur only before a connection is established. */
 const beforeConnected: ReadonlySet<unknown> = new Set(['connect', 'getaddrinfo', 'queryA']);
 
-/** Codes that occur only before a connection stands, for libraries that drop the system call. */
+/** Codes that occur only before a connection is established, for libraries that drop the system call. */
 const notConnected: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'ENOTFOUND',
@@ -191,7 +191,7 @@ const connectionLost: ReadonlySet<unknown> = new Set([
 export const readSocketFailure: Reader = (thrown) => {
   const chain = causesOf(thrown);
   for (const [depth, error] of chain.entries()) {
-    // Its cause is about another call, which has drawn its own conclusions.
+    // The cause of a nested call's error belongs to that call, which has already classified it.
     if (error instanceof HeraldClientError) return undefined;
     const refusal = error instanceof NotLeaderError ? error : refusalCarriedBy(error);
     if (refusal !== undefined) return readRefusal(refusal);

@@ -1,4 +1,4 @@
-/** P5.3: whose refusal proves that work did not run, and errors that come from another realm or copy. */
+/** P5.3: which refusals prove that work did not run. Also covers errors from another realm or copy of a package. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';

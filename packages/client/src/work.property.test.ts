@@ -1,4 +1,4 @@
-/** P2 and P5 for work: whatever leaders answer and nodes say, it ends in time and goes forward only. */
+/** P2 and P5 for work: whatever leaders and nodes answer, a call ends in time and never returns to an older leader. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareVersions, parseAddress } from '@herald/core';
@@ -89,7 +89,7 @@ function perform(behaviour: Behaviour, address: string, { signal }: WorkContext)
   }
 }
 
-test('P2, P5: work ends in time, never goes back, and what may have run is not run again unasked', async () => {
+test('P2, P5: work ends in time, never goes to an older leader, and is repeated after it may have run only if it is idempotent', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(behaviours, { maxLength: 12 }),

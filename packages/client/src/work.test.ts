@@ -51,7 +51,7 @@ function untilAborted(signal: AbortSignal): Promise<never> {
   });
 }
 
-test('work is done at the leader, with a signal and what its guard wants to know', async () => {
+test('work runs at the leader, and gets a signal and the headers for the guard', async () => {
   await using f = start();
   hold(f, claim(7));
   const done = await f.client.withLeader(async (leader, { attempt, headers, signal }) => ({
@@ -79,7 +79,7 @@ test('work is done at the leader, with a signal and what its guard wants to know
   assert.equal(f.clock.pendingTimers, 0);
 });
 
-test('errors of the work’s own are rethrown as they are', async () => {
+test('errors of the work itself are rethrown unchanged', async () => {
   await using f = start();
   hold(f, claim(7));
   const own = new RangeError('no funds');
@@ -146,7 +146,7 @@ test('P5: a refusal without a newer record is repeated after a back-off, and end
   }
 });
 
-test('the time that a refusal asks for is kept, up to the longest back-off', async () => {
+test('the delay that a refusal asks for is honoured, up to the longest back-off', async () => {
   await using f = start({ backoffBaseMs: 20, backoffCapMs: 500 });
   hold(f, claim(7, { validityMs: 60_000 }));
   const atMs: number[] = [];
@@ -160,7 +160,7 @@ test('the time that a refusal asks for is kept, up to the longest back-off', asy
   assert.ok((atMs[1] ?? 0) >= 300, `came back after ${String(atMs[1])} ms`);
 });
 
-test('an epoch that a refusal names without a record is asked for, and not believed', async () => {
+test('an epoch in a refusal without a record is requested from nodes, but not adopted', async () => {
   await using f = start({ seeds: ['a:1'] });
   f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
   const refuse = new NotLeaderError('not here', { epoch: '1000000' });
@@ -204,7 +204,7 @@ test('readFailure may give an epoch as text, and one that is not a number is ref
   assert.match(error.message, /^epoch: must be a whole number .*, got "ten"$/);
 });
 
-test('P5: leaders that point at each other forward are followed five times at once, then paced', async () => {
+test('P5: refusals that keep naming newer leaders are followed five times at once, and then with back-off', async () => {
   await using f = start();
   hold(f, claim(1));
   let runs = 0;
@@ -242,7 +242,7 @@ test('P5: work that was never sent is repeated at the successor, idempotent or n
   assert.ok(f.client.stats().repeats > 1);
 });
 
-test('P5: UNREACHABLE has the cause, and says that nothing has run', async () => {
+test('P5: UNREACHABLE has the cause, and reports that the work has not run', async () => {
   await using f = start();
   hold(f, claim(7, { validityMs: 60_000 }));
   const cause = refused();
@@ -358,7 +358,7 @@ test('a resignation aborts the signal, and a renewal or another address does not
   }
 });
 
-test('a result of an overtaken leader counts, and so does an error of the work’s own', async () => {
+test('a result from a replaced leader is returned, and an error of the work itself is rethrown', async () => {
   const own = new RangeError('no funds');
   for (const end of ['returns', 'throws'] as const) {
     await using f = start();
@@ -374,7 +374,7 @@ test('a result of an overtaken leader counts, and so does an error of the work�
   }
 });
 
-test('an AbortError of the work counts as ours only when its signal aborted', async () => {
+test('an AbortError of the work counts as a cancellation only if its signal has aborted', async () => {
   await using f = start();
   hold(f, claim(7));
   const own = new DOMException('my own signal', 'AbortError');

@@ -1,6 +1,7 @@
 /**
- * The work of `withLeader`: decides when it is done again. What was refused before it ran is done again wherever the
- * leader is; what may have run, only if it is declared idempotent. Errors that are the work's own are its caller's.
+ * Runs the work of `withLeader`, and decides whether to retry it. Work that was refused before it ran is retried at the
+ * current leader. Work that may have run is retried only if it is declared idempotent. The work's own errors go to the
+ * caller.
  *
  *   find ──leader──► run ──returned──────────────────────────────► done
  *    ▲                ├──threw an error of its own───────────────► rethrown
@@ -26,7 +27,7 @@ import { announcesHandOver } from './time-limit.ts';
 import { lastAnswerMs } from './tuning.ts';
 import type { Reading, WorkFailure } from './work-failure.ts';
 
-/** What the work is given beside the leader. */
+/** The second argument of the work. */
 export interface WorkContext {
   /**
    * Aborts when the leader is replaced or resigns, and when the call ends. Work that is not idempotent first gets
@@ -49,7 +50,7 @@ export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T>
 type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
   | { readonly kind: 'threw'; readonly error: unknown }
-  /** The call ended first, and the work goes on unheard. */
+  /** The call ended first. The work continues, and its result is discarded. */
   | { readonly kind: 'left' };
 
 /** Does `work` at one leader. */
@@ -85,7 +86,7 @@ export async function runAt<T>(
   const failure = readFailure(followed, term, error, leader, idempotent);
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
   if (failure === undefined) {
-    // The caller reads the error of a nested call as this call's, and this work has run up to that call.
+    // The caller would take the error of a nested call for this call's, so it must show that this work has partly run.
     throw error instanceof HeraldClientError ? afterWorkRan(error) : error;
   }
   call.work.lastFailure = error;
@@ -107,15 +108,15 @@ export async function runAt<T>(
   const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
   if (leader.status === 'current' && announcesHandOver(refusal, leader.epoch))
     call.limit.onHandOver(clock.nowMs());
-  // Nobody knows when within the run the refusal was made.
+  // The refusal may date from any moment of the run, so the whole run is added to the record's age.
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
   return { kind: 'retry', retryAfterMs, isPushback: false };
 }
 
 /**
- * P5.3: only a refusal by this leader counts. The work may have met any other one after its request ran: at its
- * database, say, or where a redirect led.
+ * P5.3: only a refusal by this leader proves that nothing ran. Any other refusal may have come after the request ran,
+ * for example from a database or from the target of a redirect.
  */
 function provesNothingRan(
   call: PendingCall,
@@ -141,14 +142,14 @@ const outcomes = {
   busy: 'busy',
 } satisfies Record<WorkFailure['kind'], AttemptOutcome>;
 
-/** Until the work is done or the call ends. Never rejects. */
+/** Runs the work, and resolves when it or the call ends. Never rejects. */
 function run<T>(
   call: PendingCall,
   work: Work<T>,
   leader: LeaderResult,
   context: WorkContext,
 ): Promise<WorkEnd<T>> {
-  // A function of its own, so that what work throws at once is caught as well.
+  // The async wrapper turns a synchronous throw of the work into a rejection.
   const start = async (): Promise<T> => work(leader, context);
   return new Promise((resolve) => {
     call.onEnd(() => {
@@ -166,7 +167,7 @@ function run<T>(
   });
 }
 
-/** A record that reached the program in another way than by this client's own questions. */
+/** A record that the program received from a source other than this client's own requests. */
 export interface HeardRecord {
   readonly carried: CarriedRecord;
   /** `host:port` of the sender. */
@@ -175,7 +176,7 @@ export interface HeardRecord {
   readonly roundTripMs: number;
 }
 
-/** Takes in what a refusal says, if that is newer: forward only. */
+/** Adopts the record of a refusal, if it is newer than the known one. */
 export function observeRefusal(
   { belief, name, parts }: Followed,
   { carried, endpoint }: Pick<HeardRecord, 'carried' | 'endpoint'>,
@@ -187,14 +188,14 @@ export function observeRefusal(
   belief.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
 }
 
-/** Whether the leader may be gone to: its elector is a member, or the user allows its address. */
+/** Whether the client may send work to this leader: its elector is a member, or the user allows its address. */
 async function isListed(
   { parts }: Followed,
   call: PendingCall,
   { address, electorAddress, source }: LeaderResult,
 ): Promise<boolean> {
   const { lists, targets } = parts;
-  // A leader that is no elector of Herald has nobody who could be a member for it.
+  // A leader from outside Herald has no elector whose membership could be checked.
   if (electorAddress === undefined || targets.mayAsk(electorAddress)) return true;
   if (targets.allows(address) || (await lists.mayAsk(electorAddress, source.endpoint))) return true;
   const detail = `its elector ${electorAddress} is not among the members`;
@@ -202,7 +203,7 @@ async function isListed(
   return false;
 }
 
-/** What an error says that is not the work's own; `undefined` when it is. */
+/** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
 function readFailure(
   { name, parts }: Followed,
   term: Term,
@@ -219,10 +220,10 @@ function readFailure(
       // Each library has its own error for an abort, and many drop the signal's reason.
       return tryRead(() => causes.some(mentionsAbort)) ? { kind: 'cancelled' } : undefined;
     case 'not-leader':
-      // Who leads in another election is what the work asked for on its own.
+      // A refusal about another election comes from a call that the work made on its own.
       return (failure.election ?? name) === name || failure.final ? failure : undefined;
     case 'cancelled':
-      // Unless the leader was overtaken, it was given up for a reason of its own.
+      // Unless the leader was replaced or resigned, the work cancelled for a reason of its own.
       return term.isOver ? failure : undefined;
     case 'busy':
       return idempotent ? failure : undefined;
@@ -257,18 +258,19 @@ function notRepeated(
   }[failure.kind];
   return call.error(
     isOvertaken ? 'ABORTED' : 'UNREACHABLE',
-    `${what}; the work may have run and is not declared idempotent, so that it is not repeated: find out whether it ran`,
+    `${what}; the work may have run and is not declared idempotent, so it is not repeated: find out whether it ran`,
     cause,
   );
 }
 
 /**
- * What work is given for the term of one leader: aborts the work's signal when a newer epoch is known or the leader has
- * resigned, and when the call ends. An overtaken run is still waited for: what the leader has acknowledged is done.
+ * The context of one run at one leader. It aborts the work's signal when a newer epoch is known, when the leader has
+ * resigned, and when the call ends. A run at a replaced leader is still awaited, because work that the leader has
+ * acknowledged is done.
  */
 class Term implements WorkContext, Disposable {
   readonly attempt: number;
-  /** A newer epoch is known, or that the leader resigned. */
+  /** The client has learnt of a newer epoch, or that the leader resigned. */
   isOver = false;
   readonly #followed: Followed;
   readonly #known: KnownRecord;
@@ -287,7 +289,7 @@ class Term implements WorkContext, Disposable {
         const newest = belief.known?.sealed.record;
         if (newest === undefined || this.isOver) return;
         const isSame = newest.version.epoch === epoch && newest.version.lineage === lineage;
-        // Another address of the same leader ends nothing that is under way at the old one.
+        // If only the leader's address has changed, work at the old address continues.
         if (isSame && newest.kind === 'leader') return;
         this.isOver = true;
         const newer = `was overtaken by epoch ${String(newest.version.epoch)}`;
@@ -306,7 +308,7 @@ class Term implements WorkContext, Disposable {
     ];
   }
 
-  /** Made on demand: to make one takes longer than all else that a call costs. */
+  /** Created on demand, because creating a signal takes longer than the rest of a call. */
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();

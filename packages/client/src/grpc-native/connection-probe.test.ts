@@ -47,7 +47,7 @@ function start(t: TestContext) {
   const picker = withProbes({ pick: () => ({ subchannel }) } as unknown as experimental.Picker);
   return {
     connection,
-    /** Sends a call. @returns ends it */
+    /** Starts a call. @returns A function that ends it. */
     call: () => {
       connection.socket.bytesWritten += 100;
       const { onCallEnded } = picker.pick({} as experimental.PickArgs);

@@ -1,11 +1,12 @@
 /**
- * Finds out whether a stub's connection still leads to its server. A balancer that forgot it tells nobody, and TCP would try for a
- * quarter of an hour.
+ * Detects that a stub's connection is dead. A load balancer can drop a connection without notice, and TCP would
+ * retransmit for a quarter of an hour.
  *
- * While everything that was sent is acknowledged, TCP probes by itself, and no server notices. Otherwise a ping of HTTP/2 has to
- * tell. The keep-alive of gRPC would ping again and again, and servers other than those of grpc-js end a connection for it: on
- * the third ping too many, where a ping is too many if it comes within five minutes of the last one. They forgive all when they
- * answer a call (gRFC A8; `ping_strikes` in gRPC core, `pingStrikes` in grpc-go and grpc-java).
+ * While all sent data is acknowledged, TCP keep-alive is enough, and the server does not notice it. Otherwise an HTTP/2
+ * ping is needed. gRPC's own keep-alive is not used, because it pings repeatedly, and servers other than grpc-js close
+ * the connection for that. They count a strike for each ping within five minutes of the last one, close at the third
+ * strike, and reset the count when they answer a call (gRFC A8; `ping_strikes` in gRPC core, `pingStrikes` in grpc-go
+ * and grpc-java).
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { Socket } from 'node:net';
@@ -14,17 +15,20 @@ import type { experimental } from '@grpc/grpc-js';
 
 /** How often the connection is checked. A server that was silent at two checks in a row is pinged. */
 const checkEveryMs = 6_000;
-/** For the answer to a ping, as gRPC has it: a server may be busy. So a connection is gone 38 s after its last word. */
+/**
+ * The time-out of a ping. It is gRPC's default, because a server may be busy. So a dead connection is closed 38 s after
+ * the last data from the server.
+ */
 const answerMs = 20_000;
 /** Pings that need no pause before them. One more would be safe. */
 const quickPingsMax = 2;
-/** Looks between other pings: more than five minutes, by what the network may take off. */
+/** Checks between further pings: five minutes, plus a margin for varying network delay. */
 const pauseChecks = 52;
 
 /** grpc-js shares connections between channels, and pings count for the connection. */
 const probes = new WeakMap<ClientHttp2Session, ConnectionProbe>();
 
-/** The same picks. The connections that they lead to are probed from the first call on. */
+/** Wraps `picker`, so that each connection that it picks is probed from its first call on. */
 export function withProbes(picker: experimental.Picker): experimental.Picker {
   return {
     pick: (args) => {
@@ -34,7 +38,7 @@ export function withProbes(picker: experimental.Picker): experimental.Picker {
       const probe = probes.get(session) ?? new ConnectionProbe(session);
       probes.set(session, probe);
       const onCallEnded: typeof picked.onCallEnded = (code, details, metadata) => {
-        // These two are the caller's own doing as a rule.
+        // These two codes usually come from the caller, so they do not show that the server answered.
         if (code !== status.DEADLINE_EXCEEDED && code !== status.CANCELLED) probe.answered();
         picked.onCallEnded?.(code, details, metadata);
       };
@@ -43,7 +47,7 @@ export function withProbes(picker: experimental.Picker): experimental.Picker {
   };
 }
 
-/** grpc-js offers no ping of one's own, and keeps its connection to itself. Without it nothing is probed. */
+/** grpc-js has no API to send a ping, so this reads its private session. If there is none, nothing is probed. */
 function sessionOf(
   subchannel: experimental.SubchannelInterface | null,
 ): ClientHttp2Session | undefined {
@@ -54,19 +58,19 @@ function sessionOf(
 
 class ConnectionProbe {
   readonly #session: ClientHttp2Session;
-  /** At the last look. */
+  /** The socket's byte counts at the last check. */
   #read = 0;
   #written = 0;
-  /** Bytes that the server has, as far as its words tell. */
+  /** Bytes that count as received by the server, because it has sent data since they were written. */
   #acknowledged = 0;
   #wasSilent = false;
-  /** Since the server answered a call. */
+  /** Pings since the server last answered a call. */
   #pings = 0;
   #checksSincePing = 0;
 
   constructor(session: ClientHttp2Session) {
     this.#session = session;
-    // Node takes this method away from the sockets of HTTP/2, with those that would disturb it.
+    // Node blocks this method on HTTP/2 sockets, along with those that would disturb the session.
     Socket.prototype.setKeepAlive.call(session.socket, true, checkEveryMs);
     const looking = setInterval(() => {
       this.#check();
@@ -97,7 +101,7 @@ class ConnectionProbe {
     this.#checksSincePing = 0;
     const lost = setTimeout(() => {
       const error = new Error('the connection is dead: the server did not answer a ping');
-      // By this code grpc-js ends the calls with UNAVAILABLE, and not with INTERNAL.
+      // With this code grpc-js ends the calls with UNAVAILABLE instead of INTERNAL.
       this.#session.destroy(Object.assign(error, { code: 'ETIMEDOUT' }));
     }, answerMs).unref();
     this.#session.ping((error) => {

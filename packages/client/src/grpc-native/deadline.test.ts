@@ -6,7 +6,7 @@ import { timeLeftMs } from './deadline.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;
 
-test('the time that a call has is its own, or that of the call it is part of', () => {
+test("the time left is that of the call's own deadline, or of its parent's", () => {
   const method_definition = undefined as unknown as InterceptorOptions['method_definition'];
   const parent = { getDeadline: () => deadlineIn(500) } as unknown as ServerSurfaceCall;
   assert.equal(timeLeftMs({ method_definition }), Infinity);

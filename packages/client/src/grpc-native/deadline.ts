@@ -1,7 +1,7 @@
-/** How much time a call of gRPC has. */
+/** Computes the time that a gRPC call has left. */
 import type { Deadline, InterceptorOptions } from '@grpc/grpc-js';
 
-/** Milliseconds until the deadline of the call or of the call that it is part of; `Infinity`: none. */
+/** Milliseconds until the deadline of the call or of its parent call, or `Infinity` if neither has one. */
 export function timeLeftMs({ deadline = Infinity, parent }: InterceptorOptions): number {
   const untilMs = Math.min(momentOf(deadline), momentOf(parent?.getDeadline() ?? Infinity));
   if (untilMs === Infinity) return Infinity;

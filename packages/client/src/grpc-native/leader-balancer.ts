@@ -1,10 +1,9 @@
 /**
- * The load-balancing policy `herald_leader`: all calls to one address, that of the leader. Decides what
- * becomes of connections when the leader changes. grpc-js's own pick_first goes on using the old
- * connection until the new one stands, and for ever when there is no new address; a deposed leader
- * must get no call that began after its end was known. So here the old connection is let go at once:
- * calls under way on it may end there, new ones wait for the new connection, and while nobody leads they
- * fail with the resolver's reason.
+ * The load-balancing policy `herald_leader`, which sends all calls to the leader's address. grpc-js's pick_first keeps
+ * using the old connection until the new one is ready, and for ever if there is no new address. But a former leader
+ * must get no call that began after its replacement was known. So this policy releases the old connection at once.
+ * Calls in progress may finish on it, and new calls wait for the new connection. While there is no leader, they fail
+ * with the resolver's reason.
  *
  *   nobody ──address──► following ──other address──► following
  *      ▲                    │
@@ -25,7 +24,7 @@ export const policyName = 'herald_leader';
 /** How a service config names the policy. */
 export const loadBalancingConfig = [{ [policyName]: {} }];
 
-/** An attribute of an address: the change, as text, by which it is the leader's. */
+/** The attribute of an address that holds the version of the leader's record, as text. */
 export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_version`;
 
 /** The policy has nothing to configure. */
@@ -100,7 +99,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     const version: unknown = options[versionAttribute];
     const current = this.#following;
     if (current?.key === key) {
-      // Elected anew, or restarted and elected: a reason to dial that no back-off knows of.
+      // The same address was elected again, perhaps after a restart, so it is dialled without waiting for the back-off.
       if (current.version !== version) this.resetBackoff();
       current.version = version;
       return;
@@ -121,7 +120,7 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     following.leaf.startConnecting();
   }
 
-  /** What the leaf reports counts for as long as it is followed. */
+  /** Passes on the leaf's state only while its address is the one that is followed. */
   #helperOf(owner: () => Following): Helper {
     const helper = this.#helper;
     return experimental.createChildChannelControlHelper(helper, {

@@ -88,7 +88,7 @@ test('P5: calls of an ordinary stub go to the leader', async () => {
   for (let epoch = 1; epoch <= 30; epoch++) {
     const leader = [a, b, c][epoch % 3]!;
     world.elect(epoch, leader.address);
-    // Nobody asks before the first call does.
+    // The client sends no request before the first call.
     if (epoch > 1) {
       await eventually('the client to know', () => world.client.leader?.epoch === BigInt(epoch));
     }
@@ -109,7 +109,7 @@ test('P5: calls end at the leader while it changes, whether servers or nodes nam
   let hasLeader = false;
   const leaderOf = (term: number): TicketServer => servers[term % 3]!;
   for (const server of servers) {
-    // As a guard does: who does not lead says who does, or that nobody is known yet.
+    // Like a guard, a server that does not lead names the leader, or reports that none is known yet.
     const get = () => {
       if (!hasLeader) return refusalWith(undefined, 5);
       const leader = leaderOf(epoch);
@@ -132,7 +132,7 @@ test('P5: calls end at the leader while it changes, whether servers or nodes nam
     await new Promise(setImmediate);
     epoch++;
     hasLeader = true;
-    // At every other change the node is behind, and the refusals have to tell.
+    // At every second change the node is behind, so the client must learn the leader from the refusals.
     if (epoch % 2 === 1) world.elect(epoch, leaderOf(epoch).address);
     await eventually('a call to be served', () => served > before);
   }
@@ -244,7 +244,7 @@ test('while nobody leads calls fail at once with the reason, even if the old lea
   assert.equal(a.seen.length, 1);
 });
 
-test('a call that waits for ready waits for the next leader', async () => {
+test('a call with waitForReady waits for the next leader', async () => {
   await using office = await openOffice();
   const { b, stub, world } = office;
   world.resign(7);
@@ -254,7 +254,7 @@ test('a call that waits for ready waits for the next leader', async () => {
   assert.equal((await call).by, 'b');
 });
 
-test('waitForReady of the channel is that of all its calls', async () => {
+test('waitForReady of the channel applies to all its calls', async () => {
   await using office = await openOffice({ waitForReady: true });
   const { b, stub, world } = office;
   world.resign(7);
@@ -363,7 +363,7 @@ test('a refused call ends with its refusal if the client is closed', async () =>
   assert.equal(call.a.seen.length, 1);
 });
 
-test('a refused call ends with the call that it is part of', async () => {
+test('a refused call ends when its parent call is cancelled', async () => {
   const parent = Object.assign(new EventEmitter(), {
     cancelled: false,
     getDeadline: () => deadlineIn(patienceMs),
@@ -408,7 +408,7 @@ test('a retry policy of the user works beside the policy of Herald', async () =>
   assert.equal((await call).by, 'a');
 });
 
-test('a target of another election than the client is refused by the constructor', async () => {
+test('the constructor refuses a target whose election differs from that of the client', async () => {
   await using world = startWorld();
   const options = leaderChannelOptions(world.client);
   assert.throws(() => newStub('herald:///invoices', options), {
@@ -417,7 +417,7 @@ test('a target of another election than the client is refused by the constructor
   });
 });
 
-test('a target without nodes says how to give them', () => {
+test('the error for a target without nodes explains how to give them', () => {
   registerHeraldResolver();
   assert.throws(() => newStub('herald:///payments', {}), {
     code: 'INVALID_ARGUMENT',

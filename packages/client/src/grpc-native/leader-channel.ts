@@ -1,6 +1,6 @@
 /**
- * What a user needs to let an ordinary stub follow the leader: a target and options for its channel.
- * Registers the scheme with grpc-js, never by being imported. Decides nothing else.
+ * Provides the target and the channel options that make an ordinary stub follow the leader. The functions here register
+ * the `herald:` scheme with grpc-js. Importing this file does not.
  */
 import { experimental, InterceptingCall } from '@grpc/grpc-js';
 import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
@@ -26,19 +26,19 @@ import { checkNames } from '../option-names.ts';
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */
   readonly nodes?: readonly string[];
-  /** For the clients that are made for targets, one for all channels of the same target. */
+  /** Options of the clients that Herald creates for targets. Channels with the same nodes share one client. */
   readonly client?: SharedClientOptions;
 }
 
 export interface LeaderChannelOptions {
   /**
-   * Calls a leader whose record has expired, instead of failing with UNAVAILABLE: for services that
-   * refuse by themselves when they do not lead. Default: false.
+   * Calls a leader whose record has expired, instead of failing with UNAVAILABLE. Use it for services that refuse calls
+   * when they do not lead. Default: false.
    */
   readonly allowExpired?: boolean;
   /**
-   * Calls that begin while nobody leads, or the leader cannot be reached, wait until their deadline,
-   * as if each had asked for gRPC's wait-for-ready. Default: false: they fail with UNAVAILABLE.
+   * Calls wait until their deadline if there is no leader or it cannot be reached, as with gRPC's wait-for-ready.
+   * Default: false, so they fail with UNAVAILABLE.
    */
   readonly waitForReady?: boolean;
   /** The service config to use, e.g. with a `retryPolicy`; its load balancing is Herald's. */
@@ -69,26 +69,26 @@ const checkChannelNames = optionCheck<LeaderChannelOptions>('leaderChannel', {
 });
 
 /**
- * How soon a channel dials a leader again that did not accept. grpc-js would wait 1 s, then up to 120 s; a server that
- * restarts as leader must not be waited for longer than its election took. A newer epoch at the same address ends the
- * wait at once.
+ * The back-off before a channel dials the leader again after a failed connection. grpc-js would wait 1 s, growing to
+ * 120 s, which could be far longer than a restart and an election take. A newer epoch at the same address ends the wait
+ * at once.
  */
 const redialMs = { first: 100, longest: 2_000 } as const;
 
 let registration: Registration = { nodes: [], clientOptions: {} };
 
 /**
- * Makes `herald:` targets known to grpc-js, in this process. Called again, it replaces the nodes and
- * options for the channels that are made afterwards. A channel made from a bare target follows the
- * leader; to follow refusals as well it needs `leaderChannelOptions`.
+ * Registers `herald:` targets with grpc-js in this process. A second call replaces the nodes and options for channels
+ * that are created afterwards. A channel with only a `herald:` target follows the leader. To retry refused calls as
+ * well, it needs `leaderChannelOptions`.
  *
- * @throws HeraldClientError `INVALID_ARGUMENT` when a node is no `host:port`, an option out of range, or nodes are given
- *   without `client.tls` and `client.trustedKeys` (or `client.insecure`).
+ * @throws HeraldClientError `INVALID_ARGUMENT` if a node is not `host:port`, an option is out of range, or nodes are
+ *   given without `client.keys`, `client.tls` and `client.trustedKeys`, or `client.insecure`.
  */
 export function registerHeraldResolver(options: HeraldResolverOptions = {}): void {
   const given = checkResolverNames(options);
   const nodes = given.nodes ?? [];
-  // Errors belong here: the clients themselves are made later, in the middle of a call.
+  // The options are checked now, because the clients are created later, in the middle of a call.
   const client = checkNames.client(given.client ?? {});
   parseDelays(client);
   const isAsked = nodes.length > 0 || client.keys !== undefined;
@@ -100,9 +100,9 @@ export function registerHeraldResolver(options: HeraldResolverOptions = {}): voi
 }
 
 /**
- * All that a stub needs to follow the leader of an election, that of a client or another one (`client.election`):
- * `const { target, options } = leaderChannel(client)`, and then `new TicketsClient(target, credentials, options)`.
- * Close the stub before the client.
+ * Returns the target and options that make a stub follow the leader. Pass a client, or `client.election(name)` for
+ * another election: `const { target, options } = leaderChannel(client)`, and then
+ * `new TicketsClient(target, credentials, options)`. Close the stub before the client.
  */
 export function leaderChannel(
   election: Election,
@@ -113,12 +113,12 @@ export function leaderChannel(
 }
 
 /**
- * Options for a stub whose target is `herald:///ELECTION`, with the client that follows that election; or
- * for a stub whose target names its nodes, with that target. Interceptors that are given to a single
- * call replace those of the stub, this one included.
+ * Returns the options for a stub. If its target is `herald:///ELECTION`, pass the client that follows that election. If
+ * its target names nodes, pass the target. Interceptors that are given to a single call replace those of the stub,
+ * including Herald's.
  *
- * @throws HeraldClientError `INVALID_ARGUMENT` when the target is malformed or has no nodes, or when it was not said to
- *   `registerHeraldResolver` how its nodes are asked: `client.tls` and `client.trustedKeys`, or `client.insecure`.
+ * @throws HeraldClientError `INVALID_ARGUMENT` if the target is malformed or has no nodes, or if
+ *   `registerHeraldResolver` was not given `client.keys`, `client.tls` and `client.trustedKeys`, or `client.insecure`.
  */
 export function leaderChannelOptions(
   source: Election | string,
@@ -135,7 +135,7 @@ export function leaderChannelOptions(
     'grpc.service_config': JSON.stringify({ ...serviceConfig, loadBalancingConfig }),
     'grpc.initial_reconnect_backoff_ms': redialMs.first,
     'grpc.max_reconnect_backoff_ms': redialMs.longest,
-    // A proxy of the environment would be dialled instead of the leader: grpc-js replaces the target.
+    // With a proxy in the environment, grpc-js would replace the target and dial the proxy instead of the leader.
     'grpc.enable_http_proxy': 0,
     [settingsKey]: settings,
     interceptors: [stubInterceptor({ source: followed, allowExpired, waitForReady })],

@@ -22,7 +22,7 @@ interface Pair extends AsyncDisposable {
   readonly successor: TicketServer;
 }
 
-/** The nodes still take `old` for the leader; it knows better. */
+/** The nodes still name `old` as the leader, but `old` knows its successor. */
 async function deposedLeader(): Promise<Pair> {
   const [old, successor] = await Promise.all([startTicketServer('old'), startTicketServer('new')]);
   const world = startWorld();
@@ -42,7 +42,7 @@ interface Outcome {
   readonly error: ServiceError | undefined;
 }
 
-/** What a reader of `stream` gets, and how that ends. */
+/** Reads `stream` to its end, and returns the messages and the final status. */
 async function readAll(stream: AsyncIterable<unknown>): Promise<Outcome> {
   const tickets: Ticket[] = [];
   try {
@@ -75,7 +75,7 @@ test('a stream that has delivered a message ends with the refusal, and the clien
   assert.equal(pair.world.client.leader?.epoch, 2n);
 });
 
-test('P5: a bidirectional stream takes its messages along', async () => {
+test('P5: a refused bidirectional stream sends its messages again to the leader', async () => {
   await using pair = await deposedLeader();
   const stream = pair.stub.chat(new Metadata(), soon());
   stream.write('hello');
@@ -90,7 +90,7 @@ test('P5: a client stream is sent again, in order, as long as all of it is kept'
   assert.deepEqual(ticket, { by: 'new', sent: texts });
 });
 
-test('a client stream longer than what is kept ends with the refusal', async () => {
+test('a client stream that exceeds the replay buffer ends with the refusal', async () => {
   await using pair = await deposedLeader();
   const texts = Array<string>(replayMessagesMax + 1).fill('m');
   const { error } = await upload(pair.stub, texts);

@@ -40,7 +40,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.constant('attach' as const) },
 );
 
-test('however calls are refused, the last one gets every message once, in order, and then the close', () => {
+test('after any refusals, the last attempt gets every message once and in order, and then the half-close', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const buffer = new ReplayBuffer();
@@ -78,7 +78,7 @@ test('however calls are refused, the last one gets every message once, in order,
   );
 });
 
-test('a call that was accepted is handed what comes, and nothing is kept', () => {
+test('an accepted call gets further messages, and none of them is kept', () => {
   const buffer = new ReplayBuffer();
   const call = new SlowCall();
   buffer.attach(call.lower);
@@ -95,7 +95,7 @@ test('a call that was accepted is handed what comes, and nothing is kept', () =>
   assert.ok(call.isClosed);
 });
 
-test('more than is kept is sent all the same, to the call there is', () => {
+test('messages beyond the limit of the buffer are still sent to the current attempt', () => {
   const buffer = new ReplayBuffer();
   const call = new SlowCall();
   const count = replayMessagesMax + 5;

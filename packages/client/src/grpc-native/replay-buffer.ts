@@ -1,13 +1,13 @@
 /**
- * What a call sends, kept so that it can be sent again to another server. Decides for how long that is
- * possible: until the call is accepted, or has sent more than is kept. Hands one message at a time to
- * grpc-js, which holds no more than one for a call that has no connection yet.
+ * Keeps the messages of a call so that they can be sent again to another server, until the call is accepted or exceeds
+ * `replayMessagesMax`. It hands grpc-js one message at a time, because grpc-js buffers only one for a call that has no
+ * connection yet.
  */
 import type { NextCall } from '@grpc/grpc-js';
 
 /**
- * Messages of a streaming call that are kept so that they can be sent again. Beyond this the call goes on, but stays
- * where it is. A unary call has one, and a stream that sends more has usually been accepted.
+ * How many messages of a call are kept for a retry. A call that sends more continues, but is no longer retried. A unary
+ * call has one message, and a stream that sends more than this has usually been accepted.
  */
 export const replayMessagesMax = 32;
 
@@ -29,7 +29,7 @@ interface Outgoing<Message> {
 }
 
 export class ReplayBuffer<Message> {
-  /** All messages while they are kept; afterwards those that were not handed over. */
+  /** All messages while a replay is possible, and afterwards only the unsent ones. */
   #messages: Outgoing<Message>[] = [];
   /** How many of `#messages` the present call was handed. */
   #sentCount = 0;
@@ -39,7 +39,7 @@ export class ReplayBuffer<Message> {
   #isWriting = false;
   #call: Receiver<Message> | undefined;
 
-  /** Everything that was sent can be sent again. */
+  /** Whether all sent messages are still kept. */
   get canReplay(): boolean {
     return this.#canReplay;
   }
@@ -56,7 +56,7 @@ export class ReplayBuffer<Message> {
     this.#pump();
   }
 
-  /** Sends all there is, from the first message on, and what comes later. */
+  /** Sends all kept messages to `call`, followed by those that are pushed later. */
   attach(call: Receiver<Message>): void {
     this.#call = call;
     this.#sentCount = 0;
@@ -65,12 +65,12 @@ export class ReplayBuffer<Message> {
     this.#pump();
   }
 
-  /** The call is over; what comes is kept for the next one. */
+  /** Ends the current attempt. Messages that are pushed from now on are kept for the next one. */
   detach(): void {
     this.#call = undefined;
   }
 
-  /** The call stays where it is: what was sent is not needed again. */
+  /** Drops the sent messages, because the call will not be retried. */
   stopKeeping(): void {
     this.#canReplay = false;
     this.#forgetSent();
@@ -92,7 +92,7 @@ export class ReplayBuffer<Message> {
       };
       call.sendMessageWithContext({ ...next.context, callback }, next.message);
     }
-    // grpc-js closes after the message that it was handed before.
+    // There is no need to wait for the last write, because grpc-js half-closes after it.
     const isAllHanded = this.#sentCount === this.#messages.length;
     if (this.#isClosed && isAllHanded && !this.#isCloseSent && this.#call === call) {
       this.#isCloseSent = true;

@@ -14,7 +14,7 @@ interface Report {
   readonly attributes: Record<string, unknown>;
 }
 
-/** A resolver as a channel has one, and what it reported. */
+/** Creates a resolver as a channel does, and collects its reports. */
 function resolve(world: World, options: ChannelOptions = {}) {
   const reports: Report[] = [];
   const Resolver = resolverClass(() => ({ nodes: [], clientOptions: {} }));
@@ -29,7 +29,7 @@ function resolve(world: World, options: ChannelOptions = {}) {
   return { resolver, reports };
 }
 
-test('the certificate to expect is that of the leader’s host, or what the user says', async () => {
+test('the certificate must name the host of the leader, unless the user overrides the name', async () => {
   await using world = startWorld();
   world.elect(1, 'tickets-3.example:443');
   for (const [options, expected] of [
@@ -48,7 +48,7 @@ test('the certificate to expect is that of the leader’s host, or what the user
   }
 });
 
-test('nothing is reported from within a question, nor while nothing is known, nor after the end', async () => {
+test('the resolver reports nothing synchronously, while no record is known, or after destroy', async () => {
   await using world = startWorld();
   const { reports, resolver } = resolve(world);
   resolver.updateResolution();
@@ -70,7 +70,7 @@ test('nothing is reported from within a question, nor while nothing is known, no
   assert.equal(reports.length, atEnd);
 });
 
-test('after its end a resolver begins anew when it is asked', async () => {
+test('a destroyed resolver starts again when grpc-js asks it', async () => {
   await using world = startWorld();
   world.elect(1, 'a:1');
   const { reports, resolver } = resolve(world);
@@ -84,7 +84,7 @@ test('after its end a resolver begins anew when it is asked', async () => {
   resolver.destroy();
 });
 
-test('a vacancy is an error that says so, by code and by text', async () => {
+test('a vacancy is reported as an error with a code and a message', async () => {
   await using world = startWorld();
   world.resign(3);
   const { reports, resolver } = resolve(world);
@@ -98,7 +98,7 @@ test('a vacancy is an error that says so, by code and by text', async () => {
   resolver.destroy();
 });
 
-test('P7: when the key that signed a leader is removed, its channels let go of it at once', async () => {
+test('P7: channels drop a leader at once when the key that signed its record is removed', async () => {
   const { trust, distrust } = revocable();
   await using world = startWorld({ trustedKeys: trust });
   world.elect(1, 'a:1');

@@ -1,8 +1,7 @@
 /**
- * The name resolver for `herald:` targets. Decides what a channel is told of what the client knows:
- * the leader's address while its record can be true, else UNAVAILABLE with the reason. It reports what
- * is known now whenever it is asked, and by itself whenever that changes; `leader-balancer.ts` decides
- * what becomes of connections.
+ * The name resolver for `herald:` targets. It gives a channel the leader's address while the record is valid, and
+ * otherwise UNAVAILABLE with the reason. It reports when grpc-js asks, and whenever the record changes.
+ * `leader-balancer.ts` manages the connections.
  */
 import { experimental, Metadata, status } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
@@ -19,13 +18,13 @@ import type { HeraldTarget } from './target.ts';
 
 type ResolverListener = experimental.ResolverListener;
 
-/** What `leaderChannelOptions` puts into a channel's options for its resolver. */
+/** The settings that `leaderChannelOptions` passes to the resolver in the channel's options. */
 export interface ResolverSettings {
   readonly source: ElectionSource;
   readonly allowExpired: boolean;
 }
 
-/** Not an option of connections: grpc-js keeps such keys from them. */
+/** grpc-js does not pass options with this prefix on to connections. */
 export const settingsKey = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_resolver`;
 
 /** Trailing metadata of UNAVAILABLE: the code of the client's error, for programs to switch on. */
@@ -37,7 +36,7 @@ export interface Registration {
   readonly clientOptions: SharedClientOptions;
 }
 
-/** The class that grpc-js makes a resolver of for each channel. */
+/** The resolver class, which grpc-js instantiates for each channel. */
 export function resolverClass(registration: () => Registration): ResolverClass {
   return class HeraldResolver extends LeaderResolver {
     constructor(uri: experimental.GrpcUri, listener: ResolverListener, options: ChannelOptions) {
@@ -57,9 +56,9 @@ class LeaderResolver implements experimental.Resolver {
   readonly #target: HeraldTarget;
   readonly #listener: ResolverListener;
   readonly #options: ChannelOptions;
-  /** While the channel is in use: from the first question to `destroy`. */
+  /** Set from the first `updateResolution` until `destroy`. */
   #following: { readonly election: Election; readonly stopping: AbortController } | undefined;
-  /** Why nothing is known. */
+  /** Why the client has no record. */
   #trouble: HeraldClientError | undefined;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT`, out of the constructor of the user's stub. */
@@ -87,7 +86,7 @@ class LeaderResolver implements experimental.Resolver {
     this.#following ??= this.#follow();
     const { election, stopping } = this.#following;
     if (election.leader === undefined) void this.#ask(election, stopping.signal);
-    // grpc-js wants an answer to its question, but never from within it.
+    // grpc-js expects a report, but it must not come synchronously.
     process.nextTick(() => {
       if (!stopping.signal.aborted) this.#report(election);
     });
@@ -115,7 +114,7 @@ class LeaderResolver implements experimental.Resolver {
     return { election, stopping };
   }
 
-  /** To follow is patient; that no node answers is found out by asking. */
+  /** `follow` never fails, so a call is needed to find out that no node answers. */
   async #ask(election: Election, signal: AbortSignal): Promise<void> {
     try {
       await election.getLeader({ signal });
@@ -132,10 +131,10 @@ class LeaderResolver implements experimental.Resolver {
       const message = `the Herald client that follows ${election} was closed; close it after the channels that follow it`;
       this.#reportNobody(new HeraldClientError('CLOSED', message));
     } else if (leader === undefined) {
-      // Without trouble calls wait in the channel until there is something to tell.
+      // If there is no error yet, calls wait in the channel until there is a leader or an error.
       if (this.#trouble !== undefined) this.#reportNobody(this.#trouble);
     } else if (leader.status === 'vacant') {
-      const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel follows whoever is elected: calls with waitForReady wait for that. If it lasts, check that electors run and reach etcd`;
+      const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel will follow the next leader, and calls with waitForReady wait for it. If it lasts, check that electors run and reach etcd`;
       this.#reportNobody(new HeraldClientError('NO_LEADER', message));
     } else if (leader.status === 'expired' && !this.#settings.allowExpired) {
       const message = `the leader of ${election} that is known (epoch ${String(leader.epoch)}) has not been renewed for ${String(Math.round(leader.ageMs))} ms: check that electors run, reach etcd, and are linked to the nodes; allowExpired calls it all the same`;

@@ -19,7 +19,7 @@ beforeEach(() => {
   registerHeraldResolver({ client: { insecure: true } });
 });
 
-/** A real node that tells that `address` leads, and counts who watches. */
+/** A real node that names `address` as the leader, and counts its watches. */
 async function nodeThatNames(address: string) {
   let opened = 0;
   const answer = (): LeaderAnswer => {
@@ -65,7 +65,7 @@ test('channels of the same nodes share one client, whatever election they follow
   for (const stub of stubs) stub.close();
 });
 
-test('a bare target follows the leader by the nodes of the registration, and refusals are the caller’s', async () => {
+test('a bare target finds the leader through the registered nodes, and passes refusals to the caller', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   registerHeraldResolver({ nodes: [node.address], client: { insecure: true } });
@@ -90,7 +90,7 @@ test('P5: a target that names its nodes follows refusals, too', async () => {
   stub.close();
 });
 
-test('a channel that became idle lets go of the watch, and takes it up with its next call', async () => {
+test('an idle channel closes its watch, and opens it again with its next call', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   const target = heraldTarget('payments', [node.address]);
@@ -103,7 +103,7 @@ test('a channel that became idle lets go of the watch, and takes it up with its 
   stub.close();
 });
 
-test('a program that closes its stub and its client leaves nothing that keeps it alive', async () => {
+test('a program exits after it has closed its stub and its client', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   const program = `
@@ -123,7 +123,7 @@ test('a program that closes its stub and its client leaves nothing that keeps it
   assert.equal(exit, 0, stderr);
 });
 
-test('metadata of the caller is left as it was', async () => {
+test('the metadata of the caller is not modified', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
   const target = heraldTarget('payments', [node.address]);

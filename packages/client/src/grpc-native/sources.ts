@@ -1,7 +1,7 @@
 /**
- * Where a channel gets what it follows. Decides who owns the client: one that the user gave is only borrowed; one that a
- * target asks for is made for the first channel, shared by all channels of the same nodes, whatever their election, and
- * closed with the last.
+ * Provides the client that a channel follows, and decides who closes it. A client that the user passed is only
+ * borrowed. A client for a target is created for the first channel, shared by all channels with the same nodes whatever
+ * their election, and closed with the last channel.
  */
 import type { Address, ElectionName } from '@herald/core';
 import type { Client } from '../client.ts';
@@ -15,13 +15,13 @@ import type { HeraldTarget } from './target.ts';
 
 export interface ElectionSource {
   readonly electionName: ElectionName;
-  /** The election, for as long as it is needed: `giveBack` must follow, once. */
+  /** Borrows the election. The caller must call `giveBack` exactly once. */
   borrow(): { readonly election: Election; readonly giveBack: () => void };
-  /** The election, if it is followed now; nothing is made. */
+  /** Returns the election if its client exists, and never creates a client. */
   peek(): Election | undefined;
 }
 
-/** An election of a user, who also closes its client. */
+/** An election that the user passed. The user also closes its client. */
 export function givenElection(election: Election): ElectionSource {
   const { electionName } = election;
   const giveBack = (): void => undefined;
@@ -31,7 +31,7 @@ export function givenElection(election: Election): ElectionSource {
 /** Options of the clients that are made for targets; nodes and election come from the target. */
 export type SharedClientOptions = Omit<ClientOptions, 'seeds' | 'election'>;
 
-/** Clients by the nodes that they ask; their number is that of the sets of nodes in use. */
+/** The shared clients, one for each set of nodes in use. */
 const shared = new Map<string, { readonly client: Client; borrowers: number }>();
 
 /**
@@ -49,7 +49,7 @@ export function sharedElection(
     const message = `${bare} names no nodes to ask: write ${full}, give nodes to registerHeraldResolver, or take the options of the channel from leaderChannelOptions(client)`;
     throw new HeraldClientError('INVALID_ARGUMENT', message);
   }
-  // Only to find out what is wrong with them: the client below opens them for itself.
+  // This only validates the options. The client below opens the keys again.
   if (options.transport === undefined) openSecurity(options, true)[Symbol.dispose]();
   const key = keyOf(nodes);
   return {

@@ -1,7 +1,7 @@
 /**
- * One call of a stub, sent as often as it takes to reach the leader. Decides which refusals are followed: NOT_LEADER,
- * before anything of an answer came, of calls whose messages are all kept. Everything else is the caller's. To send the
- * call again is work for `withLeader`, which decides where, when, and until when.
+ * One call of a stub, which is sent again until it reaches the leader. It is retried only after NOT_LEADER, and only if
+ * no part of a response has arrived and all of its messages are still kept. Any other status goes to the caller. The
+ * retries run as work of `withLeader`, which decides their target, timing and deadline.
  *
  *   new ──start──► running ◄───send again──── refused
  *                  │  │ │                  ▲   │ time is up, cancelled
@@ -66,7 +66,7 @@ export class StubCall implements LowerCall {
   /** grpc-js announces the lack of a unary answer by a message that is null. */
   #lacksAnswer = false;
   #isCancelled = false;
-  /** The status that a refusal ends the call with, once the search for the leader has failed. */
+  /** Set once the search for the leader has failed. Turns a refusal into the call's final status. */
   #finalStatusOf: ((refused: StatusObject) => StatusObject) | undefined;
   #attempts = 0;
   /** The last refusal that was followed. */
@@ -74,7 +74,9 @@ export class StubCall implements LowerCall {
   #sentAtMs = 0;
   /** Ends the search for the leader, which the first refusal begins. */
   #searching: AbortController | undefined;
-  /** Reports to the search how the present call went: without an error if it was accepted or has ended. */
+  /**
+   * Reports the outcome of the current attempt to the search: a refusal, or nothing if it was accepted or has ended.
+   */
   #report: (refusal?: NotLeaderError) => void = () => undefined;
 
   constructor(options: InterceptorOptions, nextCall: NextCall, settings: StubCallSettings) {
@@ -145,12 +147,12 @@ export class StubCall implements LowerCall {
     });
   }
 
-  /** The caller's, and what the client knows: a leader that has been followed refuses by that. */
+  /** The caller's metadata plus the newest known epoch, which lets a replaced leader refuse the call. */
   #callerMetadata(): Metadata {
     const { source, waitForReady } = this.#settings;
     const metadata = this.#metadata.clone();
     if (waitForReady) metadata.setOptions({ ...metadata.getOptions(), waitForReady });
-    // Such a channel never becomes ready, and a missed deadline would hide why.
+    // A channel of another copy of grpc-js never becomes ready, and a missed deadline would hide why.
     if (isOfAnotherCopy(metadata))
       metadata.setOptions({ ...metadata.getOptions(), waitForReady: false });
     const known = source.peek()?.leader?.version;
@@ -159,7 +161,7 @@ export class StubCall implements LowerCall {
     return callerMetadata({ election: source.electionName, lineage, epoch }, metadata);
   }
 
-  /** What a call that was left has still to say is of no interest. */
+  /** Events of an earlier attempt are ignored. */
   #listenerOf(call: LowerCall): InterceptingListener {
     const isPresent = (): boolean => this.#call === call && this.#isUnderWay();
     return {
@@ -184,7 +186,7 @@ export class StubCall implements LowerCall {
     };
   }
 
-  /** The server has begun to answer: the call stays with it. */
+  /** The server has begun to respond, so the call is no longer retried. */
   #accept(): void {
     this.#state = 'accepted';
     this.#messages.stopKeeping();
@@ -226,9 +228,9 @@ export class StubCall implements LowerCall {
     this.#searching = searching;
     const work: Work<void> = async ({ address }, { attempt, signal }) => {
       if (attempt === 1 && address === refusedBy) throw refusal;
-      // By then all channels lead to this leader.
+      // After one turn of the event loop, all channels have switched to this leader.
       await nextTurn();
-      // While nobody leads they would fail the call.
+      // The leader may have resigned meanwhile, and a channel without a leader would fail the call.
       if (signal.aborted) throw new NotLeaderError();
       await this.#sendAgain();
     };
@@ -241,7 +243,8 @@ export class StubCall implements LowerCall {
         ...(timeoutMs !== undefined && { timeoutMs }),
       });
     } catch {
-      // The error of `withLeader` is not passed on: it takes an attempt that is under way for one that may have run.
+      // The error of `withLeader` is not passed on, because it would report an attempt in progress as work that may
+      // have run.
       this.#finalStatusOf = (refused) => {
         if (election.isClosed) return refused;
         if (!hasDeadline) return { ...refused, details: `${refused.details} (${this.#sent()})` };
@@ -257,7 +260,7 @@ export class StubCall implements LowerCall {
 
   #sendAgain(): Promise<void> {
     if (this.#options.parent?.cancelled === true) {
-      // grpc-js tells calls under way; this one was between two.
+      // grpc-js cancels only attempts in progress, and the parent was cancelled between two attempts.
       const details = 'Cancelled by parent call';
       this.#end({ code: status.CANCELLED, details, metadata: new Metadata() });
       return Promise.resolve();

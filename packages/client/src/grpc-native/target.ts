@@ -1,6 +1,6 @@
 /**
- * `herald:` targets: `herald:///payments`, or `herald://10.0.0.1:7400,10.0.0.2:7400/payments` with the
- * nodes to ask. Decides which targets are well-formed, and says what is wrong with the others.
+ * Builds and parses `herald:` targets: `herald:///payments`, or `herald://10.0.0.1:7400,10.0.0.2:7400/payments` with
+ * the nodes to ask.
  */
 import type { Address, ElectionName } from '@herald/core';
 import { parseElection, parseSeeds } from '../client-options.ts';
@@ -9,23 +9,23 @@ import { invalid } from '../errors.ts';
 /** The scheme that `registerHeraldResolver` makes known to grpc-js. */
 export const heraldScheme = 'herald';
 
-/** A target, taken apart. */
+/** A parsed target. */
 export interface HeraldTarget {
   readonly election: ElectionName;
-  /** Nodes that the target names; none: those of the registration, or of the client given. */
+  /** The nodes that the target names. If it names none, the registered nodes or the given client are used. */
   readonly nodes: readonly Address[];
 }
 
-/** What grpc-js makes of a target; its `GrpcUri`. */
+/** The shape of grpc-js's `GrpcUri`. */
 interface ParsedUri {
   readonly authority?: string | undefined;
   readonly path: string;
 }
 
 /**
- * The target for the leader of `election`.
+ * Builds the target for the leader of `election`.
  *
- * @param nodes `host:port` of some nodes, to go without a registration or a client that knows them.
+ * @param nodes `host:port` of some nodes. They are needed unless a client or `registerHeraldResolver` provides them.
  * @throws HeraldClientError `INVALID_ARGUMENT`
  */
 export function heraldTarget(election: string, nodes: readonly string[] = []): string {

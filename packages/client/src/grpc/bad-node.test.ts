@@ -65,7 +65,7 @@ for (const [how, what] of [
       seeds: [bad.address, good.address],
       election,
       allowTargets: ['leader-*:80'],
-      // The first of those that may be asked.
+      // Makes the client pick the first candidate.
       random: () => 0,
       // Nothing but the hedge can help within the deadline.
       attemptTimeoutMs: patienceMs,
@@ -76,7 +76,7 @@ for (const [how, what] of [
     const asked = leader.attempts.map(({ endpoint }) => endpoint);
     assert.deepEqual(new Set(asked), new Set([bad.address, good.address]));
     assert.equal(leader.retries, 1);
-    // And it costs that once: it is left alone from then on, for a while.
+    // The bad node is ejected, so later calls do not pay for it again.
     assert.ok(client.stats().ejections >= 1);
   });
 }

@@ -1,7 +1,7 @@
 /**
- * Keeps channels open, so that a question costs one round trip. Decides which one goes when there
- * are too many: the one not used for longest, never one with a question under way. Also that a channel
- * of credentials that were replaced is lent no more, and closed when the last question on it ends.
+ * Keeps channels open, so that a request costs one round trip. If there are too many, it closes the least recently used
+ * one that has no open request. A channel whose credentials were replaced gets no new requests, and is closed when its
+ * last request ends.
  */
 import type { ChannelCredentials, Client } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
@@ -12,7 +12,7 @@ interface Channel<Stub> {
   readonly stub: Stub;
   readonly credentials: ChannelCredentials;
   inUse: number;
-  /** It is closed when the last question on it ends. */
+  /** The channel is closed when its last request ends. */
   isRetired: boolean;
 }
 
@@ -23,7 +23,7 @@ export class ChannelPool<Stub extends Client> {
   readonly #channels = new Map<Address, Channel<Stub>>();
   #isClosed = false;
 
-  /** @param credentials Those in force; another object when they were replaced. */
+  /** @param credentials Returns the current credentials, as a new object after each replacement. */
   constructor(
     credentials: () => ChannelCredentials,
     open: (address: Address, credentials: ChannelCredentials) => Stub,
@@ -32,7 +32,7 @@ export class ChannelPool<Stub extends Client> {
     this.#open = open;
   }
 
-  /** Lends the channel to `address`; `giveBack` must follow, once. */
+  /** Lends the channel to `address`. The caller must call `giveBack` exactly once. */
   borrow(address: Address): { readonly stub: Stub; readonly giveBack: () => void } {
     if (this.#isClosed) throw new HeraldClientError('CLOSED', 'the transport was disposed');
     const channel = this.#present(address);

@@ -1,4 +1,4 @@
-/** Decides what a gRPC status means to the client: refused as it stands, or to be tried elsewhere. */
+/** Maps a gRPC status to a client error: `REJECTED` if a retry cannot help, and otherwise `UNREACHABLE`. */
 import { status } from '@grpc/grpc-js';
 import type { Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
@@ -7,7 +7,7 @@ import { HeraldClientError } from '../errors.ts';
 import { fieldsOf } from '../thrown.ts';
 import { endpointTuning } from '../tuning.ts';
 
-/** A server that answers with one of these understood the question, and would give the same answer again. */
+/** A server that answers with one of these understood the request, and would give the same answer again. */
 const rejections: ReadonlySet<number> = new Set([
   status.INVALID_ARGUMENT,
   status.NOT_FOUND,
@@ -18,13 +18,13 @@ const rejections: ReadonlySet<number> = new Set([
   status.UNIMPLEMENTED,
 ]);
 
-/** All else is trouble of this one endpoint: unreachable, overloaded, cancelled, or garbage. */
+/** Any status outside `rejections` is a failure of this endpoint only: it is unreachable, overloaded or broken. */
 export function fromServiceError(thrown: unknown): HeraldClientError {
   if (thrown instanceof HeraldClientError) return thrown;
   const code = numberOf(thrown);
   const name = code === undefined ? undefined : status[code];
   const reason = explained(detailsOf(thrown));
-  // That it is unavailable is what the reason says.
+  // The name UNAVAILABLE would add nothing to the reason.
   const isNamed = name !== undefined && code !== status.UNAVAILABLE;
   const message = isNamed ? `${name}: ${reason}` : reason;
   const isRejected = code !== undefined && rejections.has(code);
@@ -44,8 +44,8 @@ export function metadataOf(thrown: unknown): Metadata | undefined {
 }
 
 /**
- * What a server's push-back says, as gRPC's retry design (gRFC A6) has it: `grpc-retry-pushback-ms` is
- * the time to wait in milliseconds; what is negative or no number means not to come back.
+ * Reads a server's push-back as gRFC A6 defines it: `grpc-retry-pushback-ms` is the time to wait in milliseconds, and a
+ * negative or malformed value means "do not retry".
  */
 export function pushbackOf(metadata: Metadata): number | 'never' | undefined {
   const [value] = metadata.get('grpc-retry-pushback-ms');
@@ -53,7 +53,7 @@ export function pushbackOf(metadata: Metadata): number | 'never' | undefined {
   return /^[0-9]{1,9}$/.test(String(value)) ? Number(value) : 'never';
 }
 
-/** Not to come back is to stay away for as long as a node is left alone at most. */
+/** A push-back of "do not retry" counts as the longest ejection. */
 function retryAfterMs(thrown: unknown): number {
   const metadata = metadataOf(thrown);
   if (metadata === undefined) return 0;

@@ -1,4 +1,4 @@
-/** How the client's channels are protected, and whose records it believes. */
+/** The client's security options: TLS for its channels, and the keys whose records it accepts. */
 import { InvalidValueError, takeObject } from '@herald/core';
 import { openCredentials, WireError } from '@herald/wire';
 import type { Credentials, RecordCheck, TlsKeeper, TlsMaterial } from '@herald/wire';
@@ -12,24 +12,24 @@ export interface SecurityOptions {
    */
   readonly keys?: string | undefined;
   /**
-   * Certificate, private key and accepted authorities as PEM texts; or a `TlsKeeper` of them, which several
-   * clients can share, and whose `replace` takes others for all connections that are opened from then on.
+   * The certificate, private key and accepted CAs as PEM texts, or a `TlsKeeper` that holds them. Several clients can
+   * share a `TlsKeeper`, and its `replace` sets new material for all connections that are opened afterwards.
    */
   readonly tls?: TlsKeeper | TlsMaterial | undefined;
   /**
-   * Public keys of the electors as one PEM text; or what `createTrustSet` returned, which several clients can
-   * share, and whose `replace` takes others. An answer with a record that none of them has signed counts as
-   * none, and another node is asked.
+   * The public keys of the electors as one PEM text, or the result of `createTrustSet`. Several clients can share a
+   * trust set, and its `replace` sets new keys. If an answer carries a record that none of the keys has signed, the
+   * client ignores it and asks another node.
    */
   readonly trustedKeys?: string | RecordCheck | undefined;
-  /** Plain text, and signatures are not checked: for trials on one machine. */
+  /** Turns off TLS and the check of signatures. Use it only for trials on one machine. */
   readonly insecure?: boolean | undefined;
 }
 
 /**
- * Opens what the options say.
+ * Loads the keys and certificates that the options name.
  *
- * @param needsTrust The caller relies on records, so trusted keys must be given, or `insecure`.
+ * @param needsTrust The caller relies on records, so trusted keys or `insecure` must be given.
  * @throws HeraldClientError `INVALID_ARGUMENT` that names the option and the fix.
  */
 export function openSecurity(options: SecurityOptions, needsTrust: boolean): Credentials {
@@ -44,8 +44,8 @@ export function openSecurity(options: SecurityOptions, needsTrust: boolean): Cre
 }
 
 /**
- * The same options, with the folder of keys open and followed for as long as the process runs, so that a client
- * which is made later, in the middle of a call, finds nothing wrong with it.
+ * Returns the options with the key folder already loaded. It is reloaded for as long as the process runs, so a client
+ * that is created later, in the middle of a call, cannot fail on it.
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` that names the option and the fix.
  */

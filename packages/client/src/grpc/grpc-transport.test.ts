@@ -105,7 +105,7 @@ test('a list of members that comes in pages is read to its end', async () => {
   assert.deepEqual([ids.length, ids.at(-1)], [25, 'm-0024']);
 });
 
-test('a node that never comes to the end of its members is given up', async () => {
+test('a list of members that never ends is abandoned', async () => {
   let asked = 0;
   await using node = await startNode({
     listMembers: (_call, callback) => {
@@ -119,7 +119,7 @@ test('a node that never comes to the end of its members is given up', async () =
   assert.equal(asked, 1);
 });
 
-test('what was asked for arrives at the server', async () => {
+test('the fields of a request arrive at the server', async () => {
   const seen: WatchLeaderRequest[] = [];
   await using node = await startNode({
     watchLeader: (call) => {
@@ -139,7 +139,7 @@ test('what was asked for arrives at the server', async () => {
   assert.deepEqual(seen[0], request);
 });
 
-test('gRPC statuses become codes: refused as it stands, or try elsewhere', async () => {
+test('a gRPC status becomes REJECTED if a retry cannot help, and otherwise UNREACHABLE', async () => {
   for (const [grpcCode, code] of [
     [status.INVALID_ARGUMENT, 'REJECTED'],
     [status.UNIMPLEMENTED, 'REJECTED'],
@@ -279,7 +279,7 @@ test('disposing leaves no socket and no timer', async () => {
   await eventually(`${resources().join(' ')} to be freed`, () => resources().length <= before);
 });
 
-test('a transport that was disposed refuses, and says so', async () => {
+test('a disposed transport fails requests with CLOSED', async () => {
   const transport = createGrpcTransport({ insecure: true });
   await transport[Symbol.asyncDispose]();
   const request = { election, minVersion: undefined };
@@ -299,7 +299,7 @@ test('clients that share a transport go on when one of them closes', async () =>
   assert.ok((await second.getLeader()).epoch > 0n);
 });
 
-test('a program that forgets to close its client ends soon after its last question', async () => {
+test('a program that forgets to close its client exits soon after its last call', async () => {
   await using node = await startNode();
   const program = `
     import { createClient } from ${JSON.stringify(import.meta.resolve('../index.js'))};
@@ -312,7 +312,7 @@ test('a program that forgets to close its client ends soon after its last questi
   assert.equal(exit, 0, stderr);
 });
 
-test('a node that serves no more watches is asked all the same', async () => {
+test('a node that refuses further watches is still asked by lookups', async () => {
   await using node = await startNode({
     watchLeader: (call) => {
       call.emit('error', { code: status.RESOURCE_EXHAUSTED, details: 'too many watches' });
@@ -322,7 +322,7 @@ test('a node that serves no more watches is asked all the same', async () => {
   assert.equal((await client.getLeader()).epoch, 7n);
 });
 
-test('a process without file descriptors is told so, and not to check the seeds', async () => {
+test('the error reports a lack of file descriptors, and does not blame the seeds', async () => {
   const script = `
     import { openSync } from 'node:fs';
     import { createClient } from ${JSON.stringify(new URL('../index.js', import.meta.url))};

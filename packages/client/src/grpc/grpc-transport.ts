@@ -1,4 +1,4 @@
-/** Questions over gRPC. Decides nothing but which call of grpc-js a question is. */
+/** The gRPC transport, which maps each request of the client to a call of grpc-js. */
 import type { Client, ClientUnaryCall, requestCallback } from '@grpc/grpc-js';
 import { limits, takeObject } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -26,7 +26,8 @@ import type { SecurityOptions } from './grpc-security.ts';
 import { checkNames } from '../option-names.ts';
 
 /**
- * A transport that several clients can share. Its creator disposes of it. A folder `keys` is followed until then.
+ * Creates a transport that several clients can share. The caller disposes of it, and the folder `keys` is reloaded
+ * until then.
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` unless `keys` or `tls` is given, or `insecure` is true.
  */
@@ -41,7 +42,7 @@ export function createGrpcTransport(options: SecurityOptions): Transport & Opera
 /** Disposes of `security` when it is disposed itself. */
 export function createGrpcTransportOver(security: Credentials): OwnTransport & OperatorTransport {
   const plain = insecureChannel();
-  // A pool of its own for each channel: closing it closes its connection, now and not in 10 s.
+  // Each channel has its own subchannel pool, so closing it closes its connection at once instead of after 10 s.
   const channel = { ...channelOptions.query, 'grpc.use_local_subchannel_pool': 1 };
   const nodes = new ChannelPool(
     () => security.tls?.channel('member') ?? plain,
@@ -88,7 +89,7 @@ export function createGrpcTransportOver(security: Credentials): OwnTransport & O
   };
 }
 
-/** One question as one call. The deadline is the caller's signal: no wall clock is involved. */
+/** Makes one unary call. The caller's signal serves as the deadline, so no wall clock is involved. */
 function askOnce<Stub extends Client, Answer>(
   pool: ChannelPool<Stub>,
   address: Address,
@@ -114,7 +115,7 @@ function askOnce<Stub extends Client, Answer>(
 /** Members that a node keeps states of, and those that it has merely heard of. */
 const listedMax = limits.membersMax + limits.addressesMax;
 
-/** Page by page, until the node says that there are no more. A node that knows no samples sends the first page. */
+/** Reads all pages of the list. A node that does not support samples answers with the first page. */
 async function listMembers(
   pool: ChannelPool<NodeClient>,
   address: Address,
@@ -133,13 +134,13 @@ async function listMembers(
     if (nextPageToken === undefined) return { cluster, members };
     // A broken node must not keep us asking.
     if (nextPageToken <= pageToken || page.members.length === 0 || members.length > listedMax) {
-      throw new HeraldClientError('UNREACHABLE', 'the node lists its members without an end');
+      throw new HeraldClientError('UNREACHABLE', 'the list of members from this node does not end');
     }
     pageToken = nextPageToken;
   }
 }
 
-/** Reading pauses the stream while the reader is busy; grpc-js then stops the sender. */
+/** The stream is paused while the reader is busy, and grpc-js then stops the sender. */
 async function* watch(
   pool: ChannelPool<NodeClient>,
   address: Address,
@@ -149,8 +150,7 @@ async function* watch(
   signal.throwIfAborted();
   const { stub, giveBack } = pool.borrow(address);
   const stream = stub.watchLeader(request);
-  // To cancel a stream that is no longer read makes it report that to nobody: without a listener
-  // Node would raise it.
+  // Cancelling a stream emits an error. If nothing reads the stream any longer, Node would throw it as uncaught.
   stream.on('error', () => undefined);
   const stopListening = onAbort(signal, () => {
     stream.cancel();

@@ -1,4 +1,4 @@
-/** What grpc-js really reports, over loopback: its words are what proves that nothing was sent. */
+/** Tests against real errors of grpc-js on loopback, because only their text proves that nothing was sent. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import type { AddressInfo, Server as TcpServer } from 'node:net';
@@ -88,7 +88,7 @@ async function listen(server: TcpServer): Promise<string> {
   return `127.0.0.1:${String((server.address() as AddressInfo).port)}`;
 }
 
-test('a port where nobody listens: nothing was sent, as far as the address proves it', async () => {
+test('a refused connection proves that nothing was sent, if the error names the address of the leader', async () => {
   const server = createServer();
   const address = await listen(server);
   await new Promise((resolve) => server.close(resolve));
@@ -100,8 +100,8 @@ test('a port where nobody listens: nothing was sent, as far as the address prove
     assert.equal(await provesNotSent(error, other), false, other);
 });
 
-test('a name that cannot be resolved: nothing was sent', async () => {
-  // Made up, because to ask a name server takes as long as it pleases. The words are grpc-js's.
+test('a name that cannot be resolved proves that nothing was sent', async () => {
+  // The error is constructed, because a real name server may take any time. The text is that of grpc-js.
   const details = 'Name resolution failed for target dns:no-such-host.invalid:80';
   const facts = { code: status.UNAVAILABLE, details, metadata: new Metadata() };
   const error = Object.assign(new Error(details), facts);
@@ -109,7 +109,7 @@ test('a name that cannot be resolved: nothing was sent', async () => {
   assert.equal(await provesNotSent(error, 'other-host.invalid:80'), false);
 });
 
-test('a connection that breaks in the middle: it may have run', async () => {
+test('work may have run if the connection breaks during the call', async () => {
   const server = createServer((socket) => {
     socket.once('data', () => socket.destroy());
   });
@@ -120,7 +120,7 @@ test('a connection that breaks in the middle: it may have run', async () => {
   assert.deepEqual(readGrpcFailure(error, address), { kind: 'lost', retryAfterMs: 0 });
 });
 
-test('a service that passes on the UNAVAILABLE of another one: it may have run', async () => {
+test('work may have run if the service passes on the UNAVAILABLE of another service', async () => {
   const details =
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
   await using service = await startService(failing(status.UNAVAILABLE, details));
@@ -129,7 +129,7 @@ test('a service that passes on the UNAVAILABLE of another one: it may have run',
   assert.equal(await provesNotSent(error, service.address), false);
 });
 
-test('push-back: its time is honoured, and not to come back is the end of it', async () => {
+test('the delay of a push-back is honoured, and a push-back of "do not retry" prevents a retry', async () => {
   const pushback = (text: string): Metadata => {
     const metadata = new Metadata();
     metadata.set('grpc-retry-pushback-ms', text);
@@ -149,7 +149,7 @@ test('push-back: its time is honoured, and not to come back is the end of it', a
   assert.equal(readGrpcFailure(await errorOf(service.address), service.address), undefined);
 });
 
-test('other statuses, and what is no error of grpc-js, are the work’s own', async () => {
+test('other statuses, and errors that are not from grpc-js, count as errors of the work', async () => {
   for (const code of [status.FAILED_PRECONDITION, status.INTERNAL, status.ABORTED]) {
     await using service = await startService(failing(code, 'no'));
     assert.equal(readGrpcFailure(await errorOf(service.address), service.address), undefined);
@@ -183,7 +183,7 @@ test('withLeader over gRPC follows the refusal of a guard to the leader', async 
   assert.deepEqual(seen, [former.address, leader.address]);
 });
 
-test('a refusal about another election is the work’s own', async () => {
+test('a refusal about another election counts as an error of the work', async () => {
   const other = 'billing' as typeof election;
   const refusal = notLeaderStatus({ election: other, known: undefined, retryAfterMs: 100 });
   await using service = await startService((_call, callback) => {

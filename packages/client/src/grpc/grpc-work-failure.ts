@@ -1,7 +1,7 @@
 /**
- * Decides what an error of grpc-js says of the work that met it. UNAVAILABLE alone proves nothing: the
- * connection may have broken after the request had gone out, and a service may pass on the UNAVAILABLE
- * of another one behind it. Only a connection that the leader itself refused proves that nothing was sent.
+ * Classifies an error of grpc-js that the work of `withLeader` threw. UNAVAILABLE alone does not prove that the work
+ * did not run: the connection may have broken after the request was sent, or the service may pass on the status of a
+ * backend. Only a failure to connect to the leader itself proves that nothing was sent.
  */
 import { status } from '@grpc/grpc-js';
 import { readNotLeader } from '@herald/wire';

@@ -38,8 +38,8 @@ export function takeBodyOf(source: Request | undefined): Body {
 }
 
 /**
- * A `Request` that has taken over the body, unless that was made from a stream. Only other bodies are sent with their
- * length. No field shows the difference, but the standard refuses a stream in the mode `no-cors`.
+ * Moves the body into a new `Request`, unless it was made from a stream. The difference matters because only the other
+ * bodies are sent with their length. No field shows it, but the standard refuses a stream in the mode `no-cors`.
  */
 function unlessStreamed(source: Request): Request | undefined {
   const Copy =
@@ -84,7 +84,7 @@ function suggestType(headers: Headers, type: string): void {
   if (!headers.has('content-type')) headers.set('content-type', type);
 }
 
-/** The first try reports a failure, and a call may end without any try. */
+/** Prevents an unhandled rejection. The first attempt reports the failure, but a call may end without any attempt. */
 function handled<Value>(promise: Promise<Value>): Promise<Value> {
   promise.catch(() => undefined);
   return promise;

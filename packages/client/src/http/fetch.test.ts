@@ -135,7 +135,7 @@ test('P5.6: each leader gets the same bytes, as they were at the call', async (t
   }
 });
 
-test('the first request of a process is watched like any other', async () => {
+test('the first request of a process is observed by the dispatcher like any other', async () => {
   const program = `
     import { createTestTier } from '${new URL('../memory/index.js', import.meta.url).href}';
     const tier = createTestTier({ election: 'payments' });

@@ -16,7 +16,7 @@ import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
 import type { LeaderFetch, LeaderRequest } from './request.ts';
 
-/** As in the standard. */
+/** The limit of the Fetch Standard. */
 const redirectsMax = 20;
 
 /** Codes of Node's `fetch` for a request or a dispatcher that no leader would make valid. */
@@ -63,7 +63,7 @@ export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderF
   };
 }
 
-/** A request whose fate is known, so that `withLeader` need not infer it from the error. */
+/** A failure that is already classified, so that `withLeader` need not infer from the error whether the request ran. */
 class RequestFailure extends Error {
   readonly failure: Reading;
 
@@ -113,7 +113,7 @@ async function tryAt(
   } catch (error) {
     if (watch.progress === 'unknown' || isMistake(error)) throw error;
     if (watch.progress === 'sent') throw new RequestFailure(lost, error);
-    // Without the signal's reason, which `withLeader` takes for work that was cut off.
+    // The signal's reason is left out, because `withLeader` would read it as work that was aborted after it was sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
   }
@@ -167,7 +167,7 @@ async function sendElsewhere(
   }
 }
 
-/** The caller's signal aborts the reading of a body for as long as anybody holds that body. */
+/** The caller's signal can abort the reading of a body until that body is garbage-collected. */
 const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });

@@ -1,4 +1,4 @@
-/** Seeded faults on real sockets. The servers' ledger is the judge of what ran. `SEED=n` draws other faults. */
+/** Seeded faults on real sockets. The servers' ledger records which requests ran. `SEED=n` draws other faults. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@herald/core';
@@ -10,7 +10,7 @@ import type { HttpService } from '../test-support/http-service.ts';
 import { NotLeaderError } from '../work-failure.ts';
 
 const seed = Number(process.env['SEED'] ?? 1);
-/** For each of the two ways to send them. */
+/** The number of POSTs for each of the two ways to send them. */
 const posts = 5_000;
 const callers = 8;
 const faultShare = 0.02;
@@ -30,7 +30,7 @@ const faults = [
 
 const ways: Record<string, (client: Client, id: string) => Promise<Response>> = {
   'client.fetch': (client, id) => client.fetch('/orders', { method: 'POST', body: id }),
-  // By the rule of one request in each function: a redirect that `fetch` follows would be a second one.
+  // The work must make only one request, and a redirect that `fetch` follows would be a second one.
   withLeader: (client, id) =>
     client.withLeader(async ({ address }, { headers, signal }) => {
       const init = { method: 'POST', body: id, headers, signal, redirect: 'manual' } as const;
@@ -41,7 +41,7 @@ const ways: Record<string, (client: Client, id: string) => Promise<Response>> = 
 };
 
 for (const [way, send] of Object.entries(ways)) {
-  test(`P5.3, P5.5: none of ${posts} POSTs runs twice, or against its error: ${way}, seed ${seed}`, async (t) => {
+  test(`P5.3, P5.5: none of ${posts} POSTs runs twice, or runs although its error denies it: ${way}, seed ${seed}`, async (t) => {
     const random = seededRandom(seed);
     const planned = Array.from({ length: posts }, () =>
       random() < faultShare ? faults[Math.floor(random() * faults.length)] : undefined,

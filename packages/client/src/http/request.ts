@@ -1,4 +1,6 @@
-/** The arguments of `client.fetch` as a request that can be sent more than once, and what a redirect makes of it. */
+/**
+ * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
+ */
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
 import { parseCall, parseYesNo } from '../client-options.ts';
 import { checked, invalid } from '../errors.ts';
@@ -16,7 +18,7 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
    * HEAD, OPTIONS, PUT and DELETE.
    */
   readonly idempotent?: boolean | undefined;
-  /** Time limit until the head of the response, in milliseconds. Default: that of the client. */
+  /** Time limit until the response headers arrive, in milliseconds. Default: that of the client. */
   readonly timeoutMs?: number | undefined;
   /** Default: `http.dispatcher` of the client. */
   readonly dispatcher?: FetchDispatcher | undefined;
@@ -60,7 +62,7 @@ export function parseRequest(
   init: LeaderRequestInit,
   { givenTimeoutMs, http }: Pick<ClientParts, 'givenTimeoutMs' | 'http'>,
 ): LeaderRequest {
-  // By its fields, because a `Request` may come from another copy of undici.
+  // A `Request` is recognised by its fields, because it may come from another copy of undici.
   const source =
     typeof input === 'object' && 'url' in Object(input) ? (input as Request) : undefined;
   return checked(() => {
@@ -152,7 +154,10 @@ const textOptions = ['cache', 'credentials', 'integrity', 'mode', 'referrer', 'r
 /** The standard drops the referrer of a `Request` that comes with options. */
 const noReferrer = { referrer: undefined, referrerPolicy: undefined };
 
-/** By name, because those of a `Request` are inherited. As texts, because a referrer may be a `URL` that changes. */
+/**
+ * Reads the options by name, because those of a `Request` are inherited. They are copied as text, because a referrer
+ * may be a `URL` that changes later.
+ */
 function optionsOf(given: object | undefined): Record<string, string> {
   const fields = fieldsOf(given);
   const names = textOptions.filter((name) => fields[name] !== undefined);

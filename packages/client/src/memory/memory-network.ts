@@ -1,7 +1,6 @@
 /**
- * Nodes and electors in memory, for tests of the client and of programs that use it: what each one
- * knows, how slow it is and how it fails is set by the test. An answer is made as a real node
- * makes it; the network decides nothing for the client.
+ * In-memory nodes and electors, for tests of the client and of programs that use it. The test sets the records, the
+ * latency and the failures of each. Answers are built as a real node builds them.
  */
 import { changeOf, isBehind, parseAddress } from '@herald/core';
 import type {
@@ -30,11 +29,11 @@ import { abort, onAbort } from '../on-abort.ts';
 import type { Transport, TransportCall } from '../transport.ts';
 
 /**
- * - `answers`: as a real node or elector does.
- * - `hangs`: accepts every question and never answers; its watches fall silent.
- * - `refuses`: cannot be connected to.
- * - `rejects`: answers every question with a refusal, as a server that is no Herald node does.
- * - `busy`: has too much to do, and asks to be left alone for `pushbackMs`.
+ * - `answers`: behaves like a real node or elector.
+ * - `hangs`: accepts every request and never answers. Its watches fall silent.
+ * - `refuses`: refuses connections.
+ * - `rejects`: rejects every request, like a server that is not a Herald node.
+ * - `busy`: is overloaded, and asks the client to retry after `pushbackMs`.
  */
 export type MemoryBehaviour = 'answers' | 'hangs' | 'refuses' | 'rejects' | 'busy';
 
@@ -51,7 +50,7 @@ const unreachable: MemberStanding = {
   metadata: {},
 };
 
-/** One question that arrived somewhere. */
+/** A request that an endpoint received. */
 export interface MemoryQuestion {
   readonly what: 'lookup' | 'watch' | 'members' | 'convergence' | 'confirm';
   readonly endpoint: Address;
@@ -62,19 +61,19 @@ export interface MemoryQuestion {
 export class MemoryEndpoint {
   readonly address: Address;
   behaviour: MemoryBehaviour = 'answers';
-  /** What it asks for when it is `busy`. */
+  /** The delay that it asks clients for when it is `busy`, in milliseconds. */
   pushbackMs = 1_000;
-  /** From question to answer. */
+  /** The time from a request to its answer, in milliseconds. */
   latencyMs = 0;
-  /** What it says when it is behind. */
+  /** The members that it redirects clients to when it is behind. */
   ask: readonly Address[] = [];
-  /** Whom it lists as members, beside itself and the electors of the leaders that are known anywhere. */
+  /** The nodes that it lists as members, in addition to itself and the electors of all known leaders. */
   members: readonly Address[] = [];
-  /** As an elector: until when it leads, by the clock of the network; 0 when it does not. */
+  /** For an elector: until when it leads, by the network's clock. 0 if it does not lead. */
   leadsUntilMs = 0;
-  /** How it seals what it holds; without a signature unless a test signs. */
+  /** Signs the records that it holds. Default: they are unsigned. */
   seal: (record: LeaderRecord) => SealedRecord = unsigned;
-  /** Replaces its answer, for one that lies. */
+  /** Alters its answers, to simulate a dishonest node. */
   lie: ((honest: LeaderAnswer) => LeaderAnswer) | undefined;
   readonly #clock: Clock;
   readonly #electors: () => Iterable<Address>;
@@ -83,7 +82,7 @@ export class MemoryEndpoint {
   /** Goes up when its watches are dropped. */
   #generation = 0;
 
-  /** @param electors Who they are, at the moment of the question. */
+  /** @param electors Returns the addresses of the current electors. */
   constructor(address: Address, clock: Clock, electors: () => Iterable<Address> = () => []) {
     this.address = address;
     this.#clock = clock;
@@ -99,7 +98,7 @@ export class MemoryEndpoint {
     );
   }
 
-  /** It learns `record`, issued `ageMs` ago, whatever it held before. */
+  /** Stores `record` as issued `age` milliseconds ago, even if the endpoint holds a newer one. */
   hold(record: LeaderRecord, age = 0, hops = 1): void {
     const sealed = this.seal(record);
     const appliedAtMs = this.#clock.nowMs();
@@ -107,7 +106,7 @@ export class MemoryEndpoint {
     for (const wake of this.#watchers) wake();
   }
 
-  /** It knows nothing of `election` any longer. */
+  /** Drops its record of `election`. */
   forget(election: ElectionName): void {
     this.#held.delete(election);
   }
@@ -160,7 +159,7 @@ export class MemoryEndpoint {
     return { contact, linked: false, self, roundTripMs: 0, inTree: false };
   }
 
-  /** As a node that counts those it lists, and has brought all of them what it holds. */
+  /** Answers as if its record had reached all of `members`. */
   convergence(election: ElectionName, details = false): ConvergenceAnswer {
     const held = this.#held.get(election);
     const newest = held && changeOf(held.sealed.record.version);
@@ -179,7 +178,7 @@ export class MemoryEndpoint {
     return { election, newest, counted, applied, live: counted, behind: [], entries, nodeId };
   }
 
-  /** The present answer, then one whenever something new is held, and after each silence; latest wins. */
+  /** Yields the current answer, and again after each new record and each `repeatMs`. A slow reader gets the latest. */
   async *watch(
     election: ElectionName,
     minVersion: Version | undefined,
@@ -206,7 +205,7 @@ export class MemoryEndpoint {
 }
 
 export class MemoryNetwork {
-  /** Every question, in order. */
+  /** All requests so far, in order. */
   readonly questions: MemoryQuestion[] = [];
   /** Electors that are members, beside those of the leaders that any endpoint knows of. Clients ask them if no node answers. */
   electors: readonly Address[] = [];
@@ -229,7 +228,7 @@ export class MemoryNetwork {
     return endpoint;
   }
 
-  /** What a client talks through. */
+  /** Creates a transport that connects a client to this network. */
   transport(): Transport {
     return {
       lookup: async (address, { election, minVersion }, call) => {
@@ -253,8 +252,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * An elector that is only named in a record is a member, but no last resort for a client. So a test that breaks all
-   * of its nodes sees calls fail.
+   * Marks electors that are only named in a record as unreachable, so that a client accepts them as members but does
+   * not fall back on them. So calls fail in a test that breaks all of its nodes.
    */
   #asSample({ cluster, members }: MemberList): MemberList {
     const named = new Set([...this.#endpoints.values()].flatMap(({ electors }) => electors));
@@ -275,7 +274,7 @@ export class MemoryNetwork {
     yield* endpoint.watch(election, minVersion, call.signal);
   }
 
-  /** The way there: recorded, as slow as the endpoint, or never ending. */
+  /** Records the request, and applies the endpoint's latency and behaviour to it. */
   async #reach(
     what: MemoryQuestion['what'],
     address: Address,

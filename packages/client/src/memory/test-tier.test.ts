@@ -4,7 +4,7 @@ import { NotLeaderError } from '../work-failure.ts';
 import { createTestTier } from './test-tier.ts';
 import { VirtualClock } from './virtual-clock.ts';
 
-test('a tier elects, vacates, and tells its clients', async () => {
+test('clients of a test tier see its elections and vacancies', async () => {
   const clock = new VirtualClock();
   const tier = createTestTier({ election: 'payments', clock });
   await using client = tier.createClient();

@@ -1,7 +1,7 @@
 /**
- * A tier of nodes in memory whose leader a test chooses, so that a program can be tested against a
- * failover without etcd, electors or ports. Decides what a real tier would: epochs grow, every node is told
- * at once, the elector beside a leader is a member that confirms it.
+ * In-memory nodes whose leader the test chooses, so that a program can be tested against a failover without etcd,
+ * electors or ports. As in a real cluster, epochs grow, and the leader's elector is a member that confirms it. All
+ * nodes learn of a change at once.
  */
 import {
   parseAddress,
@@ -23,7 +23,7 @@ import { MemoryNetwork } from './memory-network.ts';
 export interface TestTierOptions {
   /** Name of the election. */
   readonly election: string;
-  /** How many nodes there are, at `node-1.test:7400` and so on; 3 unless given. */
+  /** The number of nodes, at `node-1.test:7400` and so on. Default: 3. */
   readonly nodes?: number;
   /** Default: the system's clock. Pass a `VirtualClock` to control the time. */
   readonly clock?: Clock;
@@ -35,7 +35,7 @@ export interface TestLeader {
   /** Its id. Default: derived from the epoch. */
   readonly id?: string;
   readonly metadata?: Readonly<Record<string, string>>;
-  /** For how long it is valid without a renewal, in milliseconds; an hour unless given. */
+  /** How long its record is valid, in milliseconds. Default: one hour. */
   readonly validityMs?: number;
 }
 
@@ -57,7 +57,7 @@ const nodesMax = 64;
 export class TestTier {
   /** Name of the election. */
   readonly election: ElectionName;
-  /** What the nodes do: let some hang, refuse, or be slow. */
+  /** Controls the nodes. Use it to make some hang, refuse connections, or answer slowly. */
   readonly network: MemoryNetwork;
   /** `host:port` of its nodes. */
   readonly seeds: readonly string[];
@@ -76,7 +76,7 @@ export class TestTier {
     this.seeds = Array.from({ length: nodes }, (_, index) => `node-${String(index + 1)}.test:7400`);
   }
 
-  /** A client of this tier; it is the caller's to close. */
+  /** Creates a client of this tier. The caller must close it. */
   createClient(options: Partial<Omit<ClientOverOptions, 'election' | 'transport'>> = {}): Client {
     return createClientOver({
       seeds: this.seeds,
@@ -131,9 +131,9 @@ export class TestTier {
 }
 
 /**
- * A cluster in memory, for tests of programs that follow a leader.
+ * Creates an in-memory cluster, for tests of programs that follow a leader.
  *
- * @throws InvalidValueError when the election's name, or later an address, breaks its rule.
+ * @throws InvalidValueError if the election's name is invalid. `elect` throws it for an invalid leader.
  */
 export function createTestTier(options: TestTierOptions): TestTier {
   return new TestTier(checkTierNames(options));

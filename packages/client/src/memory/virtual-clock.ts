@@ -1,6 +1,6 @@
 /**
- * Time that passes when a test says so. Timers fire in order of their time, then of their start;
- * between two of them everything that was resolved gets to run.
+ * A clock that advances only when the test calls `advance`. Timers fire in order of their due time, and then of their
+ * creation. Pending promise callbacks run between any two timers.
  */
 import type { CancelTimer, Clock } from '../clock.ts';
 
@@ -52,7 +52,7 @@ export class VirtualClock implements Clock {
   }
 }
 
-/** Resolves after everything that is resolved now, and what follows from it, has run. */
+/** Resolves after all pending promise callbacks have run, including those that they queue. */
 function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

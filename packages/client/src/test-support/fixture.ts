@@ -1,4 +1,4 @@
-/** Records, and a client in a network in memory under virtual time, for the tests of this package. */
+/** Test records, and a client on an in-memory network with a virtual clock. */
 import { parseAddress, parseElectionName, parseNodeId, seededRandom } from '@herald/core';
 import type { LeaderClaim, Vacancy, Version } from '@herald/core';
 import type { RecordCheck } from '@herald/wire';
@@ -57,7 +57,7 @@ export function vacancy(epoch: number, sequence = epoch + 1): Vacancy {
   };
 }
 
-/** A belief of payments that trusts everybody. */
+/** A `Belief` for the election payments that checks no signatures. */
 export function newBelief(): Belief {
   const parts = { trust: undefined, targets: new Targets([]), counters: new ClientCounters() };
   return new Belief(election, parts);
@@ -87,7 +87,7 @@ export function fixture(
   return { clock, network, client, [Symbol.asyncDispose]: () => client.close() };
 }
 
-/** The code a call failed with, or the promise's value as an error of the test. */
+/** The error that a call rejects with. Throws if the call succeeds. */
 export async function failureOf(promise: Promise<unknown>): Promise<HeraldClientError> {
   try {
     await promise;
@@ -98,7 +98,7 @@ export async function failureOf(promise: Promise<unknown>): Promise<HeraldClient
   throw new Error('the call was expected to fail');
 }
 
-/** Trusts whatever it is shown, until it trusts nothing. */
+/** A trust set that accepts every record until `distrust` is called, and none afterwards. */
 export function revocable(): { readonly trust: RecordCheck; readonly distrust: () => void } {
   let isTrusting = true;
   const listeners = new Set<() => void>();

@@ -15,13 +15,13 @@ export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> 
   readonly nodes?: number;
   readonly electors?: number;
   readonly elections?: number;
-  /** Whose addresses the client is given. Default: those of nodes. */
+  /** The members that the client gets as seeds. Default: nodes. */
   readonly seeds?: 'nodes' | 'electors';
-  /** A new connection takes three more of these. */
+  /** A new connection costs three more round trips. */
   readonly roundTripMs?: number;
 }
 
-/** What the client has cost since the last look. */
+/** The load that the client has caused since the last measurement. */
 export interface Cost {
   readonly questions: number;
   readonly handshakes: number;
@@ -39,7 +39,7 @@ export class Fleet implements AsyncDisposable {
   /** Members that hear nothing from the leader. */
   readonly cutOff = new Set<MemoryEndpoint>();
   nodes: readonly MemoryEndpoint[];
-  /** Of the leader that renews its record each second; `undefined` while there is none. */
+  /** The epoch of the leader, which renews its record each second. `undefined` while there is none. */
   epoch: number | undefined = 1;
   readonly #roundTripMs: number;
   #names = 0;
@@ -133,7 +133,7 @@ export class Fleet implements AsyncDisposable {
     this.connections.delete(member.address);
   }
 
-  /** The client's process stands still. Afterwards its timers fire before it reads its sockets, as in Node. */
+  /** Pauses the client's process. Afterwards its timers fire before it reads its sockets, as in Node. */
   pauseClient(durationMs: number): void {
     this.#pausedUntilMs = this.time.nowMs() + durationMs;
     this.stallMembers(durationMs + 100);

@@ -27,7 +27,7 @@ export interface TestNode extends AsyncDisposable {
   readonly watching: () => number;
 }
 
-/** Answers with leader 7, unless told what to answer, to questions and watches. */
+/** Starts a node that answers lookups and watches. By default it names leader 7. */
 export async function startNode(
   {
     answer = () => answerOf(claim(7)),
@@ -62,7 +62,7 @@ export async function startNode(
   return { address, server, watching: () => watching, [Symbol.asyncDispose]: stop };
 }
 
-/** At any free port, unless told where. */
+/** Binds `server` to `at`, which by default is a free port. */
 export async function serve(server: Server, at = '127.0.0.1:0'): Promise<Address> {
   return new Promise((resolve, reject) => {
     server.bindAsync(at, ServerCredentials.createInsecure(), (error, port) => {

@@ -1,6 +1,6 @@
 /**
- * A service with a method of each kind, its servers on loopback, and a Herald client in memory that a
- * test tells who leads: for the tests of stubs that follow the leader.
+ * For tests of stubs that follow the leader: a service with a method of each kind, its servers on loopback, and an
+ * in-memory Herald client whose leader the test sets.
  */
 import { credentials, makeGenericClientConstructor, Metadata, Server } from '@grpc/grpc-js';
 import type {
@@ -30,7 +30,7 @@ import { MemoryNetwork } from '../memory/index.ts';
 import { claim, election, electorOf, vacancy } from './fixture.ts';
 import { serve } from './test-node.ts';
 
-/** What a server answers: who it is, and what it was sent. */
+/** A server's answer, with its name and the request that it got. */
 export interface Ticket {
   readonly by: string;
   readonly sent: readonly string[];
@@ -77,7 +77,7 @@ export function newStub(target: string, options: GrpcClientOptions): TicketsStub
   return new TicketsStub(target, credentials.createInsecure(), options);
 }
 
-/** A moment as gRPC wants it, for a call that begins now. */
+/** The gRPC deadline of a call that begins now. */
 export function deadlineIn(timeoutMs: number): number {
   // eslint-disable-next-line no-restricted-properties -- gRPC states deadlines so
   return Date.now() + timeoutMs;
@@ -101,11 +101,11 @@ export interface TicketServer extends AsyncDisposable {
   readonly address: Address;
   /** Metadata of the calls that arrived, in order; those it refused, too. */
   readonly seen: Metadata[];
-  /** What it refuses calls with; `undefined`: it serves them. */
+  /** The refusal that it answers calls with. If `undefined`, it serves them. */
   refusal: NotLeader | undefined;
   /** Calls are answered or refused when this resolves. */
   gate: Promise<void>;
-  /** Of a stream: the answer comes, and then the refusal. */
+  /** Makes a stream send an answer first, and then the refusal. */
   refusesLate: boolean;
 }
 
@@ -176,7 +176,7 @@ export function leaderAt(epoch: number, address: string, validityMs = 60_000): L
   return { ...record, leader: { ...record.leader, address } };
 }
 
-/** A refusal by someone who knows `record`. */
+/** A refusal by a server that knows `record`. */
 export function refusalWith(record?: LeaderClaim, retryAfterMs?: number): NotLeader {
   const known = record && { sealed: encodeRecord(record), ageMs: 1, hops: 1 };
   return { election, known, retryAfterMs };
@@ -194,7 +194,7 @@ export interface World extends AsyncDisposable {
 /** A Herald client of one node, by default on the platform's clock. */
 export function startWorld(options: Partial<ClientOverOptions> = {}): World {
   const network = new MemoryNetwork(options.clock ?? systemClock);
-  // Of all leaders in these tests, whether a node knows them or only a refusal names them.
+  // The electors of all leaders in these tests are members, even if only a refusal names the leader.
   network.electors = Array.from({ length: 100 }, (_, epoch) => parseAddress(electorOf(epoch)));
   const client = createClientOver({
     seeds: ['node:1'],
