@@ -1,4 +1,7 @@
-/** Connections that are dead and say nothing, on all ways: what Herald serves, and what it opens. TCP alone needs 15 minutes. */
+/**
+ * Connections that die silently are detected, both those that Herald accepts and those that it opens. TCP alone needs
+ * 15 minutes.
+ */
 import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
@@ -17,7 +20,7 @@ import {
 
 const network = ownNetwork();
 
-// A server of grpc-js keeps the socket of a dead connection, and with it this process, also after it was shut down.
+// A grpc-js server keeps the socket of a dead connection even after shutdown, which would keep this process alive.
 subscribe('net.server.socket', (event) => {
   (event as { readonly socket: Socket }).socket.unref();
 });
@@ -34,7 +37,7 @@ const followScript = `
     answer.on('error', () => {}).once('data', () => console.log('follows')).resume();
   }).on('error', () => {});`;
 
-test('P6: callers whose machine vanished give their places back', async () => {
+test('P6: the connections of callers whose machine vanished are released', async () => {
   const far = await network.machine('far');
   await using node = startHerald([
     ...['node', '--listen', `0.0.0.0:${ports.grpc}`, '--advertise', `${network.address}:7400`],

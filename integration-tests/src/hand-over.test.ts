@@ -1,4 +1,4 @@
-/** An operator decides who leads. */
+/** An operator chooses the leader with `herald step-down`, `pause` and `resume`. */
 import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { electorCommand } from '@herald/elector/command';
@@ -8,7 +8,7 @@ import type { EndedProgram, EtcdServer } from '@herald/testbed';
 
 let etcd: EtcdServer;
 const electors: ProgramHere[] = [];
-/** By one that runs from the beginning to the end. */
+/** The flags to join through a member that runs during all tests. */
 let join: readonly string[] = [];
 
 async function startElector(id: string): Promise<ProgramHere> {
@@ -40,7 +40,7 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
-/** It is refused, and nothing is changed, until the member that is asked has heard of the one that is named. */
+/** Retries a command. It is refused without effect until the asked member has heard of the member that it names. */
 function untilDone(...words: readonly string[]): Promise<EndedProgram> {
   return eventually(`herald ${words.join(' ')}`, async () => {
     const outcome = await runHerald([...words, ...join]);
@@ -48,7 +48,7 @@ function untilDone(...words: readonly string[]): Promise<EndedProgram> {
   });
 }
 
-it('P1: `herald step-down --to` makes the elector lead that it names, and nobody in between', async () => {
+it('P1: after "herald step-down --to" the named elector leads, and no other leads in between', async () => {
   const first = await startElector('first');
   const { address } = await first.logged('elector ready');
   await first.logged('leadership started');

@@ -1,6 +1,6 @@
 /**
- * P2, P2.4: etcd comes back empty. Electors refuse, one command is given, and all goes on in a new lineage; no
- * elector, node or client is ever taken back. What else can become of a history is in
+ * P2, P2.4: etcd comes back empty. Electors refuse to lead until one command raises the lineage, and no elector, node
+ * or client ever returns to an older version. Other kinds of lost history are tested in
  * `services/elector/src/history/`.
  */
 import assert from 'node:assert/strict';
@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { runHerald, startEtcd } from '@herald/testbed';
 import { Cluster } from './support/cluster.ts';
 
-test('P2: etcd was replaced: electors refuse, one command, and all goes on', async () => {
+test('P2: after etcd was replaced, electors refuse to lead until one command raises the lineage', async () => {
   await using cluster = await Cluster.start({ nodes: 3 });
   await using empty = await startEtcd();
   await cluster.stepDown();

@@ -1,7 +1,6 @@
 /**
- * Raw bytes from somebody who means harm, against real processes on real sockets: every entrance of a gossip
- * node and of an elector. Nothing crashes, nothing grows without bound, no version moves, and whoever asks
- * properly is answered all the while.
+ * Sends malicious bytes over real sockets to every port of a gossip node and of an elector. No process may crash or
+ * grow without bound, no version may change, and valid requests must be answered throughout.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -18,7 +17,7 @@ import type { AttackedMember } from './support/attacker.ts';
 
 const election = 'payments';
 const cluster = 'hostile';
-/** What buffers, code that is compiled and late garbage collection may take, whatever is sent. */
+/** The memory that buffers, compiled code and late garbage collection may add during any attack. */
 const growthBytesMax = 96 * 2 ** 20;
 
 type Attack = (attacker: Attacker) => Promise<void>;
@@ -30,7 +29,7 @@ const unary = [
 ];
 const garbage = Buffer.from([0xff, 0xff, 0xff, 0xff, 0x0f, 0x80, 0x00, 0xc3, 0x28]);
 
-/** A link is ended for what it sent. */
+/** An attack whose messages must make the member close the link. */
 const endsLink =
   (...messages: readonly Buffer[]): Attack =>
   async (attacker) => {
@@ -53,7 +52,7 @@ const attacks: Readonly<Record<string, Attack>> = {
   'half-open links, many from one address': async (attacker) => {
     const session = attacker.session();
     const streams = Array.from({ length: 600 }, () => attacker.link(session));
-    // Beyond its share they are refused at once; the others when they have not greeted in time.
+    // Streams beyond the limit are refused at once, and the others when their greeting times out.
     await Promise.all(streams.map((stream) => attacker.ended(stream)));
   },
   'links that are opened and dropped, for ever': async (attacker) => {
@@ -67,7 +66,8 @@ const attacks: Readonly<Record<string, Attack>> = {
   'a flood of frames': async (attacker) => {
     const stream = attacker.link();
     const over = attacker.ended(stream);
-    // A kind of frame that nobody knows is passed over, since a newer member may send it: not for ever.
+    // An unknown kind of frame is skipped, because a newer member may send it. But the number of such frames is
+    // limited.
     const burst = Buffer.concat([
       framed(hello(cluster, 1n)),
       ...Array.from({ length: 40_000 }, () => framed(field(99, 'x'))),
@@ -128,7 +128,7 @@ const attacks: Readonly<Record<string, Attack>> = {
     socket.write(`GET /livez HTTP/1.1\r\nhost: x\r\nx-bomb: ${'b'.repeat(1_000_000)}\r\n\r\n`);
     await attacker.ended(socket);
   },
-  // Given up by a timer of the server, after some twenty seconds.
+  // The server times these out after about twenty seconds.
   'HTTP: requests that come byte by byte': async (attacker) => {
     const sockets = Array.from({ length: 100 }, () => attacker.socket('http'));
     for (const socket of sockets) socket.write('GET /livez HTTP/1.1\r\nhost: x\r\n');
@@ -206,7 +206,7 @@ describe('P6: hostile input, at a node and an elector at once', () => {
     });
   }
 
-  it('connections of one address, more than it may hold: who is connected goes on', async () => {
+  it('existing connections keep working while one address exceeds its limit of connections', async () => {
     for (const target of targets) await crowd(target);
   });
 });
@@ -233,11 +233,11 @@ async function crowd(target: AttackedMember): Promise<void> {
     const limited = /peers_limited_total\{what="connections"\} (\d+)/.exec(metrics)?.[1];
     assert.ok(Number(limited) >= beyond);
   }
-  // And whoever comes when they are gone is let in.
+  // A new client is accepted once those connections are gone.
   assertUnmoved(before, await leaderAt(target));
 }
 
-/** It answers meanwhile, and afterwards nothing is left of the attack. */
+/** Checks that the member answers during the attack, and that nothing of the attack remains afterwards. */
 async function withstand(target: AttackedMember, attack: Attack): Promise<void> {
   const before = await leaderAt(target);
   const bytesBefore = await residentBytes(target);
@@ -273,7 +273,7 @@ async function leaderAt(target: AttackedMember): Promise<LeaderResult> {
   return await client.getLeader({ timeoutMs: patienceMs });
 }
 
-/** It is the same leader. On a machine that has no time for it, it may have lost its lease and led anew. */
+/** Checks that the leader is the same. On a busy machine it may have lost its lease and been elected again. */
 function assertUnmoved(before: LeaderResult, after: LeaderResult): void {
   assert.equal(after.leaderId, before.leaderId);
   assert.equal(after.version.lineage, before.version.lineage);

@@ -1,4 +1,4 @@
-/** The folder of `herald certs`, as programs that lead and programs that ask take it: by its name. */
+/** Electors and clients are given the folder of `herald certs` by its path. */
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ describe('P10: a folder of keys', () => {
     await mkdir(folder, { recursive: true });
     for (const [name, text] of Object.entries<string>(texts)) {
       const path = join(folder, keyFileNames[name as keyof typeof keyFileNames]);
-      // As whoever replaces keys should: nobody reads half a file.
+      // The file is replaced by a rename, as operators should do, so that no reader sees half of it.
       await writeFile(`${path}.new`, text);
       await rename(`${path}.new`, path);
     }
@@ -63,7 +63,7 @@ describe('P10: a folder of keys', () => {
     }
   });
 
-  it('P7: is followed: files that fit are used together, others change nothing', async () => {
+  it('P7: is reloaded when its files match each other, and ignored while they do not', async () => {
     const uri = 'herald://prod/elector/b';
     const first = await materialOf(authority, uri);
     const { signingKey, trustedKey: trustedKeys } = pair;

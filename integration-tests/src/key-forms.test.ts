@@ -1,6 +1,6 @@
 /**
- * P10: the forms in which people and tools save keys and certificates. What has one meaning is taken, and is what OpenSSL
- * gets; the rest is refused with the file, the cause and the remedy. docs/CERTIFICATES.md has the list.
+ * P10: the formats in which people and tools save keys and certificates. An unambiguous file is accepted and passed to
+ * OpenSSL. Any other is refused with the file, the cause and the remedy. docs/CERTIFICATES.md has the list.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -45,7 +45,7 @@ after(() => {
   rmSync(root, { recursive: true });
 });
 
-/** Reads a folder in which one file is another one. */
+/** Reads a valid folder in which one file is replaced by `saved`. */
 function open(file: KeyFile, saved: Saved): KeyFiles {
   const files: Partial<Record<KeyFile, Saved>> = { ...good, [file]: saved };
   for (const [name, content] of Object.entries(files)) {
@@ -57,7 +57,7 @@ function open(file: KeyFile, saved: Saved): KeyFiles {
 
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 
-/** What editors, shells and tools make of any text in PEM. */
+/** The changes that editors, shells and tools make to PEM text. */
 const savings: Readonly<Record<string, (pem: string) => Saved>> = {
   'line ends of Windows': (pem) => pem.replaceAll('\n', '\r\n'),
   'line ends of old Macs': (pem) => pem.replaceAll('\n', '\r'),
@@ -111,7 +111,7 @@ describe('P10: a file of keys', () => {
     }
   });
 
-  it('is read whatever stands beside what it is for, in any order', () => {
+  it('is read even if it holds other blocks too, in any order', () => {
     const { ca, cert, key } = good;
     const chain = { ca, cert: cert + ca, key };
     for (const [file, saved, material] of [
@@ -188,7 +188,7 @@ describe('P10: a file of keys', () => {
         () => open(file, saved),
         (error: Error) => {
           assert.match(error.message, message);
-          // First the file.
+          // The message begins with the file.
           assert.ok(error.message.startsWith(root), error.message);
           assert.ok(!error.message.includes(key.split('\n')[1] ?? ''));
           return true;
@@ -206,13 +206,13 @@ describe('P10: a file of keys', () => {
     );
   });
 
-  it('reaches a running member, which then knows whoever it names, and dials others', async () => {
+  it('is reloaded by a running member, which then accepts the CAs in it and dials other members', async () => {
     const { ca, cert } = good;
     using keys = open('ca', ca);
     const { tls } = keys;
     assert.ok(tls !== undefined);
     await using member = await startMember('a', 'elector', tls);
-    // As `cat` joins files of which the first has no line end at its end.
+    // This is how `cat` joins files if the first has no final newline.
     writeFileSync(join(root, 'ca.pem'), foreign.ca.trimEnd() + ca);
     writeFileSync(join(root, 'cert.pem'), cert.trimEnd() + ca);
     keys.reload();
@@ -227,7 +227,7 @@ describe('P10: a file of keys', () => {
     }
   });
 
-  it('leads to an error when it is away for a moment, and not to plain text', () => {
+  it('causes an error if it is briefly missing, and never a fallback to plain text', () => {
     using keys = open('ca', good.ca);
     assert.ok(keys.tls !== undefined);
     const single = { tlsCa: undefined, tlsCert: undefined, tlsKey: undefined };
@@ -267,12 +267,12 @@ describe('P10: a file of keys', () => {
     }
   });
 
-  it('may have an authority that another one has signed: its word counts at both ends, and for etcd', async () => {
+  it('may hold an intermediate CA, which is trusted at both ends and for etcd', async () => {
     const { above, ca, leaf } = intermediate(uriOf('node'), 'between');
     const tls = new TlsKeeper({ ca, ...leaf });
     await using node = await startMember('n', 'node', tls);
     assert.equal(await ask(node.address, tls.channel('member')), 'ok');
-    // Whoever trusts the one above gets the certificate between.
+    // A peer that trusts only the root CA is sent the intermediate certificate.
     const client = new TlsKeeper({ ca: above, cert: leaf.cert + ca, key: leaf.key });
     assert.equal(await ask(node.address, client.channel('member')), 'ok');
     const etcd = unchecked({ ca: checkEtcdMaterial({ ca }).ca ?? '', ...leaf });
@@ -284,7 +284,7 @@ describe('P10: a file of keys', () => {
     );
   });
 
-  it('may have an authority whose new key the old one has signed', async () => {
+  it('may hold a CA whose new key is signed by its old key', async () => {
     const { ca, leaf } = intermediate(uriOf('node'), 'above');
     const tls = new TlsKeeper({ ca, ...leaf });
     await using node = await startMember('n', 'node', tls);
@@ -309,11 +309,11 @@ authorityKeyIdentifier=keyid`;
 
 interface Issue {
   readonly extensions: string;
-  /** Who signs it; default: itself. */
+  /** The name of the issuer. Default: self-signed. */
   readonly by?: string;
   readonly subject?: string;
   readonly days?: number;
-  /** Default: it gets a new one. */
+  /** Reuses the existing key. Default: a new key is made. */
   readonly keepsKey?: boolean;
 }
 
@@ -335,7 +335,7 @@ function issue(name: string, { extensions, by, days = 1, keepsKey, subject = nam
   return { cert: read(`${name}.pem`), key: read(`${name}.key`) };
 }
 
-/** An authority, another one called `subject` that it has signed, and a certificate of the latter. */
+/** A root CA, an intermediate CA called `subject`, and a certificate that the intermediate has signed. */
 function intermediate(uri: string, subject: string, extensions = isAuthority) {
   const { cert: above } = issue('above', { extensions: isAuthority });
   const { cert: ca } = issue('second', { by: 'above', subject, extensions });

@@ -1,4 +1,6 @@
-/** A last will where etcd wants to know who calls: the guardian has what its elector has. */
+/**
+ * The last will works with an etcd that requires authentication, because the guardian gets its elector's credentials.
+ */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

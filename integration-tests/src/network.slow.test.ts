@@ -1,4 +1,7 @@
-/** Herald in networks as they are: names that stand for several members, addresses that change, IPv6 alone, odd host names. */
+/**
+ * Herald in real-world networks: names that resolve to several members, changing addresses, IPv6 only, and unusual host
+ * names.
+ */
 import assert from 'node:assert/strict';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
@@ -39,7 +42,7 @@ async function membersOf(machine: Machine, host = machine.address): Promise<stri
     .join(', ');
 }
 
-test('members that join by one name find all others behind it, also those that it names later', async () => {
+test('members that join by one name find all members behind it, including those added to it later', async () => {
   const machines = await Promise.all(['a', 'b', 'c', 'd'].map((name) => network.machine(name)));
   const [a, b, c, d] = machines as [Machine, Machine, Machine, Machine];
   const untilKnown = (by: Machine, ...known: readonly Machine[]): Promise<unknown> => {
@@ -65,7 +68,7 @@ test('members that join by one name find all others behind it, also those that i
   assert.ok([first, second, third, fourth].every(({ isRunning }) => isRunning));
 });
 
-test('an elector whose own address changes tells the new one, and where its service is', async () => {
+test('an elector whose address changes advertises the new one, for itself and its service', async () => {
   const [stays, moves] = [await network.machine('stays'), await network.machine('moves')];
   await using etcd = await startEtcd({ host: network.address });
   await using node = startNode(stays, ['--advertise', `own-address:${port}`]);
@@ -96,7 +99,7 @@ test('an elector whose own address changes tells the new one, and where its serv
   await eventually('that of its service, too', () => isToldAt('10.77.0.99'));
 });
 
-test('a client looks a name up again when nobody answers there any more', async () => {
+test('a client resolves a name again when the old address stops answering', async () => {
   const [old, fresh] = [await network.machine('old'), await network.machine('fresh')];
   await using before = startNode(old, ['--advertise', `own-address:${port}`]);
   await using after = startNode(fresh, ['--advertise', `own-address:${port}`]);
@@ -114,11 +117,11 @@ test('a client looks a name up again when nobody answers there any more', async 
   await eventually('the first one to answer', () => finds(old));
   await before.stop();
   network.name('moving.test', fresh.address);
-  // It takes a second. grpc-js by itself would go on with the old address for 30.
+  // This takes a second. grpc-js alone would keep the old address for 30 s.
   await eventually('the other one to answer', () => finds(fresh), { timeoutMs: 25_000 });
 });
 
-test('with keys, a member listens for IPv4 and IPv6, and tells IPv4 peers by their plain address', async () => {
+test('with keys, a member listens for IPv4 and IPv6, and identifies IPv4 peers by their plain address', async () => {
   await using folder = await temporaryFolder('herald-network');
   await runHerald(['certs', '--cluster', 'prod', '--elector', 'one', '--out', folder.path]);
   const six = await network.machine('six', 6);
@@ -138,10 +141,10 @@ test('with keys, a member listens for IPv4 and IPv6, and tells IPv4 peers by the
   assert.ok([network.address, network.address6].includes(String(refused['peer'])));
 });
 
-/** No longer in plain text. */
+/** Turns off the plain text that tests use by default. */
 const plain = { HERALD_INSECURE: '' };
 
-/** Sends what is no TLS, and waits until it is turned away. */
+/** Sends bytes that are not TLS, and waits until the connection is closed. */
 function reached(host: string): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect(port, host, () => socket.end('no TLS\r\n\r\n'));
@@ -152,7 +155,7 @@ function reached(host: string): Promise<void> {
   });
 }
 
-test('hosts whose names mean something to gRPC are dialled as they are written, and etcd at port 80', async () => {
+test('host names that gRPC would take for schemes are dialled as written, and so is etcd at port 80', async () => {
   const names = ['dns', 'unix', 'ipv4', 'ipv6', 'herald', 'xds'];
   const machine = await network.machine('odd');
   for (const name of names) network.name(name, machine.address);

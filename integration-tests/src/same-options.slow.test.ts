@@ -160,7 +160,7 @@ test('commands find an elector on the last port, behind ports of other programs'
   }
 });
 
-test('herald run moves with a host alone or the default port, and not with another port', async (t) => {
+test('herald run moves to a free port if only a host or the default port is given, but not if another port is', async (t) => {
   await occupy(t, 7400, 7400);
   const run = (advertise: string): string[] => [
     ...['run', '--election', 'billing', '--etcd', etcd.endpoint, '--advertise', advertise],

@@ -1,7 +1,7 @@
 /**
- * P7 and P10 with real processes: a cluster whose every party has a certificate and whose records are signed,
- * over an etcd that wants to know who calls. Who may do what, what forgeries and a stolen key are worth, what
- * operators can replace meanwhile, and that no secret is ever said.
+ * P7 and P10 with real processes, certificates, signed records and an etcd that requires authentication. Covers the
+ * permissions of each role, forged records, a stolen key, replacing files at run time, and that no secret is ever
+ * printed.
  */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
@@ -21,7 +21,7 @@ import { httpOf, SecuredCluster } from './support/secured-cluster.ts';
 const { election } = SecuredCluster;
 const [own, strange, fresh] = [generateKeyPair(), generateKeyPair(), generateKeyPair()];
 const wrongPassword = 'wrong-password-of-nobody';
-/** Nothing is above it: etcd's revisions are signed numbers of 64 bits. */
+/** The highest possible epoch, because etcd's revisions are signed 64-bit numbers. */
 const epochMax = 2n ** 63n - 1n;
 
 function signerOf({ signingKey }: { readonly signingKey: string }) {
@@ -39,10 +39,10 @@ const claim: LeaderRecord = {
 const unsigned = encodeRecord(claim);
 const badlySigned = encodeRecord(claim, signerOf(strange)).signature;
 
-/** What etcd gives for a password (`--auth-token simple`): sixteen letters and a revision. */
+/** The token that etcd issues for a password (`--auth-token simple`): sixteen letters and a revision. */
 const etcdToken = /(?<![A-Za-z])[A-Za-z]{16}\.\d+(?!\d)/;
 
-/** What of the secrets is in `said`. A quarter of a line of PEM is enough to be one. */
+/** The parts of secrets that occur in `said`. A quarter of a line of PEM counts as a leak. */
 function secretsIn(said: string, secrets: readonly string[]): readonly string[] {
   const parts = secrets
     .flatMap((secret) => secret.split('\n'))
@@ -109,7 +109,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     assert.ok((await leader({ minEpoch: epoch + 1n })).epoch > epoch);
   });
 
-  it('P10: who does not fit is told why', async () => {
+  it('P10: a caller with the wrong credentials gets an error with the reason', async () => {
     const asking = ['members', '--join', cluster.addressOf('node'), '--timeout', '10s'];
     const inPlainText = await cluster.heraldWith(undefined, ...asking, '--insecure');
     assert.match(inPlainText.stderr, /UNREACHABLE: .*speaks TLS while we do not \(--insecure\)/);
@@ -123,10 +123,10 @@ describe('P7, P10: real processes with certificates and keys', () => {
 
   for (const [reason, forged] of [
     ['unsigned', unsigned],
-    // In the name of a key that is trusted.
+    // The signature is false, but claims a trusted key.
     ['bad-signature', decodeRecord(unsigned.bytes, own.keyId, badlySigned)],
   ] as const) {
-    it(`P7: the highest epoch, ${reason}, moves nothing, is counted, and ends its link`, async () => {
+    it(`P7: a record with the highest epoch (${reason}) is ignored and counted, and ends its link`, async () => {
       const before = await leader();
       for (const [index, kind] of (['elector', 'node'] as const).entries()) {
         using liar = await Liar.at(
@@ -148,7 +148,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     });
   }
 
-  it('P10: certificates are replaced while links stay; what does not fit changes nothing', async () => {
+  it('P10: replacing certificates keeps links open, and invalid files are ignored', async () => {
     const node = cluster.programs[1] ?? assert.fail('no node');
     const links = /^herald_links{direction="outbound"}/;
     await eventually('a link', async () => (await cluster.metric(node, links)) >= 1, {
@@ -179,7 +179,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
       const url = httpOf(program);
       const described = (await (await fetch(`${url}/openapi.json`)).json()) as { paths: object };
       const paths = Object.keys(described.paths)
-        // These go on for ever, with what the others say.
+        // These routes stream for ever, and carry the same data as the others.
         .filter((path) => !/\/(watch|overview)$/.test(path))
         .map((path) => path.replaceAll(/{\w+}/g, election));
       assert.ok(paths.length > 1, paths.join());
@@ -193,7 +193,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     assertSaysNoSecret('answers over gRPC', told);
   });
 
-  it('P7: an elector whose password etcd refuses says so, and not which', async () => {
+  it('P7: an elector reports that etcd refused its password, without printing the password', async () => {
     await cluster.replace('wrong-password', `${wrongPassword}\n`);
     const words = await cluster.electorWords('refused', 'wrong-password');
     const outcome = await runHerald([...words, '--etcd-wait', '2s'], { HERALD_INSECURE: '' });
@@ -202,16 +202,16 @@ describe('P7, P10: real processes with certificates and keys', () => {
     assertSaysNoSecret('what it said', `${outcome.stdout}\n${outcome.stderr}`);
   });
 
-  it('P2, P7: a stolen key is believed, leads nobody, and is undone by rotation and one command', async () => {
+  it('P2, P7: a record signed with a stolen key is accepted but makes no elector lead, and rotation and one command undo it', async () => {
     const stolen = encodeRecord(claim, signerOf(own));
     using thief = await Liar.at(cluster.addressOf('node'), 'thief', await cluster.keeper('node'));
     thief.push(stolen);
     assert.equal((await leader({ minEpoch: epochMax })).leaderId, 'thief');
-    // The elector sees that etcd has never said so, and leads no more.
+    // The elector sees an epoch that etcd has never issued, and stops leading.
     const isRefusing = async (): Promise<boolean> => (await cluster.status())?.state === 'refusing';
     await eventually('the elector to refuse', isRefusing, { timeoutMs: patienceMs });
 
-    // First the key, or its holder would outdo the next lineage too.
+    // The key is replaced first, or the thief could sign a record above the next lineage too.
     await cluster.reload('replaced', () => cluster.writeKeys(fresh));
     trust.replace(fresh.trustedKey);
     assert.ok(await isRefusing(), 'only the command ends it');
@@ -223,7 +223,7 @@ describe('P7, P10: real processes with certificates and keys', () => {
     assert.deepEqual([now.leaderId, now.version.lineage], ['elector', 1]);
   });
 
-  it('P7: logs hold no secret, also of files that are no good, and at the end', async () => {
+  it('P7: logs hold no secret, even after invalid files and at shutdown', async () => {
     // A private key where public ones belong, and a signing key cut short.
     await cluster.reload('refused', async () => {
       await cluster.replace('trusted.pem', own.signingKey);

@@ -19,7 +19,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const callers = 8;
 
-/** What the samples leave to the program. A payment fails if the database was closed under it. */
+/** The code that the samples leave out. A payment fails if the database is closed while it runs. */
 const files = {
   'package.json': '{ "type": "module" }',
   'service.js': `
@@ -98,7 +98,8 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const failures: string[] = [];
       const done = new AbortController();
       const call = async (): Promise<void> => {
-        // Without the signal, which ends a call 500 ms after the news of a successor. A busy machine can take longer to refuse it.
+        // The signal is not passed on, because it aborts a call 500 ms after the news of a successor, and a busy
+        // machine can take longer to refuse the call.
         const answer = await client.withLeader(async ({ address }, { headers }) => {
           const response = await fetch(`http://${address}/payments`, {
             method: 'POST',

@@ -1,4 +1,6 @@
-/** What stands around Herald, and is none of its business. */
+/**
+ * Herald keeps working when its environment changes: name resolution, gRPC's variables, and the machine's addresses.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -8,10 +10,10 @@ import { eventually, ownNetwork, runProgram, startEtcd, startHerald } from '@her
 
 const network = ownNetwork();
 
-/** More than the silences after which a service counts as gone. */
+/** More checks than the number of unanswered ones after which a service counts as gone. */
 const checks = 8;
 
-test('a leader whose service is known by a name goes on leading while no name is found', async () => {
+test('a leader whose service has a host name keeps leading while names do not resolve', async () => {
   let asked = 0;
   const service = createServer((_, response) => response.end()).listen(0, network.address);
   service.on('connection', () => asked++);
@@ -36,7 +38,7 @@ test('a leader whose service is known by a name goes on leading while no name is
   }
 });
 
-test('variables of gRPC put nothing into the log that is no JSON', async () => {
+test("gRPC's environment variables add no lines to the log that are not JSON", async () => {
   const env = { GRPC_TRACE: 'all', GRPC_VERBOSITY: 'DEBUG' };
   const words = ['node', '--id', 'one', '--listen', '127.0.0.1:0'];
   await using node = startHerald([...words, '--join', '127.0.0.1:9'], env);
@@ -45,7 +47,7 @@ test('variables of gRPC put nothing into the log that is no JSON', async () => {
   for (const line of `${node.stdout}\n${node.stderr}`.split('\n').filter(Boolean)) JSON.parse(line);
 });
 
-test('an answer over DNS comes from the address that was asked, also from one that is new', async () => {
+test('a DNS answer comes from the address that was queried, even if that address is new', async () => {
   const caller = await network.machine('caller');
   const words = ['node', '--id', 'one', '--listen', '127.0.0.1:0', '--dns-listen', '0.0.0.0:5300'];
   await using node = startHerald(words);

@@ -1,6 +1,6 @@
 /**
- * P10 between members and callers, over real sockets: who is let in, who is told why not, and what
- * becomes of links when certificates are replaced. Here, since certificates come from the lab.
+ * P10 between members and callers over real sockets: which peers are accepted, which errors the others get, and what
+ * happens to links when certificates are replaced. These tests are here because the certificates come from the lab.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -38,11 +38,11 @@ function isLinked(member: Member, to: string): boolean {
   return member.links().some(({ peer }) => peer.nodeId === to);
 }
 
-test('a member that greets as another is refused, and told why', async () => {
+test('a member whose greeting does not match its certificate is refused with the reason', async () => {
   const log = new KeptLog();
   await using a = await startMember('a', 'elector', await keeperOf(authority, 'elector', 'a'));
-  // The certificate is good for any node; that it is used by one that calls itself an elector is caught
-  // at its own start, so the check there is gone around by a keeper that lies.
+  // The certificate is valid for any node. An elector that used it would fail its own check at start, so a lying keeper
+  // bypasses that check.
   const tls = await keeperOf(authority, 'node');
   const liar = new Proxy(tls, {
     get: (target, key): unknown => {
@@ -58,7 +58,7 @@ test('a member that greets as another is refused, and told why', async () => {
   assert.ok(!isLinked(b, 'a'));
 });
 
-test('a member does not start with the certificate of another', async () => {
+test('a member does not start with the certificate of another member', async () => {
   for (const [role, name] of [
     ['node', 'other'],
     ['elector', 'a'],
@@ -74,7 +74,7 @@ test('a member does not start with the certificate of another', async () => {
   }
 });
 
-test('whoever is not vouched for is cut off before HTTP/2, and counted by reason', async () => {
+test('a peer without a trusted certificate is disconnected before HTTP/2, and counted by reason', async () => {
   const log = new KeptLog();
   const tls = await keeperOf(authority, 'node', 'n');
   await using n = await startMember('n', 'node', tls, { logger: log });
@@ -103,7 +103,7 @@ test('whoever is not vouched for is cut off before HTTP/2, and counted by reason
   assert.ok(log.lines.every((line) => line.includes('127.0.0.1')));
 });
 
-test('a certificate of ours that is for something else: PERMISSION_DENIED that says what is needed', async () => {
+test('a valid certificate of the wrong role gets PERMISSION_DENIED that names the required role', async () => {
   const tls = await keeperOf(authority, 'node', 'n');
   await using n = await startMember('n', 'node', tls);
   const elsewhere = await materialOf(authority, uriOf('operator', undefined, 'elsewhere'));
@@ -139,13 +139,13 @@ test('a certificate of ours that is for something else: PERMISSION_DENIED that s
   ]);
 });
 
-test('a channel of ours trusts a server only with the certificate of a member', async () => {
+test('a channel trusts a server only if it has the certificate of a member', async () => {
   const client = await keeperOf(authority, 'client');
   for (const [theirs, pattern] of [
     [await materialOf(authority, uriOf('node', 'n')), /^ok$/],
     [await materialOf(foreign, uriOf('node', 'n')), /self-signed certificate/],
   ] as const) {
-    // A member that trusts both authorities, so that only what we think of it counts.
+    // This member trusts both CAs, so only the caller's check of the member can fail.
     const tls = new TlsKeeper({ ...theirs, ca: authority.ca + foreign.ca });
     await using n = await startMember('n', 'node', tls);
     assert.match(await ask(n.address, client.channel('member')), pattern);
@@ -155,7 +155,7 @@ test('a channel of ours trusts a server only with the certificate of a member', 
   }
 });
 
-test('a member in plain text and one with TLS stay apart, and the one with TLS says why', async () => {
+test('a member in plain text and one with TLS do not link, and the one with TLS logs why', async () => {
   const log = new KeptLog();
   await using plain = await startMember('plain', 'node', undefined);
   const tls = await keeperOf(authority, 'node', 'b');
@@ -164,7 +164,7 @@ test('a member in plain text and one with TLS stay apart, and the one with TLS s
   assert.ok(!isLinked(b, 'plain'));
 });
 
-test('TLS 1.2 is not spoken, and no session is resumed', async () => {
+test('TLS 1.2 is refused, and no session is resumed', async () => {
   const tls = await keeperOf(authority, 'node', 'n');
   await using n = await startMember('n', 'node', tls);
   const port = Number(n.address.split(':')[1]);
@@ -193,7 +193,7 @@ test('TLS 1.2 is not spoken, and no session is resumed', async () => {
   assert.equal(again.reused, false);
 });
 
-test('replacing certificates: links stay, new ones use the new, and a bad one changes nothing', async () => {
+test('replaced certificates are used for new links, existing links stay, and an invalid certificate is ignored', async () => {
   const both = (own: CertificateAuthority, uri: string) =>
     materialOf(own, uri).then((material) => ({ ...material, ca: authority.ca + foreign.ca }));
   const tlsA = await keeperOf(authority, 'node', 'a');
@@ -203,12 +203,12 @@ test('replacing certificates: links stay, new ones use the new, and a bad one ch
   await eventually('the link', () => isLinked(a, 'b') && isLinked(b, 'a'));
   const [standing] = a.links();
 
-  // First everybody trusts both authorities, then each shows a certificate of the new one.
+  // First both members trust both CAs, and then each presents a certificate of the new one.
   tlsA.replace({ ...tlsA.material, ca: authority.ca + foreign.ca });
   tlsB.replace({ ...tlsB.material, ca: authority.ca + foreign.ca });
   tlsA.replace(await both(foreign, uriOf('node', 'a')));
   tlsB.replace(await both(foreign, uriOf('node', 'b')));
-  // At last nobody trusts the old one.
+  // Finally the old CA is no longer trusted.
   tlsA.replace({ ...tlsA.material, ca: foreign.ca });
 
   const old = unchecked(await both(authority, uriOf('client')));

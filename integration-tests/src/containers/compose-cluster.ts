@@ -1,4 +1,4 @@
-/** The cluster of docker-compose.yml as it stands, handled with the commands that a user would type. */
+/** Starts the unmodified docker-compose.yml, and controls it with the commands that a user would type. */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
@@ -8,10 +8,10 @@ import { takeFreePorts, temporaryFolder } from '@herald/testbed';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** For any command, on a busy machine. */
+/** The time limit of any command, with room for a busy machine. */
 const commandMs = 180_000;
 
-/** Until all containers run, once the image is built. */
+/** The time limit for all containers to start after the image is built. */
 const startMs = 120_000;
 
 export interface Outcome {
@@ -20,7 +20,7 @@ export interface Outcome {
   readonly stderr: string;
 }
 
-/** What is read of `docker inspect`. */
+/** The fields of `docker inspect` that the tests read. */
 export interface Container {
   readonly Name: string;
   readonly Config: { readonly User: string; readonly Labels: Readonly<Record<string, string>> };
@@ -46,9 +46,9 @@ export interface ComposeCluster extends AsyncDisposable {
   readonly httpAddress: string;
   /** A client's folder of keys, taken out of its volume. */
   readonly keys: string;
-  /** `docker compose ARGS`, to its end, whatever the exit code. */
+  /** Runs `docker compose ARGS` to its end, and does not throw on a non-zero exit code. */
   readonly compose: (...args: readonly string[]) => Promise<Outcome>;
-  /** What Docker says of each container, also of those that have ended. */
+  /** Docker's state of each container, including those that have exited. */
   readonly inspect: () => Promise<readonly Container[]>;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The compose environment as it stands: it elects and everybody knows, each container has what it needs and no
- * more, and all is back by itself after a crash and a restart. What faults do is in the fault matrix (`faults/`).
+ * Tests the unmodified compose environment: it elects a leader that all members know, each container has only the
+ * access that it needs, and the cluster recovers from a crash and a restart. Faults are tested in `faults/`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ import type { Container } from './compose-cluster.ts';
 const election = 'payments';
 /** Three electors, ten nodes and the published one. */
 const memberCount = 14;
-/** For what takes seconds on an idle machine, and is done by two dozen containers on a busy one. */
+/** The time limit for steps that take seconds on an idle machine, with room for two dozen containers on a busy one. */
 const patienceMs = 120_000;
 const askMs = 5_000;
 
@@ -41,7 +41,7 @@ test('docker-compose.yml', async (t) => {
     }
   }
 
-  /** A leader after that epoch whom so many members know. */
+  /** Waits until `by` members know a leader with an epoch above `afterEpoch`. */
   function untilKnown(by: number, afterEpoch = 0n): Promise<KnownLeader> {
     return until(`a leader after epoch ${afterEpoch}, known by ${by} members`, async () => {
       try {
@@ -56,7 +56,7 @@ test('docker-compose.yml', async (t) => {
     });
   }
 
-  await t.test('comes up, elects, and all members know', async () => {
+  await t.test('starts, and elects a leader that all members know', async () => {
     const { id, epoch } = await untilKnown(memberCount);
     const asked = await herald('leader', '--verify', '--timeout', '30s', '--json');
     assert.equal(asked.exitCode, 0, asked.stderr);
@@ -71,7 +71,7 @@ test('docker-compose.yml', async (t) => {
     assert.deepEqual(
       certs.map(({ HostConfig, State }) => [State.ExitCode, HostConfig.NetworkMode]),
       [[0, 'none']],
-      'whoever made the keys has ended well, and nobody could reach it',
+      'the container that made the keys has exited with 0, and had no network',
     );
     for (const { Config, HostConfig, Name } of containers) {
       assert.equal(HostConfig.ReadonlyRootfs, true, `${Name} cannot write to its image`);
@@ -97,7 +97,7 @@ test('docker-compose.yml', async (t) => {
     assert.match(change.stderr, /Read-only file system/);
   });
 
-  await t.test('refuses who speaks in plain text', async () => {
+  await t.test('refuses callers without TLS', async () => {
     await using stranger = createClient({ seeds: [address], election, insecure: true });
     await assert.rejects(stranger.getLeader({ timeoutMs: askMs }), {
       code: 'UNREACHABLE',
@@ -105,7 +105,7 @@ test('docker-compose.yml', async (t) => {
     });
   });
 
-  await t.test('lets an operator alone step a leader down', async () => {
+  await t.test('lets only an operator step a leader down', async () => {
     const first = await untilKnown(memberCount);
     const asClient = await herald('step-down');
     const asNode = await inside('published-node', 'herald', 'step-down', '--election', election);
@@ -118,11 +118,11 @@ test('docker-compose.yml', async (t) => {
   });
 
   await t.test('opens etcd to electors and to nobody else', async () => {
-    /** What etcd says to a service that shows it this certificate, or none: `200`, or the error. */
+    /** etcd's answer to a service that presents this certificate, or none: `200`, or the error. */
     const askEtcd = async (service: string, certificate?: string) => {
       const files = certificate && { cert: `${certificate}.pem`, key: `${certificate}.key` };
       const script = `
-        // Only what etcd thinks of us is asked here.
+        // Only etcd's check of the client is tested here, so its own certificate is not verified.
         const options = { rejectUnauthorized: false };
         for (const [name, file] of Object.entries(${JSON.stringify(files ?? {})})) {
           options[name] = require('node:fs').readFileSync('/keys/' + file);
@@ -136,7 +136,7 @@ test('docker-compose.yml', async (t) => {
       return (await inside(service, 'node', '--eval', script)).stdout.trim();
     };
     assert.equal(await askEtcd('elector-1', 'etcd'), '200');
-    // Herald's own authority vouches for both, which means nothing to etcd.
+    // Herald's CA has signed both certificates, and etcd does not trust that CA.
     assert.match(await askEtcd('elector-1', 'cert'), /alert/);
     assert.match(await askEtcd('published-node', 'cert'), /alert/);
     assert.match(await askEtcd('published-node'), /alert/);
@@ -148,7 +148,7 @@ test('docker-compose.yml', async (t) => {
     await untilKnown(memberCount + 2);
   });
 
-  await t.test('replaces a leader that is killed, and takes it back', async () => {
+  await t.test('replaces a leader that is killed, and lets it rejoin', async () => {
     const first = await untilKnown(memberCount + 2);
     await compose('kill', first.id);
     assert.notEqual((await untilKnown(memberCount + 1, first.epoch)).id, first.id);
@@ -156,10 +156,10 @@ test('docker-compose.yml', async (t) => {
     await untilKnown(memberCount + 2, first.epoch);
   });
 
-  await t.test('is back when every container was stopped and started', async () => {
+  await t.test('recovers after every container was stopped and started', async () => {
     const first = await untilKnown(memberCount + 2);
-    // Not `restart`: Docker miscounts who is in a network when some stop while others start, and then refuses
-    // to remove it.
+    // `restart` is avoided, because Docker miscounts the containers in a network when some stop while others start, and
+    // then refuses to remove the network.
     for (const command of [['stop'], ['up', '--detach']]) {
       const { exitCode, stderr } = await compose(...command);
       assert.equal(exitCode, 0, stderr);

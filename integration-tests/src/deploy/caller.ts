@@ -1,6 +1,6 @@
 /**
- * A process of callers that follow the leader through an upgrade, with the client library of any build. It prints one line
- * for each thing that it was told, and one for each call that failed.
+ * A process with callers that follow the leader through an upgrade, using the client library of any build. It prints
+ * one line for each answer, and one for each failed call.
  *
  *   node caller.js LIBRARY KEYS SEED…      each seed has a caller, which begins with it
  */

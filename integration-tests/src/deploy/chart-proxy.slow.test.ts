@@ -38,7 +38,7 @@ function statusOf(url: string): Promise<number> {
 const readiness = (): Promise<number> => statusOf(`http://${proxyHost}:8404/readyz`);
 const untilReady = () => eventually('a ready proxy', async () => (await readiness()) === 200);
 
-/** @param replicas How often it checks the one elector. */
+/** @param replicas How many times the one elector is listed as a server, and so checked. */
 async function startProxy(mode: string, replicas = 1): Promise<Program> {
   const values = { electors: { port: servicePort, replicas }, leaderService: { mode } };
   await using folder = await temporaryFolder('herald-chart');
@@ -63,7 +63,7 @@ async function serve(t: TestContext, port: number, listener: RequestListener): P
   });
 }
 
-/** Of this network, since it was made. */
+/** The number of TCP connections that this network namespace has accepted. */
 async function acceptedConnections(): Promise<number> {
   const rows = (await readFile('/proc/net/snmp', 'utf8')).match(/^Tcp: .*/gm) ?? [];
   const [names = [], counts = []] = rows.map((row) => row.split(' '));
@@ -130,7 +130,7 @@ describe("the chart's proxy", { skip }, () => {
     });
   }
 
-  test('a leader leads on under the checks of 50 machines', async (t) => {
+  test('a leader keeps leading under the health checks of 50 machines', async (t) => {
     await using etcd = await startEtcd();
     await using elector = startHerald([
       ...['elector', '--insecure', '--election', 'payments', '--ttl', '60s'],

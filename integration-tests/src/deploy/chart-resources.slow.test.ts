@@ -1,4 +1,4 @@
-/** The resources that the chart makes of its values. */
+/** Checks the resources that the chart renders from its values. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -7,7 +7,7 @@ import { limits, parseAddress, parseClusterName, parseElectionName } from '@hera
 import { takeEndpoint } from '@herald/program';
 import { deployFolder } from './tools.ts';
 
-/** What is needed of a JSON schema. */
+/** The part of a JSON schema that the test reads. */
 interface Schema {
   readonly pattern?: string;
   readonly minimum?: number;
@@ -39,7 +39,7 @@ const urls = [
   ...['etcd:2379', 'ftp://etcd', 'http://etcd:2379/v3', 'http://root:secret@etcd:2379', 'http://'],
 ];
 
-/** The pattern has to say the same as the program that gets the value. */
+/** Checks that the pattern accepts the same values as the program does. */
 function compare(
   pattern: string | undefined,
   values: readonly string[],
@@ -57,7 +57,7 @@ function compare(
   }
 }
 
-test('names, addresses and endpoints of etcd go by the same rules as in the programs', () => {
+test('names, addresses and etcd endpoints follow the same rules as in the programs', () => {
   const { certificates, electors, etcd, join: joined } = schema.properties ?? {};
   compare(certificates?.then?.properties?.['cluster']?.pattern, names, parseClusterName);
   compare(electors?.then?.properties?.['election']?.pattern, names, parseElectionName);
@@ -67,7 +67,7 @@ test('names, addresses and endpoints of etcd go by the same rules as in the prog
   assert.equal(electors?.properties?.['port']?.maximum, 65_535);
 });
 
-test('one text may hold several, as the variables that they become do', () => {
+test('one text may hold several values, as in the environment variable that it becomes', () => {
   const { electors, join: joined } = schema.properties ?? {};
   assert.match('a:1, b:2', new RegExp(joined?.items?.pattern ?? '^$'));
   const election = new RegExp(electors?.properties?.['election']?.pattern ?? '^$');

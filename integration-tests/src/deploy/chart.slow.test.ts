@@ -1,4 +1,4 @@
-/** Helm, Kubernetes' own schemas and HAProxy look at what the chart makes of several values. */
+/** Validates the chart's output for several sets of values with Helm, Kubernetes' schemas and HAProxy. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -39,10 +39,10 @@ const installations = {
 };
 
 const kubernetes = '1.37.0';
-/** Has the schemas of all versions up to that one. It only warns of kinds that are not Kubernetes' own. */
+/** This validator has the schemas of all versions up to `kubernetes`. For custom resources it only warns. */
 const validator = `kubernetes-validate==${kubernetes}`;
 
-test('the chart is what Helm, Kubernetes and HAProxy expect', async (t) => {
+test('the chart passes the checks of Helm, Kubernetes and HAProxy', async (t) => {
   await using folder = await temporaryFolder('herald-chart');
   const packages = join(folder.path, 'packages');
   const install = ['-m', 'pip', 'install', '--quiet', '--target', packages, validator];

@@ -1,4 +1,4 @@
-/** What Helm makes of the chart. */
+/** Renders the chart with Helm, and gives access to its resources. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Another commit of this repository, built in a folder of its own. The clone that asks for it stays as it is. */
+/** Builds another commit of this repository in a separate folder, without changing this clone. */
 import { execFile } from 'node:child_process';
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -21,13 +21,13 @@ export function programOf({ folder }: Build): string {
   return join(folder, 'packages/cli/bin/herald.js');
 }
 
-/** The build that is in use, with which this one has to get along. To be raised with each release. */
+/** The released build that this one must work with. Update it with each release. */
 export const previousCommit = 'ccbb35d';
 
 const timeout = 15 * 60_000;
 const run = promisify(execFile);
 
-/** Whether the clone has this commit: one that was cloned without its history has not. */
+/** Whether the clone has this commit. A shallow clone may not. */
 export async function hasCommit(commit: string): Promise<boolean> {
   const asked = run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ownBuild.folder });
   return asked.then(
@@ -36,7 +36,7 @@ export async function hasCommit(commit: string): Promise<boolean> {
   );
 }
 
-/** @param folder is empty */
+/** @param folder An empty folder. */
 export async function buildCommit(commit: string, folder: string): Promise<Build> {
   const archive = join(folder, 'sources.tar');
   const from = { cwd: ownBuild.folder, timeout };

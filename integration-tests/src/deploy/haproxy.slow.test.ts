@@ -22,7 +22,7 @@ import { deployFolder, whyMissing } from './tools.ts';
 
 const soon = { timeoutMs: patienceMs };
 
-test('P9: HAProxy sends callers to the leader, and takes them away from one that leads no more', async (t) => {
+test('P9: HAProxy sends callers to the leader, and disconnects them from a former leader', async (t) => {
   const missing = await whyMissing('haproxy', '-v');
   if (missing !== undefined) {
     t.skip(missing);
@@ -43,7 +43,7 @@ test('P9: HAProxy sends callers to the leader, and takes them away from one that
       .replace('port 9400', `port ${http}`),
   );
 
-  /** As on two machines: the same ports, at addresses of their own. */
+  /** The electors use the same ports at different addresses, as on two machines. */
   const startElector = (host: string): Program =>
     startHerald([
       ...['elector', '--id', host, '--election', `payments=${host}:${port}`],
@@ -58,7 +58,7 @@ test('P9: HAProxy sends callers to the leader, and takes them away from one that
   await successor.logged('elector ready');
   await using haproxy = startProgram(['haproxy', '-db', '-f', configuration]);
 
-  /** Each time over a new connection, as new callers come. */
+  /** Each call uses a new connection, as a new caller does. */
   const call = async (): Promise<string> => {
     const socket = connect(front, '127.0.0.1');
     socket.write('GET / HTTP/1.0\r\n\r\n');

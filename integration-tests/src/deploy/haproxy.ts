@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { eventually, startProgram, takeFreePorts, temporaryFolder } from '@herald/testbed';
 import { deployFolder } from './tools.ts';
 
-/** As in the files. */
+/** The ports that the shipped files use. */
 export const servicePort = 8080;
 export const checkPort = 9400;
 

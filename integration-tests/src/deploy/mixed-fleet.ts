@@ -1,10 +1,10 @@
 /**
- * Two electors that share several elections and one etcd, and change their builds in turn: so each build hands over to the other,
- * in both directions. Among the candidates are keys without a lease, as backups by get and put leave them.
+ * Two electors that share several elections and one etcd, and change their builds in turn, so that each build hands
+ * over to the other. Among the candidates are stray keys without a lease, as a backup by get and put leaves them.
  *
- * What an elector of a build does that does not know such strays: it takes the lowest key for the leader, names it as long
- * as it is there, and leads only when it is gone. So the election stands still until one elector of this build is there, which
- * deletes the stray. It must not lead past it before: that would be a lost history to the other.
+ * A build that does not know strays takes the lowest key for the leader, and leads only when that key is gone. So the
+ * election is stuck until an elector of this build deletes the stray. This build must not lead while the stray exists,
+ * because the other build would take that for a lost history.
  */
 import { Leaderships } from '@herald/lab';
 import { eventually, startEtcd, startHerald, takeFreePorts } from '@herald/testbed';
@@ -14,7 +14,7 @@ import type { Build } from './earlier-build.ts';
 
 const elections = ['payments', 'mail', 'nightly'] as const;
 type SharedElection = (typeof elections)[number];
-/** Whose key was copied into an etcd without its lease. */
+/** The id in a key that was copied into etcd without its lease. */
 const strayId = 'long-gone';
 
 interface ElectorSlot {
@@ -23,7 +23,7 @@ interface ElectorSlot {
   readonly url: string;
 }
 
-/** What an elector says over HTTP. */
+/** An elector's answer over HTTP. */
 interface HttpLeader {
   readonly status: string;
   readonly leader?: { readonly id: string };
@@ -31,7 +31,7 @@ interface HttpLeader {
 }
 
 export interface MixedFleetOutcome {
-  /** What broke a promise, in words; nothing if all were kept. */
+  /** A description of each violated promise. Empty if all held. */
   readonly broken: readonly string[];
   readonly leaderships: number;
 }
@@ -67,7 +67,7 @@ export async function rollMixedFleet(
     await fleet.replace(place, build);
     await fleet.untilLed(elections, [one, other]);
     say(`${place.id} is of ${build.name}, and all elections are led`);
-    // Behind the leader that there is. Where nobody deletes it, it is in the way at the next step.
+    // The stray is behind the current leader. If no elector deletes it, it blocks the next step.
     await fleet.putStray('mail');
     if (fleet.has(after)) await fleet.untilGone('mail');
   }
@@ -78,7 +78,7 @@ class Fleet implements AsyncDisposable {
   readonly places: readonly ElectorSlot[];
   readonly #etcd: EtcdServer;
   readonly #running = new Map<ElectorSlot, { readonly build: Build; readonly program: Program }>();
-  /** Of all that ever ran, with whom they were. */
+  /** All processes that ever ran, with their ids. */
   readonly #programs: { readonly id: string; readonly program: Program }[] = [];
 
   private constructor(etcd: EtcdServer, places: readonly ElectorSlot[]) {
@@ -100,7 +100,7 @@ class Fleet implements AsyncDisposable {
     return [...this.#running.values()].some((each) => each.build === build);
   }
 
-  /** Ends the elector that stands there in good order, and starts one of that build. */
+  /** Stops the elector in `place` gracefully, and starts one of `build`. */
   async replace(place: ElectorSlot, build: Build): Promise<void> {
     await this.#running.get(place)?.program.stop({ graceMs: 60_000 });
     const words = [
@@ -128,7 +128,7 @@ class Fleet implements AsyncDisposable {
     });
   }
 
-  /** Until each of these electors names the same living leader of each election. */
+  /** Waits until each of these electors names the same running leader for each election. */
   async untilLed(which: readonly SharedElection[], by: readonly ElectorSlot[]): Promise<void> {
     for (const election of which) {
       await eventually(`all to name one leader of ${election}`, async () => {
@@ -143,7 +143,7 @@ class Fleet implements AsyncDisposable {
     }
   }
 
-  /** Until whoever runs names that leader. */
+  /** Waits until all running electors name that leader. */
   async untilNamed(election: SharedElection, leaderId: string): Promise<void> {
     await eventually(`${leaderId} to be named`, async () => {
       const answers = await Promise.all(
@@ -188,7 +188,7 @@ class Fleet implements AsyncDisposable {
   }
 }
 
-/** Undefined where it does not answer, or knows nothing. */
+/** Returns undefined if the elector does not answer or has no record. */
 async function ask(
   { url }: ElectorSlot,
   election: SharedElection,

@@ -1,4 +1,4 @@
-/** Prometheus itself looks at the metrics, at the alerts that operators copy, and at what the dashboard asks for. */
+/** Checks the metrics, the shipped alerts and the dashboard's queries with promtool. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,7 +1,7 @@
 /**
- * A cluster whose members are replaced one by one by those of another build, while callers of both builds call. When half of
- * it is replaced, each elector has to lead once, so that each build is told of leaders by the other. In the end all of it goes
- * back, as after an upgrade that was regretted. One more elector leads several elections, so its records travel in batches.
+ * A cluster whose members are replaced one by one with those of another build, while callers of both builds make calls.
+ * Halfway through, each elector leads once, so that each build gets records from the other. At the end the upgrade is
+ * rolled back. One more elector leads several elections, so its records travel in batches.
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -31,13 +31,13 @@ const nodeCount = 4;
 const shards = ['shard-1', 'shard-2', 'shard-3'];
 /** The default lease. */
 const ttlMs = 3_000;
-/** Tests run in plain text, unless they say otherwise. */
+/** Turns on TLS, because tests run in plain text by default. */
 const withKeys = { HERALD_INSECURE: '' };
 const callerProgram = fileURLToPath(new URL('caller.js', import.meta.url));
 const soon = { timeoutMs: patienceMs, pollMs: 100 };
 
 export interface UpgradeOutcome {
-  /** What broke a promise, in words; nothing if all were kept. */
+  /** A description of each violated promise. Empty if all held. */
   readonly broken: readonly string[];
   readonly calls: number;
   readonly leaderships: number;
@@ -88,7 +88,7 @@ class UpgradedCluster implements AsyncDisposable {
   readonly sharded: MemberSlot;
   readonly #keys: string;
   readonly #services: readonly Service[];
-  /** By their places, the newest last: those that were replaced are kept for what they logged. */
+  /** The processes of each slot, newest last. Replaced ones are kept for their logs. */
   readonly #programs = new Map<MemberSlot, Program[]>();
   readonly #callers: AsyncDisposable[] = [];
   readonly #reports: CallerReport[] = [];
@@ -107,7 +107,7 @@ class UpgradedCluster implements AsyncDisposable {
     this.sharded = sharded;
   }
 
-  /** Gives each member its place. None runs yet. */
+  /** Assigns each member its slot, without starting any. */
   static async lay(keys: string, etcd: readonly string[]): Promise<UpgradedCluster> {
     const ids = Array.from({ length: electorCount }, (_, index) => `elector-${index + 1}`);
     await writeClusterKeys({
@@ -155,11 +155,11 @@ class UpgradedCluster implements AsyncDisposable {
     return new UpgradedCluster(keys, services, electors, nodes, sharded);
   }
 
-  /** Ends the member that stands there, if one does, and starts one of this build. Resolves when it is ready. */
+  /** Stops the member in `place`, if there is one, and starts one of `build`. Resolves when it is ready. */
   async replace(place: MemberSlot, build: Build): Promise<void> {
     const programs = this.#programs.get(place) ?? [];
     this.#programs.set(place, programs);
-    // A leader that was killed would say nothing of its end.
+    // The stop is graceful, because a killed leader would not log the end of its leadership.
     await programs.at(-1)?.stop({ graceMs: patienceMs });
     await programs.at(-1)?.[Symbol.asyncDispose]();
     const program = startHerald(place.words, withKeys, { program: programOf(build) });
@@ -184,7 +184,7 @@ class UpgradedCluster implements AsyncDisposable {
         {
           name: `callers of ${folder}`,
           onLine: (line, stream) => {
-            // What is not a report is a stack trace.
+            // Output on standard error is a stack trace.
             if (stream === 'stdout') this.#reports.push(JSON.parse(line) as CallerReport);
             else this.#reports.push({ kind: 'failed', why: line });
           },
@@ -193,7 +193,7 @@ class UpgradedCluster implements AsyncDisposable {
     );
   }
 
-  /** Waits until work was done that was not asked for before. */
+  /** Waits until further calls have succeeded. */
   async untilCalled(): Promise<void> {
     const calls = this.#calls;
     await eventually('a call', () => this.#calls > calls, soon);

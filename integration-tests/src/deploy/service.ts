@@ -1,4 +1,4 @@
-/** The service beside an elector: it does its work only while that elector leads, and says where it is. */
+/** A service beside an elector. It works only while that elector leads, and answers with its own address. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -35,7 +35,7 @@ export async function startService(
   };
 }
 
-/** Whether somebody answers there, with a status that says yes. */
+/** Whether `url` answers with a success status. */
 export function isOk(url: string): Promise<boolean> {
   return fetch(url).then(
     ({ ok }) => ok,

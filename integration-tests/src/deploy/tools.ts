@@ -1,4 +1,4 @@
-/** Programs of others that look at what operators copy from `deploy/`. */
+/** Runs third-party tools that check the files in `deploy/`. */
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -8,7 +8,9 @@ export const deployFolder = join(ownBuild.folder, 'deploy');
 
 const run = promisify(execFile);
 
-/** Resolves with what it printed. An error holds that, too: not all programs use standard error. */
+/**
+ * Resolves with the program's output. An error includes it too, because some programs report errors on standard output.
+ */
 export async function runTool(
   program: string,
   args: readonly string[],

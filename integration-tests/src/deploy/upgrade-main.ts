@@ -1,6 +1,6 @@
 /**
- * `npm run upgrade -- --from COMMIT`: builds that commit, and upgrades a cluster of it to this build and back, while callers
- * call. Ends with 1 if a call failed or somebody was told of a wrong leader.
+ * `npm run upgrade -- --from COMMIT`: builds that commit, and upgrades a cluster of it to this build and back under
+ * load. Exits with 1 if a call failed or a caller got a wrong leader.
  */
 import { readFlags, temporaryFolder } from '@herald/testbed';
 import { buildCommit, previousCommit, ownBuild } from './earlier-build.ts';

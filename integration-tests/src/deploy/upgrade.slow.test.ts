@@ -1,4 +1,4 @@
-/** Fleets of this build and of the one that is in use: one that is upgraded and goes back, and one that stays mixed. */
+/** Fleets of this build and the released one. One fleet is upgraded and rolled back, and one stays mixed. */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -30,12 +30,12 @@ describe('two builds', { skip }, () => {
       t.diagnostic(line);
     };
 
-  it('P1, P2, P5: no call fails during a rolling upgrade, and nobody is told of a wrong leader', async (t) => {
+  it('P1, P2, P5: no call fails during a rolling upgrade, and no caller gets a wrong leader', async (t) => {
     const { broken } = await upgradeWhileCalled(previous, ownBuild, sayTo(t));
     assert.deepEqual(broken, []);
   });
 
-  it('P1, P2: a mixed fleet has one leader at a time, also past keys without a lease', async (t) => {
+  it('P1, P2: a mixed fleet has one leader at a time, even with keys that have no lease', async (t) => {
     const { broken, leaderships } = await rollMixedFleet(previous, ownBuild, sayTo(t));
     assert.deepEqual(broken, []);
     assert.ok(leaderships > 0);

@@ -1,5 +1,5 @@
 /**
- * Holds what callers were told against the electors' logs (P2, P4).
+ * Checks the answers that callers got against the electors' logs (P2, P4).
  *
  * etcd elects a standby the moment the key in front of it is gone, and the standby leads when it has read that. If it is slow,
  * another elector names it first (P4.3). So an answer may come before the leadership that it names, but only after such a
@@ -18,7 +18,10 @@ export interface ElectorLogs {
   readonly ttlMs: number;
 }
 
-/** @param answers Those of one caller are in their order. @returns the wrong ones, in words */
+/**
+ * @param answers The answers of each caller must be in the order in which it got them.
+ * @returns A description of each wrong answer.
+ */
 export function findWrongAnswers(answers: readonly Answer[], logs: ElectorLogs): string[] {
   const newest = new Map<string, bigint>();
   return answers.flatMap((answer) => {

@@ -1,16 +1,16 @@
-/** What is done to the etcd of a fault cluster from outside: filled, compacted, cleared. */
+/** Administrative operations on the etcd of a fault cluster: filling, compacting and clearing it. */
 import type { EtcdServer } from '@herald/testbed';
 import { connectEtcdPersistently, noSpace } from '../fixtures/etcd-client.ts';
 
 /** Below the 1.5 MiB that etcd takes in one request. */
 const ballastBytes = 1024 * 1024;
 const ballastPrefix = 'ballast/';
-/** etcdctl's own is 5 s. */
+/** etcdctl's default time-out is only 5 s. */
 const patience = '--command-timeout=60s';
 /** More than any quota of these tests. */
 const ballastPutsMax = 200;
 
-/** Writes until etcd takes no more: its NOSPACE alarm is raised, and stays until it is disarmed. */
+/** Writes until etcd raises its NOSPACE alarm, which stays until it is disarmed. */
 export async function fillUp(etcd: EtcdServer): Promise<void> {
   const call = connectEtcdPersistently(etcd.endpoints);
   const ballast = Buffer.alloc(ballastBytes, 'x');
@@ -34,7 +34,7 @@ export async function makeRoom(etcd: EtcdServer): Promise<void> {
   await etcd.ctl('alarm', 'disarm', patience);
 }
 
-/** Writes, and then forgets that: a watch that would go on from before cannot. */
+/** Writes and then compacts, so that a watch cannot resume from an earlier revision. */
 export async function writeAndForget(etcd: EtcdServer): Promise<void> {
   const call = connectEtcdPersistently(etcd.endpoints);
   for (const value of ['written', 'and written again']) {

@@ -1,4 +1,7 @@
-/** The fault matrix (docs/RELIABILITY.md): real processes, one fault after the other, and the same witness for all. */
+/**
+ * The fault matrix (docs/RELIABILITY.md): applies one fault after another to real processes, and checks each with the
+ * same witness.
+ */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { clusterKinds } from '../support/cluster.ts';
@@ -21,12 +24,12 @@ for (const kind of clusterKinds) {
 }
 
 function checkWitness(cluster: () => Cluster): void {
-  /** Long, so that a write is under way when the leader is stopped; where luck has it that none is, once more. */
+  /** The work is long, so that a write is in progress when the leader is paused. If none is, the test tries again. */
   const unfenced = { isFenced: false, workMs: 500 };
   const attemptsMax = 10;
   const leaderFrozen = faultRows.find(({ id }) => id === 'leader-frozen')!;
 
-  it('P8: without the fence a leader that stood still writes late, and the witness says so', async () => {
+  it('P8: without the fence a paused leader writes late, and the witness detects it', async () => {
     for (let attempt = 1; attempt <= attemptsMax; attempt++) {
       for (const id of cluster().electorIds)
         await cluster().elector(id).call('changeService', unfenced);

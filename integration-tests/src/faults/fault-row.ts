@@ -1,7 +1,7 @@
 /**
- * A row of the fault matrix: one fault, made and undone, under the eyes of the witness. Decides what every
- * row must end with, whatever the fault: no two leaders at once, no version that goes back, no
- * acknowledged write lost or overtaken, no error that is not typed, no call that outlives its deadline.
+ * A row of the fault matrix: one fault that is applied and undone while the witness observes. Every row must meet the
+ * same conditions: no two leaders at once, no version that goes back, no acknowledged write lost or overtaken, no
+ * untyped error, and no call that outlives its deadline.
  */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -14,21 +14,21 @@ import type { Verdict } from '../support/witness.ts';
 const writesBeforeMin = 10;
 
 export interface FaultRow {
-  /** As in the table's JSON lines, and for choosing rows. */
+  /** Names the row in the JSON lines and in `--row`. */
   readonly id: string;
   /** What happens, as in the table. */
   readonly fault: string;
-  /** Whether the time to recover is counted from the end of the fault: nothing can go on before. */
+  /** Counts the recovery time from the end of the fault, because no recovery is possible while it lasts. */
   readonly isCountedFromEnd?: true;
-  /** What its cluster has to be like, which is then one of its own; default: as usual. */
+  /** The kind of cluster that the row needs. It then gets a separate one. Default: `usual`. */
   readonly on?: ClusterKind;
-  /** How the elector is started that leads when the row begins; default: as all others. */
+  /** Special settings of the elector that leads when the row begins. Default: none. */
   readonly leader?: ElectorTraits;
-  /** Whether etcd may give away leases that were renewed: then a leader leads on until it hears of its successor. */
+  /** Whether etcd may revoke leases that were renewed. A leader then continues until it learns of its successor. */
   readonly etcdErrs?: true;
   /** For how long nobody may lead; default: no limit. */
   readonly vacancyMsMax?: number;
-  /** Makes the fault; what it leaves undone is undone afterwards. @returns the time to recover, in ms */
+  /** Applies the fault. Anything that it does not undo is healed afterwards. @returns The recovery time in ms. */
   readonly run: (cluster: Cluster) => Promise<number>;
 }
 
@@ -39,7 +39,7 @@ export interface RowOutcome extends Verdict {
   readonly vacancyMs: number;
 }
 
-/** Runs it once, from a cluster in which all is well to one in which all is well again. */
+/** Runs the row once, starting and ending with a healthy cluster. */
 export async function runRow(row: FaultRow, cluster: Cluster): Promise<RowOutcome> {
   if (row.leader !== undefined) await cluster.handOver(row.leader);
   await cluster.settled();
@@ -59,7 +59,7 @@ export async function runRow(row: FaultRow, cluster: Cluster): Promise<RowOutcom
   return { ...verdict, row, recoveryMs, vacancyMs, broken };
 }
 
-/** Does something to the leader. @returns how long it took until all was well under a later one, in ms */
+/** Applies a fault to the leader. @returns The time until the cluster is healthy under a later leader, in ms. */
 export async function recoveryFrom(
   cluster: Cluster,
   fault: (leader: TestProcess) => unknown,

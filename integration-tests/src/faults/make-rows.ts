@@ -1,4 +1,4 @@
-/** Makes rows of the fault matrix as tests, one after the other, on one cluster. */
+/** Registers rows of the fault matrix as tests that run one after another on one cluster. */
 import { after, afterEach, before, describe, it } from 'node:test';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterOptions } from '../support/cluster.ts';
@@ -20,7 +20,7 @@ export function makeRows(
     });
 
     afterEach(async () => {
-      // What a failed test left undone must not take the next one along.
+      // A fault that a failed test left behind must not fail the next test.
       await cluster.heal();
     });
 

@@ -1,4 +1,4 @@
-/** The table says what was measured, and touches nothing else in the document. */
+/** The table shows the measured results, and leaves the rest of the document unchanged. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RowOutcome } from './fault-row.ts';
@@ -61,7 +61,7 @@ describe('the table of docs/RELIABILITY.md', () => {
     assert.deepEqual(cellsOf('etcd is slow')?.slice(3), ['0.50 s from its end', '10', 'none']);
   });
 
-  it('lies between its markers, however often it is written', () => {
+  it('stays between its markers, however often it is written', () => {
     const once = withTable(document, [outcome(1_000)], circumstances);
     assert.match(once, /^# Before\n/);
     assert.match(once, /measured -->\nafter$/);

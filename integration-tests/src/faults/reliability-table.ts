@@ -1,6 +1,6 @@
 /**
- * The table of docs/RELIABILITY.md, from the outcomes of the rows. Decides what stands in which column, and
- * where the table lies in the document: between two markers, so that all else in it is written by people.
+ * Builds the table of docs/RELIABILITY.md from the outcomes of the rows. The table is written between two markers, and
+ * the rest of the document is left unchanged.
  */
 import { markdownTable } from '@herald/bench';
 import { spreadOf } from '@herald/lab';

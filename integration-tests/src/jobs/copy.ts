@@ -1,4 +1,4 @@
-/** A copy of a program with many jobs, as its authors would write it. Says which run begins, and which has finished. */
+/** One copy of a program with many jobs, written as a user would. It reports the start and the end of each run. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { createElector } from '@herald/elector';
 import type { DueRun } from '@herald/elector';

@@ -1,4 +1,4 @@
-/** `herald once` beside electors of the build that is in use: they know nothing of processes that are no members. */
+/** `herald once` works beside electors of the released build, which do not know candidates that are not members. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
       {},
       { program: programOf(build) },
     );
-  /** Runs until there is a file called so. */
+  /** Starts a job that runs until a file named `id` exists. */
   const once = (id: string, schedule: string): Program =>
     startHerald([
       ...['once', 'nightly', '--schedule', schedule, '--etcd', etcd.endpoint, '--id', id, '--'],
@@ -55,7 +55,7 @@ test(`"herald once" leads before and after electors of ${commit}, and disturbs n
     return isLeading(a) ? [a, b] : isLeading(b) && [b, a];
   });
 
-  // It stands behind both, and names an elector that is there.
+  // This candidate is behind both electors, and its key names a running elector.
   await using second = once('second', '0 0 * * *');
   const inLine = (count: number): Promise<unknown> =>
     eventually(`${count} candidates`, async () => {

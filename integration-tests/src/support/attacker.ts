@@ -1,6 +1,6 @@
 /**
- * Somebody who means harm, with raw bytes: HTTP/2 without gRPC around it, protobuf by hand, sockets that say
- * what they like. Decides nothing of what is sent.
+ * Tools for sending malicious input: HTTP/2 without gRPC, hand-written protobuf, and raw sockets. The tests decide what
+ * is sent.
  */
 import { connect as connectHttp2 } from 'node:http2';
 import type { ClientHttp2Session, ClientHttp2Stream, OutgoingHttpHeaders } from 'node:http2';
@@ -97,7 +97,7 @@ export class Attacker implements Disposable {
     return socket;
   }
 
-  /** Resolves when the other end has said its last, or the connection is gone. */
+  /** Resolves when the other end has closed the stream, or the connection is gone. */
   ended(stream: ClientHttp2Stream | Socket): Promise<void> {
     return new Promise((resolve, reject) => {
       const late = setTimeout(() => {

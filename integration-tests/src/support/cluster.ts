@@ -1,8 +1,8 @@
 /**
- * What tests of the whole stand on: an etcd of three members, electors with a service beside them that
- * writes, gossip nodes and a client under load, each with keys, in a process and on a line of its own. Decides
- * when all is well (one leader, every node says so, all others are on standby, writes come through), and how everything is
- * brought back after whatever was done.
+ * The cluster for end-to-end tests: an etcd of three members, electors with a writing service, gossip nodes, and a
+ * client under load. Each has its own keys, process and network line. The cluster is *healthy* if there is one leader,
+ * every node names it, all other electors are on standby, and writes succeed. `heal` restores that state after any
+ * fault.
  */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ import { Witness } from './witness.ts';
 /** The least that etcd grants with its own election timeouts. */
 export const ttlSeconds = 2;
 export const ttlMs = ttlSeconds * 1_000;
-/** For what takes seconds on an idle machine, and a minute where ten others want its two cores. */
+/** The time limit for steps that take seconds on an idle machine, and a minute on two busy cores. */
 const patienceMs = 120_000;
 const askMs = 2_000;
 /** Longer than any soak. */
@@ -38,12 +38,12 @@ const keysValidForMs = 30 * 24 * 3_600_000;
 /** Lines of each elector's log that a failure quotes. */
 const quotedLinesMax = 20;
 const quotedFailuresMax = 4;
-/** Of etcd: filled in a second, and far more than any test writes. */
+/** etcd's quota. It can be filled in a second, and is far more than any test writes. */
 const quotaBytes = 16 * 1024 * 1024;
-/** Whom everything in the tests is to etcd, where it wants to know: electors, services and the tests themselves. */
+/** The user that electors, services and tests log in as, if etcd requires authentication. */
 const etcdUser: EtcdUser = { username: 'herald', password: 'not-a-secret' };
 export const election = 'payments';
-/** Its name begins like the other's, and neither is to know of the other. */
+/** Its name begins with that of `election`, to check that the two stay separate. */
 const otherElection = 'payments-archive';
 
 export interface ClusterOptions {
@@ -54,23 +54,26 @@ export interface ClusterOptions {
 }
 
 /**
- * usual: members know each other by IPv4 addresses, and etcd asks nobody who calls. etcd-users: it does. ipv6: there are
- * IPv6 addresses alone. one-name: members join by one name, which stands for all nodes; that needs Linux, where one machine has
- * many addresses. small-etcd: etcd can be filled. No member may be added to it later, since that one would replay the ballast
- * and raise the alarm again.
+ * - `usual`: members have IPv4 addresses, and etcd has no authentication.
+ * - `etcd-users`: etcd requires authentication.
+ * - `ipv6`: there are only IPv6 addresses.
+ * - `one-name`: members join by one name that resolves to all nodes. This needs Linux, where one machine has many
+ *   addresses.
+ * - `small-etcd`: etcd can be filled. No member may be added to it later, because that member would replay the ballast
+ *   and raise the alarm again.
  */
 export const clusterKinds = ['usual', 'etcd-users', 'ipv6', 'one-name', 'small-etcd'] as const;
 export type ClusterKind = (typeof clusterKinds)[number];
 
-/** What all nodes are called together. */
+/** The host name that resolves to all nodes. */
 const commonName = 'nodes.herald.test';
 
 export interface Recovery {
   /** Since when time is counted, on CLOCK_MONOTONIC; default: now. */
   readonly sinceMs?: number;
-  /** The leader of before: another one is waited for, under a later epoch. Without, any will do. */
+  /** The former leader. If set, the wait is for a leader with a later epoch. Otherwise any leader will do. */
   readonly after?: SeenLeadership | undefined;
-  /** Nodes that need not know. */
+  /** Nodes that need not know the leader. */
   readonly except?: ReadonlySet<string>;
 }
 
@@ -105,7 +108,7 @@ export class Cluster implements AsyncDisposable {
   /** Electors that differ from the others, until all is healed. */
   readonly #special = new Set<string>();
   readonly #nodes = new Map<string, TestProcess>();
-  /** Of electors that are no more. */
+  /** The processes of electors that have ended. */
   readonly #buried: TestProcess[] = [];
   #client: TestProcess | undefined;
 
@@ -186,7 +189,7 @@ export class Cluster implements AsyncDisposable {
     return this.etcd.members.some((member) => member.name === name);
   }
 
-  /** Whoever asked etcd and is no elector. */
+  /** The calls to etcd that came from processes other than electors. */
   get strangersAtEtcd(): readonly string[] {
     return [...this.network.dialed].filter((call) => {
       const [dialer = '', dialed = ''] = call.split(' > ');
@@ -194,7 +197,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Under its name and at its place, also when it was there before. */
+  /** Starts an elector, or restarts it with the same name and address. */
   async startElector(id: string, traits: ElectorTraits = {}): Promise<void> {
     const plan: ElectorPlan = {
       check: 'off',
@@ -232,7 +235,7 @@ export class Cluster implements AsyncDisposable {
     this.#nodes.set(id, await TestProcess.start('node', plan, onReport, descriptorsMax));
   }
 
-  /** All that any elector ever saw of its own leadership. */
+  /** All leaderships that any elector has observed of itself. */
   leaderships(): readonly SeenLeadership[] {
     return [...this.#buried, ...this.#electors.values()].flatMap(({ leaderships }) => leaderships);
   }
@@ -241,12 +244,12 @@ export class Cluster implements AsyncDisposable {
     return [...this.#electors.values()].flatMap((elector) => elector.leading(election) ?? []);
   }
 
-  /** The same password again: etcd forgets all tokens, as when their time has run out. */
+  /** Sets the same password again, which makes etcd invalidate all tokens as if they had expired. */
   forgetTokens(): Promise<void> {
     return this.etcd.setPassword(etcdUser);
   }
 
-  /** Asks whoever leads to step down, as an operator would; returns the leadership of before. */
+  /** Asks the leader to step down, as an operator would, and returns its former leadership. */
   stepDown(): Promise<SeenLeadership> {
     return this.until('a leader to step down', async () => {
       const leader = await this.settled();
@@ -264,14 +267,14 @@ export class Cluster implements AsyncDisposable {
     await this.until(`${to} to lead`, async () => {
       const leader = await this.settled();
       if (leader.electorId === to) return true;
-      // Refused until it is on standby, and the leader has heard of it.
+      // The hand-over is refused until the target is on standby and the leader has heard of it.
       const { successor = to } = (await this.#askToStepDown(leader, { to })) ?? {};
       if (successor !== to) throw new Error(`P1.9: ${successor} was handed what was for ${to}`);
       return false;
     });
   }
 
-  /** What that elector says of the election; undefined when it does not answer in time. */
+  /** That elector's status in the election, or undefined if it does not answer in time. */
   async status(electorId: string): Promise<ElectionStatus | undefined> {
     await using operator = this.operatorAt(electorId);
     return (await answerOf(operator.status({ election, timeoutMs: askMs })))?.elections[0];
@@ -322,7 +325,7 @@ export class Cluster implements AsyncDisposable {
     return Math.max(0, monotonicNowMs() - sinceMs);
   }
 
-  /** Waits until nobody leads, and every node says that what it knows is not to be believed. */
+  /** Waits until no elector leads, and no node reports a current leader. */
   async leaderless(): Promise<void> {
     await this.until('nobody to lead, and all nodes to say so', () => {
       const isKnownToAll = this.#awakeNodes().every(
@@ -332,7 +335,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Undoes all that can have been done, and waits until everybody is back in place. */
+  /** Undoes all faults, and waits until every process is running again. */
   async heal(): Promise<void> {
     this.network.clear();
     await Promise.all([...this.#special].map((id) => this.elector(id).stop()));
@@ -349,7 +352,7 @@ export class Cluster implements AsyncDisposable {
     await this.#untilAllWereInLine();
   }
 
-  /** Waits for `condition`; a failure says how things stand. */
+  /** Waits for `condition`. On a time-out, the error describes the state of the cluster. */
   async until<T>(
     what: string,
     condition: () => Promise<T | undefined | false> | T | undefined | false,
@@ -370,7 +373,7 @@ export class Cluster implements AsyncDisposable {
     await this.#keys[Symbol.asyncDispose]();
   }
 
-  /** Ports are taken from below those that are given to whoever dials, so that they can be had again. */
+  /** Ports are taken from below the ephemeral range, so that a restarted process can bind them again. */
   async #layOut(electors: number, nodes: number): Promise<void> {
     const host = this.#host;
     const ports = await takeFreePorts(2 * electors + nodes + 1, host);
@@ -414,7 +417,7 @@ export class Cluster implements AsyncDisposable {
     });
   }
 
-  /** Nodes by which the others join, and the client asks. */
+  /** The nodes that other members join through, and that the client uses as seeds. */
   get seeds(): readonly string[] {
     return [...this.#nodePlaces.values()].slice(0, 3).map(joinAddress);
   }
@@ -445,8 +448,8 @@ export class Cluster implements AsyncDisposable {
   }
 
   /**
-   * Each for itself: with the shortest of leases on a machine that has too much to do, one or the other has
-   * always just lost its own.
+   * Waits until each elector has been in line once. They need not be at the same time, because with the shortest lease
+   * on a busy machine, one of them has often just lost its lease.
    */
   async #untilAllWereInLine(): Promise<void> {
     const missing = new Set(this.electorIds);
@@ -482,7 +485,7 @@ export class Cluster implements AsyncDisposable {
   }
 }
 
-/** Undefined when there was no answer in time: whoever asks for a state asks again. */
+/** Returns undefined if there was no answer in time, because callers poll and will ask again. */
 async function answerOf<Answer>(asked: Promise<Answer>): Promise<Answer | undefined> {
   try {
     return await asked;
@@ -492,7 +495,7 @@ async function answerOf<Answer>(asked: Promise<Answer>): Promise<Answer | undefi
   }
 }
 
-/** A process under that name, from now until it ends. */
+/** Names one run of a process, so that a restart under the same id counts as another reader. */
 function lifeOf(id: string): string {
   return `${id}, started at ${monotonicNowMs().toFixed(0)}`;
 }

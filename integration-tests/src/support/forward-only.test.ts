@@ -1,4 +1,4 @@
-/** The judge of P2 condemns what it must. */
+/** The checker of P2 detects violations. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { AppliedRecord } from '../fixtures/protocol.ts';

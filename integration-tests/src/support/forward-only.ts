@@ -1,6 +1,6 @@
 /**
- * Judges P2 from every record that anybody was given: none is older than the one before, to the same
- * reader. Also that one version makes one claim, whoever tells it.
+ * Checks P2 over all records that readers received: no reader gets an older record after a newer one. It also checks
+ * that all records of one version make the same claim.
  */
 import { compareVersions, formatVersion } from '@herald/core';
 import type { AppliedRecord } from '../fixtures/protocol.ts';
@@ -10,12 +10,12 @@ export class ForwardOnly {
   readonly #claims = new Map<string, string>();
   readonly #broken: string[] = [];
 
-  /** What breaks P2, in words; nothing if nothing does. */
+  /** A description of each violation of P2. Empty if there is none. */
   get broken(): readonly string[] {
     return this.#broken;
   }
 
-  /** @param reader Who was given it: each sees its own order. */
+  /** @param reader The receiver of the record. The order is checked for each reader separately. */
   note(reader: string, record: AppliedRecord): void {
     const version = formatVersion(record.version);
     const place = `${reader} in ${record.election}`;

@@ -1,9 +1,9 @@
-/** An etcd that wants to know who calls: it has TLS with client certificates, and users with passwords. */
+/** An etcd that requires authentication: TLS with client certificates, and users with passwords. */
 import { startEtcd } from '@herald/testbed';
 import type { EtcdServer, TlsFiles } from '@herald/testbed';
 import type { TemporaryCertificates } from './temporary-certificates.ts';
 
-/** May use the keys of Herald. */
+/** A user with access to Herald's keys. */
 export const etcdUser = { username: 'herald', password: 'not-a-secret:äöü' };
 
 export interface GuardedEtcd {

@@ -1,4 +1,4 @@
-/** The judge of P1 condemns what it must. */
+/** The checker of P1 detects violations. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { SeenLeadership } from '../fixtures/protocol.ts';
@@ -21,7 +21,7 @@ describe('findBrokenLeaderships', () => {
     assert.deepEqual(findBrokenLeaderships(seen), []);
   });
 
-  it('finds an overlap, also with one of long before', () => {
+  it('finds an overlap, even with a much earlier leadership', () => {
     const seen = [led('a', 3n, 0, 100), led('b', 5n, 20, 30), led('c', 7n, 99, 120)];
     const broken = findBrokenLeaderships(seen);
     assert.equal(broken.length, 2);
@@ -29,12 +29,12 @@ describe('findBrokenLeaderships', () => {
     assert.match(broken[1] ?? '', /two leaders at once for 1\.000 ms: a \(epoch 3.* and c/);
   });
 
-  it('finds an epoch that does not grow, and one that two claim', () => {
+  it('finds an epoch that does not grow, and an epoch that two electors claim', () => {
     assert.match(findBrokenLeaderships([led('a', 5n, 0, 1), led('b', 3n, 2, 3)])[0] ?? '', /grow/);
     assert.match(findBrokenLeaderships([led('a', 5n, 0, 1), led('b', 5n, 2, 3)])[0] ?? '', /grow/);
   });
 
-  it('accepts that two lead two elections', () => {
+  it('accepts simultaneous leaders of different elections', () => {
     const other = { ...led('b', 3n, 0, 100), election: 'payments-archive' };
     assert.deepEqual(findBrokenLeaderships([led('a', 5n, 0, 100), other]), []);
   });
@@ -60,7 +60,7 @@ describe('Overlaps', () => {
     return overlaps;
   };
 
-  it('excuses a leader that led on until it heard of its successor, also in later rows', () => {
+  it('excuses a leader that continued until it heard of its successor, and keeps excusing it in later rows', () => {
     const overlaps = overlapsWhere(25);
     assert.deepEqual(findBrokenLeaderships([former, next], overlaps.isExcused), []);
     assert.equal(overlaps.longestMs, 5);
@@ -68,7 +68,7 @@ describe('Overlaps', () => {
     assert.deepEqual(findBrokenLeaderships([former, next], overlaps.isExcused), []);
   });
 
-  it('finds one that led on after that, or never heard, or where etcd does not err', () => {
+  it('reports a leader that continued after that, never heard of its successor, or overlapped without a fault of etcd', () => {
     const strict = overlapsWhere(25);
     strict.begin(false);
     for (const overlaps of [overlapsWhere(24), new Overlaps(), strict])
@@ -76,7 +76,7 @@ describe('Overlaps', () => {
   });
 });
 
-it('longestVacancyMs counts what lies between leaders, from a moment on', () => {
+it('longestVacancyMs measures the longest gap between leaders since a given time', () => {
   const seen = [led('c', 7n, 60, 90), led('a', 3n, 0, 10), led('b', 5n, 35, 40)];
   assert.equal(longestVacancyMs(seen, 0), 25);
   assert.equal(longestVacancyMs(seen, 20), 20);

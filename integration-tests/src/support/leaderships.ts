@@ -1,6 +1,6 @@
 /**
- * Judges P1 from what all electors of a test saw of themselves, on the one clock of the machine: no two
- * led an election at the same time, and each leader's (lineage, epoch) is above the ones before.
+ * Checks P1 from the electors' own observations, which share the machine's clock: no two electors led an election at
+ * the same time, and each leader's (lineage, epoch) is above all earlier ones.
  */
 import { compareTokens } from '@herald/elector';
 import type { SeenLeadership } from '../fixtures/protocol.ts';
@@ -8,7 +8,11 @@ import type { SeenLeadership } from '../fixtures/protocol.ts';
 /** Whether the earlier one may still have led when the later one began. */
 export type Excuse = (earlier: SeenLeadership, later: SeenLeadership) => boolean;
 
-/** What breaks P1 in these leaderships, in words; nothing if nothing does. @param isExcused default: none is */
+/**
+ * Describes each violation of P1 in these leaderships.
+ *
+ * @param isExcused Default: no overlap is excused.
+ */
 export function findBrokenLeaderships(
   seen: readonly SeenLeadership[],
   isExcused: Excuse = () => false,

@@ -1,4 +1,4 @@
-/** The judge of writes condemns what it must. */
+/** The checker of writes detects violations. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { findBrokenWrites } from './ledger-check.ts';
@@ -8,7 +8,7 @@ const entry = (id: string, epoch: bigint, revision: bigint, lineage = 0) => {
 };
 
 describe('findBrokenWrites', () => {
-  it('accepts what is there, also what nobody was told of', () => {
+  it('accepts entries in the ledger, including unacknowledged ones', () => {
     const ledger = [entry('c', 9n, 30n), entry('a', 5n, 10n), entry('b', 5n, 20n)];
     assert.deepEqual(findBrokenWrites([entry('a', 5n, 10n)], ledger), {
       lost: [],
@@ -17,12 +17,12 @@ describe('findBrokenWrites', () => {
     });
   });
 
-  it('finds a write that was acknowledged and is not there', () => {
+  it('finds an acknowledged write that is missing', () => {
     const { lost } = findBrokenWrites([entry('a', 5n, 10n)], [entry('b', 5n, 20n)]);
     assert.match(lost[0] ?? '', /write a was acknowledged by 0\.5/);
   });
 
-  it('finds a leader that wrote after its successor had, in this ledger or one before', () => {
+  it('finds a leader that wrote after its successor, in this ledger or an earlier one', () => {
     const ledger = [entry('a', 5n, 10n), entry('late', 5n, 40n), entry('b', 9n, 30n)];
     assert.match(findBrokenWrites([], ledger).overtaken[0] ?? '', /0\.5 wrote late at 40/);
     const before = { lineage: 0, epoch: 9n };

@@ -1,16 +1,16 @@
 /**
- * Judges what became of writes: each that was acknowledged is there, and no leader wrote after a
- * later one had. The entries in etcd are the truth, and what the client was told is what is held against it.
+ * Checks the client's acknowledged writes against the entries in etcd. Each acknowledged write must exist, and no
+ * leader may have written after a later leader.
  */
 import { compareTokens } from '@herald/elector';
 import type { FencingToken } from '@herald/elector';
 import { formatWriter } from '../fixtures/protocol.ts';
 import type { AcknowledgedWrite } from '../fixtures/protocol.ts';
 
-/** With the token of the leader that wrote it. */
+/** An entry with the token of the leader that wrote it. */
 export interface LedgerEntry extends FencingToken {
   readonly id: string;
-  /** Of etcd: the order in which entries were written. */
+  /** etcd's revision, which gives the order in which entries were written. */
   readonly revision: bigint;
 }
 

@@ -1,4 +1,6 @@
-/** Somebody with a certificate of ours that greets as a member does, and then pushes whatever it is told to. */
+/**
+ * A fake member with a valid certificate. It greets like a member, and then pushes any record that the test gives it.
+ */
 import {
   parseAddress,
   parseClusterName,
@@ -14,7 +16,7 @@ import type { IncomingFrame, TlsKeeper } from '@herald/wire';
 const now = (): number => timestamp(performance.now());
 
 export class Liar implements Disposable {
-  /** All that it was sent. */
+  /** All frames that it has received. */
   readonly frames: IncomingFrame[] = [];
   readonly #client: GossipClient;
   readonly #stream;
@@ -28,7 +30,7 @@ export class Liar implements Disposable {
     this.#stream.on('error', (error: Error) => (this.#ended = error.message));
   }
 
-  /** Resolves when it is welcome. */
+  /** Resolves when the member has accepted its greeting. */
   static async at(address: string, name: string, tls: TlsKeeper): Promise<Liar> {
     const liar = new Liar(address, tls);
     const { cluster, role } = tls.identity;
@@ -54,7 +56,7 @@ export class Liar implements Disposable {
     this.#send({ kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: now() });
   }
 
-  /** The first record of that election that it is pushed. */
+  /** Waits for the first record of that election that the member pushes to it. */
   async pushed(election: string): Promise<SealedRecord> {
     return eventually(
       'a record that is pushed',
@@ -66,7 +68,7 @@ export class Liar implements Disposable {
     );
   }
 
-  /** Resolves with the reason for which its link was ended. Frames are read in order: all before were read. */
+  /** Resolves with the reason why its link was ended. Frames are read in order, so all earlier ones have been read. */
   async ended(): Promise<string> {
     return eventually('the end of its link', () => this.#ended, { timeoutMs: patienceMs });
   }

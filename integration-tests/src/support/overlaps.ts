@@ -1,7 +1,7 @@
 /**
- * etcd can revoke a lease that was renewed (etcd-io/etcd#12528), and then gives the election to the first standby while the
- * former leader's deadline is still ahead. Nobody can know at that very moment. Decides what is still promised: a leader
- * ends as soon as its elector hears of a successor.
+ * etcd can revoke a lease that was renewed (etcd-io/etcd#12528). It then elects the first standby while the former
+ * leader's deadline is still ahead, and no elector can know that immediately. This file checks what is still promised
+ * in that case: a leader stops as soon as its elector hears of a successor.
  */
 import { compareTokens } from '@herald/elector';
 import type { FencingToken } from '@herald/elector';
@@ -15,10 +15,10 @@ interface TokenArrival {
 export class Overlaps {
   /** By member and election: when it knew of each leadership, or of a later one. */
   readonly #news = new Map<string, TokenArrival[]>();
-  /** Those of earlier rows stay excused. */
+  /** The overlaps that were excused, including those of earlier rows. */
   readonly #excused = new Set<string>();
   #mayBe = false;
-  /** Since the row began. */
+  /** The longest overlap since the row began. */
   longestMs = 0;
 
   begin(mayBe: boolean): void {

@@ -1,6 +1,6 @@
 /**
- * An elector and a node as real processes, with certificates, signing keys and an etcd that wants to know who
- * calls; and an operator's hands: files that are replaced, SIGHUP, the `herald` command.
+ * An elector and a node as real processes, with certificates, signing keys and an etcd that requires authentication. It
+ * also does what an operator does: it replaces files, sends SIGHUP, and runs the `herald` command.
  */
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { TemporaryCertificates, tlsFlags } from './temporary-certificates.ts';
 import { etcdUser, startGuardedEtcd } from './guarded-etcd.ts';
 import type { GuardedEtcd } from './guarded-etcd.ts';
 
-/** Nothing in the environment says `--insecure`. */
+/** Turns off the plain text that tests use by default. */
 const env = { HERALD_INSECURE: '' };
 
 export class SecuredCluster implements AsyncDisposable {
@@ -58,19 +58,19 @@ export class SecuredCluster implements AsyncDisposable {
     return join(this.certificates.folder, name);
   }
 
-  /** As a deployment does it: never a half-written file under the name. */
+  /** Replaces a file by a rename, as a deployment does, so that no reader sees half of it. */
   async replace(name: string, contents: string): Promise<void> {
     await writeFile(this.path(`${name}.next`), contents, { mode: 0o600 });
     await rename(this.path(`${name}.next`), this.path(name));
   }
 
-  /** The elector's key, and that as the only trusted one. */
+  /** Writes the elector's signing key, and makes it the only trusted key. */
   async writeKeys({ signingKey, trustedKey }: KeyPairPem): Promise<void> {
     await this.replace('trusted.pem', trustedKey);
     await this.replace('signing.key', signingKey);
   }
 
-  /** Changes files, and waits until each process says that it has replaced, or refused, what was there. */
+  /** Changes files, and waits until each process reports that it has replaced or refused them. */
   async reload(outcome: 'replaced' | 'refused', change: () => Promise<unknown>): Promise<void> {
     const series = new RegExp(`^herald_reloads_total{outcome="${outcome}"}`);
     const counts = (): Promise<readonly number[]> =>
@@ -92,19 +92,19 @@ export class SecuredCluster implements AsyncDisposable {
     return Number(line?.split(' ').at(-1) ?? 0);
   }
 
-  /** What a party of this role shows. */
+  /** The certificate and key for a party of this role. */
   async keeper(role: PeerRole): Promise<TlsKeeper> {
     return new TlsKeeper((await this.certificates.issue(role)).material);
   }
 
-  /** What the elector says of the election. */
+  /** The elector's status in the election. */
   async status(): Promise<ElectionStatus | undefined> {
     const tls = await this.keeper('operator');
     await using operator = createOperator({ elector: this.addressOf('elector'), tls });
     return (await operator.status({ election: SecuredCluster.election })).elections[0];
   }
 
-  /** The command as somebody of that role types it. */
+  /** Runs `herald` with the certificate of that role. */
   async herald(role: 'client' | 'operator', ...words: readonly string[]): Promise<EndedProgram> {
     return this.heraldWith((await this.certificates.issue(role)).files, ...words);
   }

@@ -13,7 +13,7 @@ const anywhere = ['--listen', '--http-listen', '--dns-listen'].flatMap((flag) =>
 ]);
 
 export interface ShownCluster {
-  /** What each shows to Prometheus. */
+  /** The Prometheus metrics of each process. */
   readonly metrics: { readonly elector: string; readonly node: string };
   /** Where the elector answers. */
   readonly address: string;

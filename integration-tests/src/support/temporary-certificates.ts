@@ -1,4 +1,4 @@
-/** Certificates for tests, in a folder that goes with the process that made it. */
+/** Certificates for tests, in a temporary folder that is removed when the process exits. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CertificateAuthority } from '@herald/certs';
@@ -9,7 +9,7 @@ import type { TemporaryFolder, TlsFiles } from '@herald/testbed';
 import { formatPeerIdentity } from '@herald/wire';
 import type { PeerRole, TlsMaterial } from '@herald/wire';
 
-/** What one party is given: contents for our own process, files for others. */
+/** One party's certificate, as contents for this process and as files for other processes. */
 export interface Issued {
   readonly material: TlsMaterial;
   readonly files: TlsFiles;
@@ -41,7 +41,7 @@ export class TemporaryCertificates implements AsyncDisposable {
     return this.#folder.path;
   }
 
-  /** For a party of the cluster. Without a name: for any member of that role. */
+  /** Issues a certificate of the cluster. Without a name, it is valid for any member of that role. */
   issue(role: PeerRole, name?: NodeId): Promise<Issued> {
     const identity = { cluster: this.#cluster, role, ...(name !== undefined && { name }) };
     const label = name === undefined ? role : `${role}-${name}`;
@@ -66,7 +66,7 @@ export class TemporaryCertificates implements AsyncDisposable {
   }
 }
 
-/** The flags by which a process of Herald is given them. */
+/** The flags that pass these files to a Herald process. */
 export function tlsFlags({ ca, cert, key }: TlsFiles): readonly string[] {
   return ['--tls-ca', ca, '--tls-cert', cert, '--tls-key', key];
 }

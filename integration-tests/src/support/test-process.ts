@@ -1,4 +1,7 @@
-/** The test's handle of a process of a test cluster. What it reported is kept when it is gone: the dead are judged, too. */
+/**
+ * The test's handle for a process of a test cluster. Its reports are kept after it exits, because they are still
+ * checked.
+ */
 import { Worker } from '@herald/testbed';
 import type { ProcessOrders } from '../fixtures/begin.ts';
 import type {
@@ -12,7 +15,7 @@ import type {
   WatchAnswer,
 } from '../fixtures/protocol.ts';
 
-/** Many times what they need, and little enough to be used up within a moment. */
+/** The heap limit. It is many times what a process needs, and small enough to be used up quickly. */
 const heapMiBMax = 128;
 
 interface Plans {
@@ -23,11 +26,11 @@ interface Plans {
 
 export class TestProcess extends Worker<ProcessOrders> {
   readonly awakenings: Awakening[] = [];
-  /** Of its loop, by the time at which they began. */
+  /** The pieces of work of its loop, by start time. */
   readonly pieces = new Map<number, Piece>();
-  /** What its watch was told last. */
+  /** The last answer of its watch. */
   lastAnswer: WatchAnswer | undefined;
-  /** Of the last will of an elector. */
+  /** The pid of an elector's last-will guardian. */
   guardianPid: number | undefined;
   /** Where it answers over gRPC. */
   address = '';
@@ -47,7 +50,7 @@ export class TestProcess extends Worker<ProcessOrders> {
   ): Promise<TestProcess> {
     const limits = descriptorsMax === undefined ? '' : `ulimit -n ${descriptorsMax} && `;
     const started = new TestProcess(plan.id, new URL(`../fixtures/${kind}.js`, import.meta.url), {
-      // One that runs out of memory shall not leave all of it in a file.
+      // Core dumps are off, so that a process that runs out of memory does not leave a large file.
       before: ['sh', '-c', `ulimit -c 0 && ${limits}exec "$@"`, 'limited'],
       nodeFlags: [`--max-old-space-size=${heapMiBMax}`],
       onMessage: (message) => {

@@ -38,7 +38,7 @@ export async function keeperOf(
   return new TlsKeeper(await materialOf(authority, uriOf(role, name)));
 }
 
-/** A log that keeps what it was told, for tests to look at. */
+/** A logger that keeps its lines for tests to read. */
 export class KeptLog implements MemberLogger {
   readonly lines: string[] = [];
   readonly debug = (): void => undefined;
@@ -72,7 +72,7 @@ export function startMember(
   });
 }
 
-/** An elector's service that answers whoever gets as far as it. */
+/** An elector's service that answers every caller that passes the checks of certificate and role. */
 function neverLeading(name: string): ElectorHandlers {
   const electorId = parseNodeId(name);
   const best: LeaderAnswer = {
@@ -97,7 +97,7 @@ function neverLeading(name: string): ElectorHandlers {
   };
 }
 
-/** Channel credentials that check nothing of the server: for callers that are up to no good. */
+/** Channel credentials that do not verify the server, for callers that a test expects to be refused. */
 export function unchecked(material: TlsMaterial, own = true): ChannelCredentials {
   const [key, cert] = own ? [Buffer.from(material.key), Buffer.from(material.cert)] : [null, null];
   return credentials.createSsl(Buffer.from(material.ca), key, cert, {
@@ -105,7 +105,7 @@ export function unchecked(material: TlsMaterial, own = true): ChannelCredentials
   });
 }
 
-/** Asks one question and tells what became of it: `ok`, or the code and the details of the error. */
+/** Sends one request, and returns `ok` or the code and the details of the error. */
 export function ask(
   address: string,
   channel: ChannelCredentials,

@@ -1,7 +1,6 @@
 /**
- * Who sees all that happens during a fault, and judges it: what each elector saw of its own leadership, what
- * every node and every loop of the client was told, and what became of each write that was
- * acknowledged. Decides nothing about faults.
+ * Collects and checks all reports during a fault: each elector's view of its own leadership, the answers that every
+ * node and every loop of the client got, and the fate of each acknowledged write. It causes no faults itself.
  */
 import { compareTokens } from '@herald/elector';
 import type { FencingToken } from '@herald/elector';
@@ -23,32 +22,32 @@ import { findBrokenWrites } from './ledger-check.ts';
 import type { LedgerEntry } from './ledger-check.ts';
 
 /**
- * How long after its deadline a call may be seen to end. The deadline is kept by a timer, which on two
- * busy cores comes late together with everything else; what does not end is what this finds.
+ * How late after its deadline a call may end. Timers fire late on two busy cores, so this only detects calls that never
+ * end.
  */
 const latenessMsMax = 20_000;
-/** What a client may say while nobody can be believed to lead, or while whoever leads is not reached. */
+/** The errors that a client may report while there is no valid leader, or while the leader is unreachable. */
 const expectedCodes: ReadonlySet<FailedCall['code']> = new Set<FailedCall['code']>([
   'NO_LEADER',
   'EXPIRED',
   'NOT_LEADER',
   'UNREACHABLE',
   'DEADLINE_EXCEEDED',
-  // What an ordinary stub is told.
+  // The status that an ordinary stub gets.
   'UNAVAILABLE',
 ]);
-/** Of the ledger in one read: some ten minutes of writing, and less than gRPC takes in one message. */
+/** The most ledger entries in one read: about ten minutes of writing, and less than gRPC's limit for a message. */
 const entriesMax = 20_000;
 
 export interface Verdict {
-  /** Every promise that did not hold, in words; nothing if all did. */
+  /** A description of each violated promise. Empty if all held. */
   readonly broken: readonly string[];
   readonly writes: number;
-  /** Written under an epoch that had been succeeded in the ledger by then. */
+  /** Writes that were made after a later leader had written to the ledger. */
   readonly writesOvertaken: number;
   /** The longest time without an acknowledged write. */
   readonly longestGapMs: number;
-  /** The longest time that a leader led on whose lease etcd had given away. */
+  /** The longest time that a leader continued after etcd had revoked its lease. */
   readonly overlapMs: number;
   /** Calls that failed, by the error's code. */
   readonly errors: Readonly<Record<string, number>>;
@@ -64,20 +63,20 @@ export class Witness {
   #failures: FailedCall[] = [];
   #lastWriteMs = monotonicNowMs();
   #longestGapMs = 0;
-  /** What earlier rows were blamed for already. */
+  /** The violations that earlier rows have already reported. */
   #judged = { leaderships: 0, versions: 0, latest: { lineage: 0, epoch: 0n } as FencingToken };
-  /** What was asked for before is in the ledger no more. */
+  /** Writes that were requested before this time are no longer in the ledger. */
   #ledgerBeganMs = 0;
 
-  /** @param etcd Asks again until it is answered. */
+  /** @param etcd A client that retries until it gets an answer. */
   constructor(etcd: EtcdClient, prefix: string) {
     this.#etcd = etcd;
     this.#ledger = ledgerPrefix(prefix);
   }
 
   /**
-   * @param who Has one memory: a process that starts anew knows nothing, and is somebody else.
-   * @param memberId Stays the same when it does.
+   * @param who Names one run of a process. A restarted process has lost its state, so it gets another name.
+   * @param memberId Stays the same across restarts.
    */
   receive(who: string, report: Report, memberId = who): void {
     switch (report.kind) {
@@ -105,12 +104,12 @@ export class Witness {
     }
   }
 
-  /** What broke P1 or P2 since the start. @param leaderships all that there ever were */
+  /** The violations of P1 or P2 since the start. @param leaderships All leaderships so far. */
   broken(leaderships: readonly SeenLeadership[]): readonly string[] {
     return [...findBrokenLeaderships(leaderships), ...this.#judge.broken];
   }
 
-  /** Since the row began. */
+  /** The failed calls since the row began. */
   get failures(): readonly FailedCall[] {
     return this.#failures;
   }
@@ -121,9 +120,9 @@ export class Witness {
   }
 
   /**
-   * A write that was asked for after that moment, and acknowledged under that epoch or a later one.
+   * Whether a write was requested after `sinceMs`, and acknowledged under that epoch or a later one.
    *
-   * @param way How it went: by `withLeader` or by a stub. Default: any.
+   * @param way Whether it was made by `withLeader` or by a stub. Default: either.
    */
   hasWrittenSince(sinceMs: number, leader: FencingToken, way?: 'write' | 'stub'): boolean {
     return this.#writes.some((write) => {
@@ -133,9 +132,9 @@ export class Witness {
   }
 
   /**
-   * A row begins: what was before is not its doing.
+   * Starts a row, so that earlier events are not attributed to it.
    *
-   * @param etcdErrs Whether etcd may give away leases that were renewed.
+   * @param etcdErrs Whether etcd may revoke leases that were renewed.
    */
   begin({ etcdErrs = false } = {}): void {
     this.#overlaps.begin(etcdErrs);
@@ -146,13 +145,13 @@ export class Witness {
     this.#lastWriteMs = monotonicNowMs();
   }
 
-  /** What was written by now is gone, and nobody can help it: the ledger is another one. */
+  /** Forgets the acknowledged writes, because the ledger that held them was replaced. */
   ledgerWasReplaced(): void {
     this.#writes = [];
     this.#ledgerBeganMs = monotonicNowMs();
   }
 
-  /** @param leaderships all that there ever were */
+  /** @param leaderships All leaderships so far. */
   async verdict(leaderships: readonly SeenLeadership[]): Promise<Verdict> {
     const writes = [...this.#writes];
     const { isExcused } = this.#overlaps;
@@ -212,14 +211,14 @@ function describeBad(failures: readonly FailedCall[]): string[] {
   );
 }
 
-/** Whoever was confirmed as the leader had no successor yet when the question was asked. */
+/** Finds verified leaders that already had a successor when the request was sent. */
 function findFalselyVerified(
   answers: readonly VerifiedLeader[],
   leaderships: readonly SeenLeadership[],
   isExcused: Excuse,
 ): string[] {
   return answers.flatMap((answer) => {
-    // The one that it confirms, if that went on.
+    // The leadership that the answer confirms, if it was still in progress.
     const own = leaderships.find(
       (led) =>
         led.election === answer.election &&

@@ -1,4 +1,4 @@
-/** The whole way: etcd, electors and a node with certificates, and a program in Python that follows by xDS. */
+/** End to end: etcd, electors and a node with certificates, and a Python program that follows the leader by xDS. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';

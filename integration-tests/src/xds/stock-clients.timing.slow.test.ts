@@ -1,4 +1,4 @@
-/** Stock gRPC clients follow a leader by xDS, with nothing of ours in them. */
+/** Stock gRPC clients follow a leader by xDS, without any code of Herald. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
@@ -16,7 +16,7 @@ const issuer = parseNodeId('elector');
 const changes = 40;
 const soon = { timeoutMs: patienceMs, pollMs: 1 };
 
-/** Says who leads, as an elector would. */
+/** Publishes leader records, as an elector would. */
 class Election {
   readonly #node: GossipNode;
   #revision = 0n;

@@ -1,6 +1,6 @@
 /**
- * gRPC clients of other makes, with nothing of Herald in them. Each program calls `xds:///payments` all the time, and
- * prints only what failed. They are installed from their registries into a folder of the test's own.
+ * Third-party gRPC clients without any code of Herald. Each program calls `xds:///payments` continuously, and prints
+ * only failures. They are installed from their registries into the test's own folder.
  */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -10,14 +10,14 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { startProgram } from '@herald/testbed';
 
-/** The method that they call; nothing is asked, and nothing answered. */
+/** The method that they call. Its request and response are empty. */
 export const askPath = '/test.Leader/Ask';
 
 export type CommandWords = readonly [string, ...string[]];
 
 export interface StockClient {
   readonly language: string;
-  /** Resolves with the command that runs it. Rejects if it cannot be had here. */
+  /** Resolves with the command that runs the client. Rejects if it cannot be installed here. */
   readonly install: (folder: string) => Promise<CommandWords>;
 }
 

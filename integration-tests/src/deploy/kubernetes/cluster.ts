@@ -44,10 +44,10 @@ export interface Pod {
   };
 }
 
-/** For pods to start and stop on a busy machine, one after the other. */
+/** Allows pods to start and stop one after the other on a busy machine. */
 export const rolloutLimits = { timeoutMs: 240_000, pollMs: 1_000 };
 
-/** Undefined if none is given. */
+/** The cluster that the environment names, or undefined if it names none. */
 export function givenCluster(env = process.env): Cluster | undefined {
   const kubeconfig = env['HERALD_TEST_KUBECONFIG'];
   if (!kubeconfig) return undefined;
@@ -87,7 +87,7 @@ export async function succeed(words: readonly string[], options?: ProgramOptions
   throw new Error(`${words.join(' ')}\nended with ${exit}:\n${program.stdout}\n${program.stderr}`);
 }
 
-/** A new namespace, and a shell's surroundings in which kubectl and helm use it. */
+/** A new namespace, and a shell environment in which kubectl and helm use it. */
 export class Namespace implements AsyncDisposable {
   readonly name = `herald-test-${randomBytes(3).toString('hex')}`;
   readonly folder: string;
@@ -95,14 +95,14 @@ export class Namespace implements AsyncDisposable {
 
   private constructor(folder: string) {
     this.folder = folder;
-    // Without the user's HERALD_ variables, the file of `herald use`, and Helm's own choice of a cluster.
+    // Leaves out the user's HERALD_ variables, the file of `herald use`, and Helm's own choice of a cluster.
     const inherited = Object.entries(process.env).filter(([name]) => !/^(HERALD|HELM)_/.test(name));
     const own = { KUBECONFIG: join(folder, 'kubeconfig'), XDG_CONFIG_HOME: folder };
     const env = { ...Object.fromEntries(inherited), ...own, KUBECACHEDIR: join(folder, 'cache') };
     this.#options = { cwd: folder, env };
   }
 
-  /** @param folder is empty */
+  /** @param folder An empty folder. */
   static async create({ kubeconfig }: Cluster, folder: string): Promise<Namespace> {
     const namespace = new Namespace(folder);
     const view = ['config', 'view', '--minify', '--flatten', '--kubeconfig', kubeconfig];
@@ -122,7 +122,7 @@ export class Namespace implements AsyncDisposable {
     return succeed(['kubectl', ...words], this.#options);
   }
 
-  /** Undefined if it fails. */
+  /** Runs kubectl, and returns undefined if it fails. */
   async tryKubectl(...words: readonly string[]): Promise<string | undefined> {
     const all = ['kubectl', '--request-timeout=60s', ...words];
     const { exit, stdout } = await runProgram(all, this.#options);
@@ -145,7 +145,7 @@ export class Namespace implements AsyncDisposable {
     });
   }
 
-  /** For the report of a failure. */
+  /** Describes the namespace for the report of a failure. */
   async describe(): Promise<string> {
     const logs = ['--selector=app.kubernetes.io/name=herald', '--all-containers', '--prefix'];
     const parts = await Promise.all([

@@ -19,9 +19,12 @@ import type { Outcome } from './release.ts';
 const earlierChart = '6b7fa89';
 const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
-/** Made while a machine is cut off. Kubernetes has not noticed the loss by then, so it is no help. */
+/** Calls that are made while a machine is cut off. They end before Kubernetes notices the loss, so it cannot help. */
 const callsDuringLoss = 200;
-/** Where calls may fail. Two or three are in flight at a change of leader, and more on a busy machine. */
+/**
+ * The most calls that may fail in each scenario. Two or three are in flight at a change of leader, and more on a busy
+ * machine.
+ */
 const failedMax = {
   lostLeader: 10,
   /** In TCP mode, with up to three changes. */
@@ -212,7 +215,7 @@ function figuresOf({ calls, failed, gapsMs }: Outcome): string {
   ].join('; ');
 }
 
-/** Those that take pods. */
+/** The machines that accept pods. */
 async function machinesOf({ kubeconfig }: Cluster): Promise<readonly [string, ...string[]]> {
   const columns = '--output=custom-columns=NAME:.metadata.name,TAINTS:.spec.taints';
   const table = await succeed(['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', columns]);
@@ -236,7 +239,7 @@ async function renewCertificates(
   const { namespace } = release;
   // `herald certs` keeps a certificate that is good for a long time yet.
   await release.run(`rm keys/{elector,node}/cert.pem\n${page.block('herald certs')}`);
-  // A kubelet looks at Secrets about once a minute, and whenever the pod changes.
+  // A kubelet reloads Secrets about once a minute, and whenever the pod changes.
   const nudge = (): Promise<string> =>
     namespace.kubectl('annotate', 'pods', '--all', '--overwrite', `seen=${performance.now()}`);
   for (const { metadata } of members) {

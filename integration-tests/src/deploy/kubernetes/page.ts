@@ -22,7 +22,7 @@ export class Page {
     return new Page(root, await readFile(join(root, path), 'utf8'));
   }
 
-  /** @param root is made */
+  /** @param root The folder to create for the commit's files. */
   static async ofCommit(commit: string, root: string): Promise<Page> {
     await mkdir(root);
     const archive = join(root, 'sources.tar');

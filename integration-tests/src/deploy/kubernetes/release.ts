@@ -1,4 +1,7 @@
-/** A release of the chart in a namespace of its own, installed as a page says, with an etcd on this machine and callers. */
+/**
+ * A release of the chart in its own namespace, installed with the commands of a page. It has callers, and an etcd on
+ * this machine.
+ */
 import { copyFile, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { eventually, heraldProgram, startEtcd, temporaryFolder } from '@herald/testbed';
@@ -14,7 +17,7 @@ export interface ReleaseOptions {
   readonly cluster: Cluster;
   readonly page: Page;
   readonly serviceImage: string;
-  /** Where the callers are. */
+  /** The machine that the callers run on. */
   readonly machine: string;
 }
 
@@ -33,10 +36,10 @@ interface Workload {
   readonly status: Readonly<Record<string, number | undefined>>;
 }
 
-/** An event includes these calls after its end. */
+/** The number of calls after the end of an event that still count towards it. */
 const trailingCalls = 40;
 
-/** The page's commands find `herald`, and Helm finds what differs from the page's example in a second file of values. */
+/** Lets the page's commands find `herald`, and gives Helm a second file of values that overrides the page's example. */
 const preamble = `
 herald() { '${process.execPath}' '${heraldProgram()}' "$@"; }
 helm() { command helm "$@" --values site.json; }
@@ -95,7 +98,7 @@ export class Release implements AsyncDisposable {
     return this.run(`kubectl exec herald-elector-0 --container elector -- herald ${words}`);
   }
 
-  /** From here on, `deploy` is that of this page's commit. */
+  /** Points the folder `deploy` to that of this page's commit. */
   async checkOut({ deployFolder }: Page): Promise<void> {
     const link = join(this.namespace.folder, 'deploy');
     await rm(link);
@@ -119,7 +122,7 @@ export class Release implements AsyncDisposable {
     await eventually(`${to} to lead`, leads, rolloutLimits);
   }
 
-  /** Waits until all pods are of the newest kind and ready, all others are gone, and calls are served. */
+  /** Waits until all pods have the newest revision and are ready, all others are gone, and calls are served. */
   async settle(): Promise<void> {
     const isSettled = async (): Promise<boolean> => {
       const kinds = 'statefulsets,daemonsets,deployments,pods';
@@ -165,7 +168,7 @@ function isRolledOut({ kind, metadata, spec, status }: Workload): boolean {
   return isSeen && counts.every((count) => status[count] === wanted);
 }
 
-/** Makes the certificates of an etcd that is none of Herald's business, and puts a client's where the page expects them. */
+/** Creates certificates for an etcd with its own CA, and puts a client's files where the page expects them. */
 async function etcdFiles(
   namespace: Namespace,
   host: string,
@@ -184,7 +187,7 @@ async function etcdFiles(
   };
 }
 
-/** The page's images and its etcd are examples. */
+/** Values that replace the page's example images and its example etcd. */
 async function siteValues(
   { cluster, serviceImage }: ReleaseOptions,
   endpoint: string,

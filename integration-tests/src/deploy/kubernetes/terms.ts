@@ -1,4 +1,7 @@
-/** Who led when, by the logs of the electors' pods. A pod takes its log with it, so each is followed while it lives. */
+/**
+ * Reconstructs the leaderships from the logs of the electors' pods. A pod's log is deleted with it, so each log is
+ * followed while the pod runs.
+ */
 import type { Program } from '@herald/testbed';
 import type { Namespace, Pod } from './cluster.ts';
 
@@ -13,7 +16,7 @@ interface Line {
 export class Terms implements AsyncDisposable {
   readonly #namespace: Namespace;
   readonly #followers = new Map<string, Program>();
-  /** By epoch, on the wall clock: machines share no other. */
+  /** Times by epoch. They are on the wall clock, because machines share no other clock. */
   readonly #startsMs = new Map<number, number>();
   readonly #endsMs = new Map<number, number>();
 

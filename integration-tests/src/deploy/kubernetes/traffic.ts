@@ -51,13 +51,13 @@ export class Traffic implements AsyncDisposable {
     return new Traffic(namespace, pod.metadata.name);
   }
 
-  /** The number after the highest of a call that has ended. */
+  /** One more than the highest number of a call that has ended. */
   get position(): number {
     if (!this.#log.isRunning) throw new Error(this.#log.describeEnd());
     return this.#calls.length;
   }
 
-  /** Waits until a later call than all so far has been served, and resolves with the pod that did it. */
+  /** Waits until a new call has been served, and resolves with the pod that served it. */
   async served(): Promise<string> {
     const from = this.position;
     const probe = (): string | undefined =>

@@ -1,4 +1,4 @@
-/** systemd itself looks at the units that operators copy. */
+/** Checks the shipped units with systemd-analyze. */
 import assert from 'node:assert/strict';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,11 +7,11 @@ import { temporaryFolder } from '@herald/testbed';
 import { ownBuild, programOf } from '../earlier-build.ts';
 import { deployFolder, runTool, whyMissing } from '../tools.ts';
 
-/** Of 100, which is no protection at all. */
+/** The highest accepted exposure score. 100 means no protection at all. */
 const exposureMax = '20';
 
-test('systemd finds no fault in the units, and little that they may do', async (t) => {
-  // Looks at files without a running systemd since version 250.
+test('systemd-analyze finds no fault in the units, and rates their exposure as low', async (t) => {
+  // Since version 250 it can check files without a running systemd.
   const missing = await whyMissing('systemd-analyze', 'security', '--offline=yes', '--version');
   if (missing !== undefined) {
     t.skip(missing);
@@ -25,7 +25,7 @@ test('systemd finds no fault in the units, and little that they may do', async (
   for (const name of names) {
     const unit = join(folder.path, name);
     const text = await readFile(join(deployFolder, 'systemd', name), 'utf8');
-    // It has to be an installed program.
+    // systemd-analyze requires that the program in ExecStart exists.
     const program = programOf(ownBuild);
     await writeFile(unit, text.replace('ExecStart=herald ', `ExecStart=${program} `));
     await runTool('systemd-analyze', ['--man=no', '--recursive-errors=no', 'verify', unit]);

@@ -11,7 +11,7 @@ import type { Machine, Program } from '@herald/testbed';
 import { ownBuild } from '../earlier-build.ts';
 import { runTool, whyMissing } from '../tools.ts';
 
-/** Why such machines cannot be had here; undefined if they can. */
+/** Why such machines cannot be booted here, or undefined if they can. */
 export async function whyNoContainers(): Promise<string | undefined> {
   if (process.getuid?.() !== 0) return 'NOT RUN, since only root can boot systemd';
   return (
@@ -41,7 +41,7 @@ export class Container implements AsyncDisposable {
   #nspawn: Program | undefined;
   #init = 0;
 
-  /** @param home Is its read-only `/home/operator`, where scripts begin. */
+  /** @param home The folder that is mounted read-only as `/home/operator`, where scripts start. */
   constructor(machine: Machine, root: string, home: string) {
     this.machine = machine;
     this.root = root;
@@ -117,7 +117,7 @@ export class Container implements AsyncDisposable {
   }
 }
 
-/** 0 if there is none. */
+/** The pid of the first child process, or 0 if there is none. */
 async function firstChildOf(pid: number): Promise<number> {
   const children = await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8').catch(() => '');
   return Number(children.split(' ', 1)[0]);
@@ -148,7 +148,7 @@ async function removeAbandoned(parent: string): Promise<void> {
   }
 }
 
-/** False while it has processes. */
+/** Returns false if the control group still has processes. */
 async function removeCgroup(folder: string): Promise<boolean> {
   try {
     for (const entry of await readdir(folder, { withFileTypes: true })) {

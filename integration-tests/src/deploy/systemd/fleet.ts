@@ -14,7 +14,7 @@ const etcdHost = '10.0.0.21';
 export const callersUrl = 'http://127.0.0.1:8080';
 
 export class Host extends Container {
-  /** A text of the page, which is about the first machine, as it reads for this one. */
+  /** Adapts a text of the page, which describes the first machine, to this machine. */
   adapt(text: string): string {
     const { address, name } = this.machine;
     return text.replaceAll('elector-1', name).replace(/\b10\.0\.0\.[19]\b/g, address);
@@ -80,7 +80,7 @@ export interface Fleet {
   readonly makeKeys: () => Promise<unknown>;
 }
 
-/** @param own Takes each part, to be ended after the test in reverse order. */
+/** @param own Registers each part, so that it is disposed of after the test in reverse order. */
 export async function startFleet(
   network: OwnNetwork,
   own: <Part extends AsyncDisposable>(part: Part) => Part,

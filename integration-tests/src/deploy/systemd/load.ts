@@ -5,7 +5,7 @@ const everyMs = 50;
 
 export interface LoadResult {
   readonly calls: number;
-  /** When each call began that failed, by `performance.now()`. */
+  /** The failed calls, each with its start by `performance.now()`. */
   readonly failed: readonly { readonly beganMs: number; readonly why: string }[];
   /** The longest time in which no leader answered. */
   readonly gapMs: number;

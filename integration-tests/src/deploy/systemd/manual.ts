@@ -1,4 +1,4 @@
-/** What an operator has in hand: the systemd section of docs/DEPLOY.md, and the files that its commands name. */
+/** Provides the systemd section of docs/DEPLOY.md, and the files that its commands name. */
 import assert from 'node:assert/strict';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -12,7 +12,7 @@ export const earlierCommit = '6b7fa89';
 export interface Section {
   /** The first block of code that contains these words. */
   block(words: string): string;
-  /** The first code within a sentence that contains them. */
+  /** The first inline code that contains these words. */
   phrase(words: string): string;
 }
 

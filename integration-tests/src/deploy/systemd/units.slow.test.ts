@@ -43,7 +43,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
   const reload = page.phrase('systemctl reload');
 
   let hasFailed = false;
-  /** After a failure the fleet is in an unknown state, so the later steps would only wait in vain. */
+  /** After a failure the fleet is in an unknown state, so later steps fail at once instead of timing out. */
   const step = async (title: string, act: () => Promise<void>): Promise<void> => {
     assert.ok(!hasFailed, 'a step failed');
     await t.test(title, () =>
@@ -65,7 +65,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
   };
   const serves = async (host: Host): Promise<boolean> =>
     (await host.status('/leader')) === 200 && (await host.notes()).at(-1) === 'started';
-  /** With the variables of the unit, as an operator on that machine has them. */
+  /** Hands the leadership to `host`, using the unit's variables as an operator on that machine would. */
   const handTo = async (host: Host): Promise<void> => {
     await host.ready();
     const { name } = host.machine;
@@ -76,7 +76,7 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     });
     await eventually(`${name} to serve`, () => serves(host));
   };
-  /** What the program of the leader notes until its end. */
+  /** The notes that the leader's program writes until it exits. */
   const notesOf = async (host: Host, act: () => Promise<unknown>): Promise<readonly string[]> => {
     const { length } = await host.notes();
     await act();
@@ -120,13 +120,15 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     await handTo(earlier);
   });
 
-  await step('a machine of the earlier page keeps its keys and its override in an upgrade', () =>
-    withoutFailure(`upgrade from the units of ${earlierCommit}`, async () => {
-      const upgrade = () => earlier.run(page.block('daemon-reload'));
-      assert.deepEqual(await notesOf(earlier, upgrade), ['SIGTERM', 'finished']);
-      assert.equal(await earlier.property('Type'), 'notify');
-      await earlier.ready();
-    }),
+  await step(
+    'a machine that was set up by the earlier manual keeps its keys and its override in an upgrade',
+    () =>
+      withoutFailure(`upgrade from the units of ${earlierCommit}`, async () => {
+        const upgrade = () => earlier.run(page.block('daemon-reload'));
+        assert.deepEqual(await notesOf(earlier, upgrade), ['SIGTERM', 'finished']);
+        assert.equal(await earlier.property('Type'), 'notify');
+        await earlier.ready();
+      }),
   );
 
   await step('a rolling restart fails no call, and a program gets SIGTERM once', () =>

@@ -26,7 +26,7 @@ export const deploymentRow: FaultRow = {
     }
     const failures = cluster.witness.failures.slice(earlierFailures);
     await replaceElectors(cluster, {});
-    // Questions give up after 1.5 s, which a busy machine can cause by itself.
+    // Lookups time out after 1.5 s, which a busy machine alone can cause, so only writes are checked.
     const failedCalls = failures.filter(({ kind }) => kind === 'write' || kind === 'stub');
     assert.deepEqual(failedCalls, [], 'P12: no call fails');
     assertOneAfterTheOther(stopped);

@@ -1,4 +1,4 @@
-/** What befalls etcd. */
+/** Faults of etcd. */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { EtcdMember } from '@herald/testbed';
@@ -9,10 +9,10 @@ import type { Cluster } from '../../support/cluster.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
-/** Each way, so that a reply comes after 2 s: as long as a lease of these tests lives. */
+/** The delay in each direction. A reply then takes 2 s, which is the lease time of these tests. */
 const slowOneWayMs = 1_000;
 const raiseMs = 10_000;
-/** Whether a member that wakes up takes leases away is a matter of chance. */
+/** A member that resumes revokes leases only by chance, so the row tries several times. */
 const attemptsMax = 4;
 
 export const etcdRows: readonly FaultRow[] = [
@@ -74,12 +74,12 @@ export const etcdRows: readonly FaultRow[] = [
   },
   {
     id: 'etcd-leader-paused-cut-off',
-    fault: 'the same, and the leader loses etcd in a black hole as that one goes on',
+    fault: 'the same, and the leader loses etcd in a black hole as that member resumes',
     isCountedFromEnd: true,
     etcdErrs: true,
     run: async (cluster) => {
       let recoveryMs = Infinity;
-      // Later than that, the lease can have ended by itself.
+      // A slower recovery proves nothing, because the lease may have expired by itself.
       for (let attempt = 1; attempt <= attemptsMax && recoveryMs > ttlMs / 2; attempt++) {
         cluster.network.clear();
         const before = await pauseRaftLeader(cluster);
@@ -93,7 +93,7 @@ export const etcdRows: readonly FaultRow[] = [
       return recoveryMs;
     },
   },
-  /** All dial anew while the learner is there, which refuses them. */
+  /** All electors reconnect while the new member is a learner, which refuses their calls. */
   {
     id: 'etcd-member-replaced',
     fault: 'a member of etcd is replaced by way of a learner, and the leader steps down meanwhile',
@@ -121,7 +121,7 @@ export const etcdRows: readonly FaultRow[] = [
       return cluster.recovered({ after });
     },
   },
-  /** The watches are cut, and what they missed is forgotten before they can ask for it. */
+  /** The watches are cut, and the revisions that they missed are compacted before they reconnect. */
   {
     id: 'etcd-compacted',
     fault: 'etcd is compacted while all watches are cut, and the leader steps down next',
@@ -134,7 +134,7 @@ export const etcdRows: readonly FaultRow[] = [
       return cluster.recovered({ after });
     },
   },
-  /** Everybody's token is void at once, at a moment when all hold one; and again when the next has to take over. */
+  /** All auth tokens are invalidated twice: while every elector holds one, and when the successor has to take over. */
   {
     id: 'etcd-tokens-void',
     fault:
@@ -152,9 +152,9 @@ export const etcdRows: readonly FaultRow[] = [
     },
   },
   /**
-   * Nothing can be written and no lease granted, but leases of before live on: the leader's death is got over
-   * all the same. Unless the others have lost theirs as well, as they do on a machine that stands still while
-   * etcd is filled: then nobody can lead until there is room again.
+   * etcd accepts no write and grants no lease, but existing leases survive, so a standby still replaces the dead
+   * leader. The exception is if the standbys have lost their leases too, as on a machine that stalls while etcd is
+   * filled. Then there is no leader until etcd has room again.
    */
   {
     id: 'etcd-full',
@@ -177,7 +177,7 @@ export const etcdRows: readonly FaultRow[] = [
   },
 ];
 
-/** A leader whom all nodes name, later than that one if it is given; undefined once no candidate is left. */
+/** Waits for a leader that all nodes name, later than the given one. Returns undefined once no candidate is left. */
 async function leaderIfAny(
   cluster: Cluster,
   after?: SeenLeadership,
@@ -188,7 +188,7 @@ async function leaderIfAny(
   return leader === 'none' ? undefined : leader;
 }
 
-/** Until leases that it knows have run out by its clock, though they were renewed. @returns who leads then */
+/** Pauses etcd's leader until renewed leases have expired by its clock. @returns The Herald leader afterwards. */
 async function pauseRaftLeader(cluster: Cluster): Promise<SeenLeadership> {
   (await raftLeader(cluster)).pause();
   const sinceMs = monotonicNowMs();
@@ -197,7 +197,7 @@ async function pauseRaftLeader(cluster: Cluster): Promise<SeenLeadership> {
   });
 }
 
-/** Ends all connections to it, and refuses new ones until the network is cleared. */
+/** Ends all connections to etcd, and refuses new ones until the network is cleared. */
 function cutFromEtcd(cluster: Cluster): void {
   cluster.network.set((_, dialed) => ({ kind: cluster.isEtcd(dialed) ? 'cut' : 'clear' }));
 }
@@ -221,7 +221,7 @@ export async function raiseLineage(cluster: Cluster): Promise<void> {
   const [id = ''] = cluster.electorIds;
   await using operator = cluster.operatorAt(id);
   await cluster.until('the lineage to be raised', async () => {
-    // Refused until the last leader cannot live any more.
+    // The raise is refused until the last leader's lease must have ended.
     const { outcome } = await operator.raiseLineage({ timeoutMs: raiseMs });
     return outcome === 'raised';
   });

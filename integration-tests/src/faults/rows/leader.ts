@@ -1,4 +1,4 @@
-/** What befalls the leader alone. */
+/** Faults of the leader alone. */
 import assert from 'node:assert/strict';
 import { ttlMs } from '../../support/cluster.ts';
 import type { Cluster } from '../../support/cluster.ts';
@@ -6,7 +6,7 @@ import type { TestProcess } from '../../support/test-process.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
-/** Its lease lives so long that waiting for it is told from not waiting, also on a busy machine. */
+/** The lease is so long that the test can tell a last will from an expiry, even on a busy machine. */
 const withWill = { leader: { lastWill: true, ttlSeconds: 60 }, vacancyMsMax: 30_000 };
 
 export const leaderRows: readonly FaultRow[] = [
@@ -32,7 +32,7 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'will-guardian-killed',
-    fault: 'the guardian of a last will is killed, and the leader when it has another one',
+    fault: 'the guardian of a last will is killed, and then the leader, once it has a new one',
     ...withWill,
     run: async (cluster) => {
       const { electorId, epoch } = await cluster.settled();
@@ -55,12 +55,12 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'leader-frozen',
-    fault: 'the leader stands still past its lease (SIGSTOP), and goes on',
+    fault: 'the leader is paused past its lease (SIGSTOP), and resumes',
     run: freeze,
   },
   {
     id: 'will-frozen',
-    fault: 'the leader stands still, and has a last will: the lease decides',
+    fault: 'the leader is paused, and has a last will: the lease decides',
     leader: { lastWill: true },
     run: freeze,
   },
@@ -85,12 +85,12 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'leader-late',
-    fault: 'what the leader and etcd tell each other arrives too late',
+    fault: 'traffic between the leader and etcd arrives too late',
     run: disturbEtcdLine('hold'),
   },
 ];
 
-/** Something becomes of all that the leader and etcd tell each other. */
+/** Drops or holds all traffic between the leader and etcd. */
 function disturbEtcdLine(kind: 'black-hole' | 'hold'): FaultRow['run'] {
   return (cluster) =>
     recoveryFrom(cluster, ({ name }) => {

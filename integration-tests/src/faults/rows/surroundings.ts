@@ -1,4 +1,4 @@
-/** What befalls the network between all of them, and the clocks. */
+/** Faults of the network and of the clocks. */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { SeenLeadership } from '../../fixtures/protocol.ts';
@@ -7,7 +7,7 @@ import type { Cluster } from '../../support/cluster.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
-/** A machine that stands still ends a leadership by chance; a clock would do so each time. */
+/** A stalled machine ends a leadership only by chance, while a dependence on the wall clock would end it every time. */
 const attemptsMax = 3;
 const hourMs = 3_600_000;
 
@@ -30,8 +30,8 @@ export const surroundingRows: readonly FaultRow[] = [
     },
   },
   /**
-   * Electors stand near etcd: a call to it may take a fifth of the lease, 0.4 s here, which is less than a
-   * round trip on such a line. Where they do not, leases have to be longer (docs/RELIABILITY.md).
+   * The lines between electors and etcd stay fast. A call to etcd may take a fifth of the lease, 0.4 s here, which is
+   * less than a round trip on the bad lines. Electors far from etcd need longer leases (docs/RELIABILITY.md).
    */
   {
     id: 'bad-lines',
@@ -64,10 +64,10 @@ export const surroundingRows: readonly FaultRow[] = [
       return cluster.recovered();
     },
   },
-  /** TCP alone would find out after a quarter of an hour. */
+  /** TCP alone would detect this only after a quarter of an hour. */
   {
     id: 'flows-forgotten',
-    fault: 'a load balancer forgets every connection that stands, and tells nobody',
+    fault: 'a load balancer silently drops every open connection',
     run: async (cluster) => {
       const before = await cluster.settled();
       const sinceMs = monotonicNowMs();
@@ -80,10 +80,10 @@ export const surroundingRows: readonly FaultRow[] = [
       return cluster.recovered({ sinceMs });
     },
   },
-  /** The leader leads on for longer than an unrenewed lease could, and a successor takes over as ever. */
+  /** The leader continues for longer than an unrenewed lease would last, and a successor takes over as usual. */
   {
     id: 'wall-clock-set',
-    fault: 'wall clocks are set by an hour, forth and back, and the leader steps down',
+    fault: 'wall clocks are set an hour forward or back, and the leader steps down',
     run: async (cluster) => {
       let hasLedOn = false;
       for (let attempt = 1; attempt <= attemptsMax && !hasLedOn; attempt++) {
@@ -99,7 +99,7 @@ export const surroundingRows: readonly FaultRow[] = [
   },
 ];
 
-/** Forth for the leader and every other process, back for the rest. */
+/** Sets the clock forward for the leader and every second process, and back for the rest. */
 async function setWallClocks(cluster: Cluster, offByMs: number, leaderId?: string): Promise<void> {
   const set = cluster.processes.map((fixture, index) => {
     const isForth = fixture.name === leaderId || index % 2 === 0;
@@ -108,7 +108,7 @@ async function setWallClocks(cluster: Cluster, offByMs: number, leaderId?: strin
   await Promise.all(set);
 }
 
-/** Whether it leads until then. */
+/** Whether this leadership lasts until `untilMs`. */
 function leadsOn(cluster: Cluster, { epoch }: SeenLeadership, untilMs: number): Promise<boolean> {
   return cluster
     .until('the leader to lead on, or not', () => {

@@ -1,4 +1,4 @@
-/** What befalls electors and nodes, one or many. */
+/** Faults of one or several electors and nodes. */
 import { isDeepStrictEqual } from 'node:util';
 import { monotonicNowMs } from '@herald/program/clock';
 import { eventually } from '@herald/testbed';
@@ -6,7 +6,7 @@ import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 
 const stallMs = 3_000;
-/** Enough to come up and to hold some links; the rest is used up on purpose. */
+/** Enough descriptors to start and to hold some links. The row uses up the rest. */
 const descriptorsMax = 128;
 
 export const tierRows: readonly FaultRow[] = [
@@ -59,7 +59,7 @@ export const tierRows: readonly FaultRow[] = [
       return Math.max(0, monotonicNowMs() - endMs);
     },
   },
-  /** What it is linked to stays linked, and that has to do: it can neither dial nor accept. */
+  /** The node keeps its existing links and must manage with them, because it can neither dial nor accept. */
   {
     id: 'descriptors-used-up',
     fault: 'a node has no file descriptor left, and the leader steps down meanwhile',
@@ -77,7 +77,9 @@ export const tierRows: readonly FaultRow[] = [
       return cluster.recovered({ after });
     },
   },
-  /** As a deployment does it: each is asked to end, and the next one is touched when all is well. */
+  /**
+   * As in a deployment, each process is stopped gracefully, and the next one only when the cluster is healthy again.
+   */
   {
     id: 'rolling-restart',
     fault: 'everything is restarted, one after the other; the slowest counts',

@@ -1,4 +1,4 @@
-/** The soak's rule finds growth, and takes neither noise nor a warm-up for it. */
+/** The soak test detects growth, and does not mistake noise or a warm-up for it. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { seededRandom } from '@herald/core';
@@ -39,19 +39,19 @@ describe('growth', () => {
     ]);
   });
 
-  it('is neither noise, nor a warm-up, nor a peak', () => {
+  it('is not reported for noise, a warm-up or a peak', () => {
     const random = seededRandom(2);
     assert.deepEqual(growing(lifeOf(60, () => 20 + 6 * random())), []);
     assert.deepEqual(growing(lifeOf(60, (index) => Math.min(20 + index, 38))), []);
     assert.deepEqual(growing(lifeOf(60, (index) => (index === 40 ? 60 : 20))), []);
   });
 
-  it('is an event loop that falls behind, but not a machine that has more to do', () => {
+  it('is reported for an event loop that falls behind, but not for a busier machine', () => {
     assert.deepEqual(growing(lifeOf(60, () => 20, [5, 0])), ['event-loop delay (p99), ms']);
     assert.deepEqual(growing(lifeOf(60, () => 20, [5, 5])), []);
   });
 
-  it('is not judged in a life that was too short', () => {
+  it('is not judged for a process that ran too briefly', () => {
     assert.equal(growthOf(lifeOf(6, (index) => 20 + index * 10)), undefined);
   });
 });

@@ -1,12 +1,11 @@
 /**
- * Decides whether a process grows. A life is what lies between a process's start and its end; its readings
- * after the warm-up are fitted with a line (least squares), and what the line gains from the first
- * to the last of them is the growth. It counts when it is more than a process of Node moves by itself
- * (`floor`) and more than chance: three standard errors of that gain.
+ * Decides whether the resource use of a process grows. A line is fitted by least squares to its readings after the
+ * warm-up, and the growth is the rise of that line from the first reading to the last. Growth counts if it exceeds both
+ * the normal variation of a Node process (`floor`) and three standard errors.
  */
 import type { HeldResources } from '../../fixtures/process-usage.ts';
 
-/** Code is compiled, caches fill, links find their number: that is no growth. */
+/** The first third of the readings is ignored, because code is compiled, caches fill and links form during it. */
 const warmUpShare = 1 / 3;
 const readingsMin = 8;
 const errorsMax = 3;
@@ -15,11 +14,11 @@ const bytesPerMiB = 1024 * 1024;
 export interface Reading {
   readonly atMs: number;
   readonly usage: HeldResources;
-  /** The event-loop delay (p99) of a process with little to do at the same time: the machine's share. */
+  /** The event-loop delay (p99) of an idle process at the same time, which shows the delay that the machine causes. */
   readonly backgroundDelayMs: number;
 }
 
-/** What is looked at, how it is read, and the growth below which nothing is said. */
+/** The measures, each with its reader and the smallest growth that is reported. */
 export const measures = {
   'live memory, MiB': { floor: 4, read: ({ usage }: Reading) => usage.liveBytes / bytesPerMiB },
   // Sockets and timers of the calls that happen to be under way are among them.
@@ -41,7 +40,7 @@ export interface Growth {
   readonly allowed: number;
 }
 
-/** Of each measure; undefined when the life was too short to be judged. */
+/** The growth of each measure, or undefined if the process ran too briefly to be judged. */
 export function growthOf(readings: readonly Reading[]): readonly Growth[] | undefined {
   const judged = readings.slice(Math.ceil(readings.length * warmUpShare));
   if (judged.length < readingsMin) return undefined;
@@ -67,7 +66,7 @@ interface Fit {
   readonly standardError: number;
 }
 
-/** What the line of least squares gains over the points, and how far chance may have moved that. */
+/** The rise of the least-squares line over the points, and its standard error. */
 function fit(points: readonly Sample[]): Fit {
   const mean = (values: readonly number[]): number =>
     values.reduce((sum, value) => sum + value, 0) / values.length;
@@ -78,7 +77,8 @@ function fit(points: readonly Sample[]): Fit {
   const slope = varianceX === 0 ? 0 : covariance / varianceX;
   const offs = points.map(({ x, y }) => (y - meanY - slope * (x - meanX)) ** 2);
   const span = (points.at(-1)?.x ?? 0) - (points[0]?.x ?? 0);
-  // Of n points and a line, n - 2 are free; the slope's variance is theirs over the spread of x.
+  // A line through n points leaves n - 2 degrees of freedom. The slope's variance is the residual variance divided by
+  // the spread of x.
   const variance = mean(offs) / (points.length - 2);
   const slopeError = varianceX === 0 ? 0 : Math.sqrt(variance / varianceX);
   return { gained: slope * span, standardError: slopeError * span };

@@ -1,7 +1,7 @@
 /**
- * `npm run soak`: rows of the fault matrix at random, for as long as was said, under the client's load. What
- * happens in which order follows from the seed. After each fault it reads what every process uses, and it ends
- * with 1 when a promise was broken or a process grows.
+ * `npm run soak`: runs random rows of the fault matrix under the client's load for the given time. The seed determines
+ * their order. After each fault it reads the resource use of every process. It exits with 1 if a promise was broken or
+ * a process grows.
  *
  *   npm run soak -- --minutes 5 --seed 42
  */
@@ -27,7 +27,7 @@ const { values } = readFlags(synopsis, {
 });
 const random = seededRandom(Number(values.seed));
 const rows = faultRows.filter(({ on }) => on === undefined);
-/** A process that was killed or restarted begins another life, under the same name. */
+/** The readings of each process. A restarted process gets a new series, although it has the same name. */
 const lives = new Map<TestProcess, Reading[]>();
 const ownUsage = new UsageMeter();
 const broken: string[] = [];
@@ -57,7 +57,7 @@ console.log(`growth was judged in ${judged.length} of ${lives.size} lives`);
 for (const promise of broken) console.log(`BROKEN: ${promise}`);
 if (broken.length > 0) process.exitCode = 1;
 
-/** One after the other: each collects its garbage, and two cores are to serve the others meanwhile. */
+/** Reads one process after another, because each collects its garbage, and the others need the two cores meanwhile. */
 async function readAll(): Promise<void> {
   const backgroundDelayMs = ownUsage.read().loopDelayMs.p99;
   for (const each of cluster.processes) {

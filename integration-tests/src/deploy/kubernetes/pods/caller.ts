@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 
 /** A line that it prints. */
 export interface Call {
-  /** In the order in which calls began, from 0. */
+  /** Calls are numbered from 0 in the order in which they began. */
   readonly number: number;
   readonly tookMs: number;
   /** The HTTP status, or why there is none. */
@@ -23,7 +23,7 @@ const intervalMs = 50;
 /** Less than the 20 s for which HAProxy holds a call: a caller that is kept from the leader for so long has failed. */
 const deadlineMs = 10_000;
 
-// Once, because the cluster's DNS may itself be on the machine that is lost.
+// The name is resolved once, because the cluster's DNS may itself be on the machine that is lost.
 const { address: host } = await lookup('herald-leader');
 
 async function ask(): Promise<Pick<Call, 'outcome' | 'by'>> {
