@@ -1,6 +1,6 @@
 /**
- * What the linter checks: types, the arrows between the packages, the purity of packages/core, and the few habits that
- * a rule can see. Formatting is prettier's alone.
+ * The linter checks types, the direction of imports between packages, the purity of packages/core, and the few
+ * conventions that a rule can detect. Formatting is left to prettier.
  */
 import js from '@eslint/js';
 import { defineConfig, globalIgnores } from 'eslint/config';
@@ -9,7 +9,7 @@ import { createNodeResolver, importX } from 'eslint-plugin-import-x';
 import tseslint from 'typescript-eslint';
 
 /**
- * Arrows between packages go one way: a package imports only from lines above its own, and only what its own
+ * Imports between packages go one way. A package may import only from lines above its own, and only what its
  * package.json names.
  */
 const layers = [
@@ -24,7 +24,7 @@ const layers = [
   ['integration-tests'],
 ];
 
-/** Who may speak gRPC, and who may speak to etcd. */
+/** The packages that may use gRPC, and those that may use etcd. */
 const usesGrpc = /^(wire|member|client|elector|gossip-node|lab|bench|integration-tests)$/;
 const usesEtcd = /^(elector|bench|integration-tests)$/;
 
@@ -69,7 +69,7 @@ const rooms = {
   'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'memory', 'run'],
 };
 
-/** Tests may go inside. */
+/** Enforces `rooms`. Tests may import the inner files. */
 const doors = Object.entries(rooms).map(([folder, names]) => ({
   files: [`${folder}/src/**/*.ts`],
   ignores: ['**/*.test.ts', '**/testing/**'],
@@ -87,7 +87,7 @@ const doors = Object.entries(rooms).map(([folder, names]) => ({
   },
 }));
 
-/** What exists in a JavaScript runtime but not in a pure computation. */
+/** Globals of a JavaScript runtime that pure code must not use. */
 const impureGlobals = [
   'Buffer',
   'Date',
@@ -196,12 +196,12 @@ export default defineConfig([
         'error',
         { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: true },
       ],
-      // Unused parameters document an interface; a leading underscore says that it is meant.
+      // Unused parameters document an interface. A leading underscore marks them as intended.
       '@typescript-eslint/no-unused-vars': [
         'error',
         { argsIgnorePattern: '^_', ignoreRestSiblings: true },
       ],
-      // Ids are branded strings, so an index signature and a Record say different things to a reader.
+      // Ids are branded strings, so an index signature and a Record mean different things to a reader.
       '@typescript-eslint/consistent-indexed-object-style': 'off',
       // tsconfig's noPropertyAccessFromIndexSignature asks for the brackets that this would remove.
       '@typescript-eslint/dot-notation': 'off',
@@ -294,7 +294,7 @@ export default defineConfig([
   {
     files: ['**/*.test.ts', 'integration-tests/**/*.ts'],
     rules: {
-      // node:test runs what `it` and `describe` return; nobody else needs to wait for it.
+      // node:test awaits the promises that `it` and `describe` return.
       '@typescript-eslint/no-floating-promises': [
         'error',
         {
@@ -303,7 +303,7 @@ export default defineConfig([
           ],
         },
       ],
-      // A test that stands in for an interface often has nothing to wait for, or to do.
+      // A fake of an interface often has nothing to await, or nothing to do.
       '@typescript-eslint/require-await': 'off',
       '@typescript-eslint/no-empty-function': 'off',
       // In a test a wrong assumption about undefined fails loudly, which is what a test is for.

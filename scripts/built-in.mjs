@@ -1,6 +1,6 @@
 /**
- * Plugins for the bundler that build in what code reads from files beside it. A user's bundler moves the code and leaves
- * the files behind, and the libraries that are bundled here are not installed.
+ * Bundler plugins that inline the files which code reads from beside itself. This is needed because a user's bundler
+ * moves the code without those files, and because the libraries that are bundled here are not installed.
  */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

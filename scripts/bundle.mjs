@@ -10,7 +10,9 @@ import { rolldown } from 'rolldown';
 import { guardianCode, ownFiles, protoFiles } from './built-in.mjs';
 import { copyDeclarations, importPath } from './declarations.mjs';
 
-/** What is started by its path, as a process or a worker: the name in the bundle, and the file in the package. */
+/**
+ * The files that are started by path, as a process or a worker. Maps the name in the bundle to the file in the package.
+ */
 const entries = {
   main: 'dist/main.js',
   'last-will/guardian': 'lib/elector/dist/last-will/guardian.js',
@@ -18,10 +20,10 @@ const entries = {
   'obey-cut-off': 'lib/testbed/dist/network/obey-cut-off.js',
 };
 
-/** Libraries of which only what is used is kept. All others may do something when they are loaded. */
+/** Libraries whose unused code is dropped. All others may have side effects when they are loaded. */
 const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
 
-/** The bundler would only warn, and leave the import to fail at the user's. */
+/** The bundler would only warn, and the import would then fail on the user's machine. */
 function failIfUnresolved(level, log, handle) {
   handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log);
 }
@@ -54,7 +56,7 @@ export async function bundleProgram(folder, installed) {
   });
   writeFileSync(join(out, 'LICENSES.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));
 
-  /** Modules move, and the files that they name by a path beside them do not. */
+  /** Rewrites relative paths to files, because bundling moves the modules but not those files. */
   function withPaths(code, id) {
     if (id.includes('/node_modules/')) return withFolderName(code, id, installed);
     return code
@@ -129,7 +131,7 @@ export async function bundleLibrary(folder, entries, installed) {
   return installed.filter((name) => imported.includes(name));
 }
 
-/** Beside an entry's code: the ES module, and the declarations of both. */
+/** Writes the ES module and the declarations for both formats beside an entry's code. */
 function writeWrappers(stem, names, declarations) {
   const code = `./${basename(stem)}.js`;
   writeFileSync(`${stem}.mjs`, `export { ${names.join(', ')} } from '${code}';\n`);

@@ -1,10 +1,12 @@
-/** Files of one package import each other one way only, types included, which the lint rule `no-cycle` leaves out. */
+/**
+ * The files of a package have no import cycles. This includes imports of types, which the lint rule `no-cycle` ignores.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 
-/** The first circle that `file` leads into, if there is one; `way` led to it. */
+/** The first cycle that is reachable from `file`, if any. `way` is the chain of imports that led to `file`. */
 function circleFrom(file, way, isDone) {
   if (way.includes(file)) return [...way.slice(way.indexOf(file)), file];
   if (isDone.has(file)) return undefined;
@@ -18,7 +20,7 @@ function circleFrom(file, way, isDone) {
 
 const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
 for (const folder of workspaces.filter((path) => existsSync(`${path}/src`))) {
-  test(`no files of ${folder} import each other in a circle`, () => {
+  test(`the files of ${folder} have no import cycle`, () => {
     const isDone = new Set();
     for (const name of readdirSync(`${folder}/src`, { recursive: true })) {
       if (!/\.tsx?$/.test(name)) continue;

@@ -40,7 +40,7 @@ import { promisify } from 'node:util';
 
 export const execute = promisify(execFile);
 const PATIENCE_MS = 30_000;
-/** For a package on a slow line. */
+/** The time limit of an install, with room for a slow network. */
 const INSTALL_MS = 10 * 60_000;
 
 /** Debian's packages of programs that pages need. Each has a service of the same name. */
@@ -83,7 +83,7 @@ function blocksOf(page) {
   });
 }
 
-/** Each address of a machine becomes one of this one, and new folders lie in that of the page. */
+/** Rewrites each example address to one of this machine, and moves new folders into the page's folder. */
 function onOneMachine(text) {
   return text
     .replaceAll('mktemp -d', 'mktemp -dp.')
@@ -100,7 +100,7 @@ const folderOf = (home, { path }) => join(home, path.replaceAll('/', '-'));
 export async function compile(home, ...options) {
   for (const document of documents) {
     const folder = folderOf(home, document);
-    // An example is told about in its own folder.
+    // The README of an example is run in a copy of the example's folder.
     if (document.path.startsWith('examples'))
       cpSync(dirname(document.path), folder, { recursive: true });
     else mkdirSync(folder);
@@ -138,10 +138,10 @@ const environmentOf = (home) => {
   return { ...process.env, PATH: join(home, 'node_modules/.bin') + delimiter + process.env.PATH };
 };
 
-/** Runs what stands on a page, as the test `t`. */
+/** Runs the code blocks of a page, as the test `t`. */
 export async function runPage(t, home, document) {
   const cwd = folderOf(home, document);
-  // What `herald use` remembers is the page's own.
+  // Each page gets its own file for `herald use`.
   const options = {
     cwd,
     env: { ...environmentOf(home), XDG_CONFIG_HOME: cwd, CLONE: process.cwd() },
@@ -184,7 +184,8 @@ function programOf(language, file, text) {
   if (language === 'ts') return `node ${file.replace(/ts$/, 'js')}`;
   if (language === 'js') return `node ${file}`;
   if (language !== 'crontab') return text;
-  // Here `herald` is not where a reader has it. A test of the elector runs the crontab as it stands, under real cron.
+  // The crontab's PATH is dropped, because `herald` is installed elsewhere here. A test of the elector runs the
+  // unmodified crontab under real cron.
   return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
 }
 
@@ -193,7 +194,7 @@ async function has(program) {
   const isThere = () => spawnSync('which', [program]).status === 0;
   const name = packages[program];
   if (isThere() || name === undefined || process.getuid?.() !== 0) return isThere();
-  // The service that comes with it is stopped: nobody asked for that.
+  // The package starts a service, which is stopped because only the program is needed.
   const script = `
     apt-get update --quiet && apt-get install --yes --quiet --no-install-recommends ${name} || exit 1
     if [ -d /run/systemd/system ]; then systemctl disable --now ${name}; else service ${name} stop; fi`;

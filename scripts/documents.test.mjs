@@ -13,7 +13,7 @@ describe('links in the documents', () => {
     return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => slugOf(heading));
   };
 
-  it('lead to files and headings that are there', () => {
+  it('lead to files and headings that exist', () => {
     const links = pages.flatMap((page) =>
       [...readFileSync(page, 'utf8').matchAll(/\]\(([^)\s#:]*)(?:#([^)\s]+))?\)/g)].map(
         ([link, path, anchor]) => ({

@@ -19,11 +19,11 @@ describe('this repository, as npm installs it from git', () => {
     await runsJob(join(cwd, 'node_modules/.bin/herald'));
   }
 
-  it('is the program and both libraries in a project', async () => {
+  it('provides the program and both libraries in a project', async () => {
     await hasProgramAndLibraries(await project('from-git', `git+file://${repository}`));
   });
 
-  it('is the same from the folder of a clone that was never built', async () => {
+  it('provides the same from the folder of a clone that was never built', async () => {
     const clone = join(scratch, 'clone');
     await execute('git', ['clone', '--quiet', repository, clone]);
     await hasProgramAndLibraries(await project('from-folder', `file:${clone}`));
@@ -37,14 +37,14 @@ describe('this repository, as npm installs it from git', () => {
   });
 
   // npm 11 hands `--global` on to the installation in which it builds the package, which would link to the clone.
-  it('is a program of the system with --install-links', async () => {
+  it('installs globally with --install-links', async () => {
     const prefix = join(scratch, 'global-without-links');
     const options = ['--global', '--install-links', '--prefix', prefix];
     await execute('npm', ['install', ...options, `git+file://${repository}`]);
     await runsJob(join(prefix, 'bin/herald'));
   });
 
-  it('is a program of the system with npm 12', async () => {
+  it('installs globally with npm 12', async () => {
     const node = `node-${process.platform}-${process.arch}`;
     const home = await project('npm-12', `${node}@24`, 'npm@12');
     const [bin, npm] = [`${node}/bin`, 'npm/bin/npm-cli.js'].map((path) => {

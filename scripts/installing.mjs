@@ -19,7 +19,7 @@ export async function project(name, ...installed) {
   return cwd;
 }
 
-/** `herald run` wins an election, and tells its command so. */
+/** Checks that `herald run` wins an election, and passes the leadership to its command. */
 export async function runsJob(program) {
   const etcd = await startEtcd();
   const options = ['--insecure', '--listen', '127.0.0.1:0', '--id', 'a', '--no-wait'];

@@ -1,4 +1,4 @@
-/** The edits of `npm run mutate` keep up with the code. */
+/** The edits of `npm run mutate` still match the code. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** What is published, on the oldest Node that it promises to run on and on the newest that there is. */
+/** Runs the tests of the published packages on the oldest supported Node and on the newest. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ describe('tests of what is published', () => {
   for (const [name, version] of Object.entries(versions)) {
     it(`pass on the ${name} Node, ${version}`, async () => {
       const node = join(home, 'node_modules', name, 'bin/node');
-      // Inside of a test, Node's runner would report to that one.
+      // With this variable set, the nested runner would report to the outer one.
       const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
       const options = { env, maxBuffer: 2 ** 28 };
       // This reporter repeats the failures at its end.

@@ -22,11 +22,14 @@ import { bundleLibrary, bundleProgram } from './bundle.mjs';
 
 const OUT = 'dist-packages';
 
-/** What of a package's folder is run, and what of that is not. */
+/** The folders of a package that are needed at run time, and the files in them that are not. */
 const run = ['bin', 'dist', 'generated'];
 const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|testing|simulation|fixtures|stamp)$/;
 
-/** A package of this repository and its entry, where code names them. Inside a tarball no such name is known. */
+/**
+ * Matches imports of this repository's packages. They must be rewritten, because these names do not resolve inside a
+ * tarball.
+ */
 const ownImports =
   /(?<=(?:from |import |import\(|resolve\()['"])(@herald\/[^/'"]+|herald(?=\/))([^'"]*)/g;
 
@@ -122,7 +125,7 @@ function assemble({ name: packageName }, folder) {
   }
 }
 
-/** Leaves of the assembled packages what is no module: the page and the proto files. */
+/** Removes the modules from an assembled package, which leaves the page and the proto files. */
 function removeModules(folder) {
   const isModule = (name) =>
     /(\.js|\.d\.ts|\.bin|package\.json)$/.test(name) && !name.includes('/static/');
@@ -188,7 +191,7 @@ function libraryEntries({ name: within }) {
   return Object.fromEntries([...entriesOf(within, ''), ...ofClient]);
 }
 
-/** Libraries of the user's that some entry works with. */
+/** Optional peer dependencies, which users install for some entries. */
 function optionalPeers({ name }) {
   const parts = [...withImported(name)].map((part) => packages.get(part).manifest);
   return Object.assign({}, ...parts.map((part) => part.peerDependencies));

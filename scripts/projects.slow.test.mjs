@@ -1,6 +1,6 @@
 /**
- * The packages in projects as people have them. Each installs the tarballs, leads on a real etcd, and asks the client who
- * leads. The files of the projects are in `scripts/projects/`.
+ * Tests the packages in typical user projects. Each project installs the tarballs, leads on a real etcd, and asks the
+ * client for the leader. The files of the projects are in `scripts/projects/`.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -114,7 +114,7 @@ async function settings(given) {
 
 const LEADS = /^127\.0\.0\.1:8080 leads$/m;
 
-/** The command leads, and then ends by itself. */
+/** Checks that the command becomes the leader, and then exits by itself. */
 async function leads(cwd, command, given) {
   const env = await settings(given);
   assert.match(await run(cwd, command, { env, timeout: RUN_MS }), LEADS);

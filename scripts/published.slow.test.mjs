@@ -73,7 +73,7 @@ describe('the package under a scope of its own', () => {
   });
 });
 
-it('is a program of the system when its tarball is installed globally', async () => {
+it('is on the PATH when its tarball is installed globally', async () => {
   const prefix = join(scratch, 'global');
   await execute('npm', ['install', '--global', '--prefix', prefix, tarballs.program]);
   await runsJob(join(prefix, 'bin/herald'));
@@ -87,7 +87,7 @@ describe('what the documents show, with only the package `herald` installed', ()
     const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`);
     const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8'];
     home = await project('documents', tarballs.program, ...others, ...tools);
-    // Every entry, from CommonJS: with this the compiler reads all declarations.
+    // A CommonJS file imports every entry, so that the compiler reads all declarations.
     const { exports } = readJson(join(home, 'node_modules/herald/package.json'));
     const entries = Object.keys(exports)
       .filter((entry) => JSON.stringify(exports[entry]).includes('"types"'))

@@ -51,7 +51,7 @@ const isPublic = (symbol) =>
   !/^(#|__@)/.test(symbol.name) &&
   !symbol.getJsDocTags(checker).some(({ name }) => name === 'internal');
 
-/** With those that the type inherits. */
+/** The public members of a type, including inherited ones. */
 const membersOf = (symbol) =>
   checker.getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol)).filter(isPublic);
 
@@ -86,7 +86,7 @@ export function describeLibraries() {
 
 const isErrorCode = ({ name }) => name.endsWith('ErrorCode');
 
-/** From the lists above the types of error codes: `- CODE: meaning.` */
+/** Reads the error codes from the comments of their types, which list them as `- CODE: meaning.` */
 export function describeErrorCodes() {
   return [libraries.herald, libraries['@herald/client']].map(exportsOf).flatMap((symbols) => {
     const type = symbols.find(isErrorCode);

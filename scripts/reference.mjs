@@ -1,6 +1,6 @@
 /**
- * `npm run reference` writes docs/REFERENCE.md from its marker on: what commands, options, metrics, limits, errors and
- * libraries say of themselves.
+ * `npm run reference` rewrites docs/REFERENCE.md from its marker on, using the descriptions in the source of commands,
+ * options, metrics, limits, errors and libraries.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -21,7 +21,7 @@ import { describeErrorCodes, describeLibraries } from './reference-of-libraries.
 const page = 'docs/REFERENCE.md';
 const marker = '<!-- npm run reference -->\n';
 
-/** What stands above a table. */
+/** The text above each table. */
 const notes = {
   Metrics: [
     'Electors and nodes serve them at `/metrics` of `--http-listen`, with those of Node (`process_*`, `nodejs_*`). `createElector` adds them to the registry in its option `metrics`.',
@@ -91,7 +91,7 @@ async function options() {
   return table(['option', 'variable', 'default', 'commands', 'meaning'], rows);
 }
 
-/** Those that have an option; or, where these are fewer, those that do not. */
+/** Lists the commands that have an option, or those that lack it if that list is shorter. */
 function commandList(names) {
   const others = program.commands.map(({ name }) => name).filter((name) => !names.includes(name));
   return names.length <= others.length ? names.join(', ') : `all but ${others.join(', ')}`;
@@ -100,7 +100,7 @@ function commandList(names) {
 const exitCodes = () =>
   [...exitCodeHelp.matchAll(/^ +(\d+) +(.*)$/gm)].map(([, number, meaning]) => [number, meaning]);
 
-/** By name, from the text that Prometheus reads. */
+/** Parses Prometheus' text format into metrics by name. */
 export function parseMetrics(text) {
   const series = /^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)\n((?:[^#\n].*\n)*)/gm;
   return new Map(

@@ -1,4 +1,4 @@
-/** What operators see and scripts read: metrics, alerts, JSON, and a reference that says the same. */
+/** Checks the reference against the real metrics, alerts and JSON output. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { before, describe, it } from 'node:test';
@@ -42,7 +42,7 @@ function has(value, [field, ...path]) {
 
 process.setMaxListeners(0); // each command has a log that ends with the process
 
-/** What each command prints for scripts. */
+/** Collects the JSON output of each command. */
 async function askAll({ address, keys, metrics }) {
   const answers = new Map();
   const transports = [];
@@ -67,7 +67,7 @@ async function askAll({ address, keys, metrics }) {
     await runCommandLine(program, { argv, env: {}, print, note: print, signal });
     answers.set(name, printed);
   }
-  // A command leaves that to the end of its process.
+  // Commands leave their transports open until the process exits.
   for (const each of transports) await each[Symbol.asyncDispose]();
   return { answers, metrics };
 }
@@ -79,11 +79,11 @@ describe('the reference', () => {
     shown = new Map([...parseMetrics(metrics.elector), ...parseMetrics(metrics.node)]);
   });
 
-  it('is what programs and libraries say; else run "npm run reference"', async () => {
+  it('matches the programs and libraries; if not, run "npm run reference"', async () => {
     assert.equal(read('docs/REFERENCE.md'), await generate(metrics));
   });
 
-  it('has every option and field of the libraries, also inherited ones, and no plumbing', async () => {
+  it('has every option and field of the libraries, including inherited ones, and no internals', async () => {
     const declaredIn = (path, type) => {
       const [body] = new RegExp(`interface ${type}\\b.*?\\n}`, 's').exec(read(path));
       return body.match(/(?<=^ {2}readonly )\w+/gm);
@@ -114,7 +114,7 @@ describe('the reference', () => {
     assert.doesNotMatch(page, /Candidacy\.(move|start)\(/);
   });
 
-  it('promises fields of JSON that are there', () => {
+  it('lists only JSON fields that exist', () => {
     assert.ok(promised.length > 10);
     for (const [name, fields] of promised) {
       const answer = JSON.parse(answers.get(name));
@@ -123,7 +123,7 @@ describe('the reference', () => {
     }
   });
 
-  it('has metrics with names and units as Prometheus wants them', () => {
+  it('has metrics whose names and units follow the conventions of Prometheus', () => {
     assert.ok(shown.size > 30);
     for (const [name, { type, help }] of shown) {
       assert.match(name, /^(herald|process|nodejs)(_[a-z0-9]+)+$/);

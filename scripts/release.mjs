@@ -1,6 +1,6 @@
 /**
- * `npm run release`: writes all that a release consists of to `dist-packages/`: the packages, the image, what is inside of
- * them (CycloneDX), and the checksums. docs/RELEASING.md says what comes before and after.
+ * `npm run release`: writes all files of a release to `dist-packages/`: the packages, the image, their bills of
+ * materials (CycloneDX), and the checksums. docs/RELEASING.md has the steps before and after.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -34,18 +34,18 @@ const sums = files.map(({ name }) => {
 writeFileSync(join(OUT, 'SHA256SUMS'), sums.join(''));
 console.log(`${OUT}:\n${sums.join('')}`);
 
-/** Beside a package, the libraries that it brings, in the versions that it was tested with. */
+/** Writes a package's bill of materials: its libraries, in the versions that it was tested with. */
 function listParts(folder, name) {
   const format = ['--sbom-format=cyclonedx', '--omit=dev', '--package-lock-only'];
   const list = JSON.parse(run('npm', 'sbom', '--workspace', folder, ...format).toString());
-  // npm calls it by the name of the folder that this repository lies in.
+  // npm names the component after the folder of this clone.
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   Object.assign(list.metadata.component, { name, version, purl });
   const file = `${name.replace('@', '').replace('/', '-')}-${version}.cdx.json`;
   writeFileSync(join(OUT, file), `${JSON.stringify(list, null, 2)}\n`);
 }
 
-/** As a file that `docker load` reads. NODE_IMAGE may name another base. */
+/** Saves the image as a file for `docker load`. NODE_IMAGE may name another base image. */
 function saveImage() {
   const { NODE_IMAGE: base } = process.env;
   const tag = `herald:${version}`;

@@ -1,7 +1,7 @@
 /**
- * Makes a clone ready to run: dependencies, build, an etcd. It stands before `npm start`, `npm test` and their like,
- * needs Node and npm and nothing else, and takes a moment when there is nothing to do. Options are passed on to the
- * step that looks for etcd; `--no-etcd` leaves it out.
+ * Prepares a clone: it installs the dependencies, builds, and finds an etcd. It runs before `npm start`, `npm test` and
+ * similar scripts, needs only Node and npm, and is quick if there is nothing to do. Options are passed on to the step
+ * that looks for etcd, and `--no-etcd` skips that step.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -58,7 +58,7 @@ function isInstalled() {
   return existsSync(record) && statSync(record).mtimeMs >= statSync('package-lock.json').mtimeMs;
 }
 
-/** Runs a command, shows on a terminal for how long, and ends the set-up if it fails. */
+/** Runs a command, shows the elapsed time on a terminal, and ends the set-up if the command fails. */
 async function step(what, command, ...args) {
   const startedMs = performance.now();
   const seconds = () => Math.round((performance.now() - startedMs) / 1000);
@@ -68,9 +68,9 @@ async function step(what, command, ...args) {
     if (isTTY) process.stderr.write(`\rsetup: ${what} … ${seconds()} s`);
   }, 1000);
   const child = spawn(command, args, {
-    // `npm install --global` of a repository hands its option on to all that builds it.
+    // `npm install --global` of a repository passes `--global` on to the commands that build it.
     env: { ...process.env, npm_config_global: undefined },
-    // Standard output is the program's that runs next.
+    // Standard output is reserved for the program that runs next.
     stdio: ['ignore', process.stderr, process.stderr],
   });
   const passOn = (signal) => child.kill(signal);
@@ -82,8 +82,8 @@ async function step(what, command, ...args) {
 }
 
 /**
- * Only one set-up at a time works in this folder. Each listens on a port that stands for the folder, and the system
- * frees it however the process ends.
+ * Ensures that only one set-up at a time works in this folder. The lock is a port that is derived from the folder, so
+ * the system releases it however the process ends.
  */
 async function takeTurn() {
   const port = 61_000 + (statSync('.').ino % 4_000);

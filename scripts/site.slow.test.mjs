@@ -10,7 +10,7 @@ import { sections, urlOf } from '../site/pages.mjs';
 const out = 'site/dist';
 
 describe('npm run docs', () => {
-  // It fails by itself where a page links to one that is not there.
+  // The build itself fails if a page links to a missing one.
   before(() => promisify(execFile)(process.execPath, ['site/build.mjs']));
 
   it('makes every page that is listed', () => {
@@ -23,13 +23,13 @@ describe('npm run docs', () => {
     }
   });
 
-  it('leads from old addresses to the new ones', () => {
+  it('redirects old addresses to the new ones', () => {
     const page = (name) => readFileSync(join(out, name), 'utf8');
     assert.match(page('alerts.html'), /'\/trouble\.html' \+ location\.hash/);
     assert.match(page('adr/index.html'), /'\/decisions\.html'/);
   });
 
-  it('loads nothing from elsewhere', () => {
+  it('loads nothing from other hosts', () => {
     const foreign =
       /<(?:script|link|img|iframe)[^>]+(?:src|href)="(?:https?:)?\/\/|url\(["']?https?:/;
     for (const name of readdirSync(out, { recursive: true })) {

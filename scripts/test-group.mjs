@@ -3,10 +3,10 @@ import { dirname } from 'node:path';
 import { after, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 
-/** From the end of the last test to the end of the process. */
+/** The time limit from the end of the last test to the exit of the process. */
 const EXIT_MS = 60_000;
 
-/** @param files what is run, by the path of its source */
+/** @param files Maps the path of each test's source to the file to run. */
 export function testGroup(files) {
   const folders = [...new Set(Object.keys(files).map(dirname))];
   const name = folders.length === 1 ? folders[0] : `${folders[0]} and others`;

@@ -19,7 +19,10 @@ import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { assemblePackage } from './pack.mjs';
 
-/** Most files wait half of their time or more. Slow ones start whole clusters and compilers. */
+/**
+ * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
+ * compilers.
+ */
 const CONCURRENCY = { fast: 6, slow: 4 };
 
 /**
@@ -87,7 +90,7 @@ await putEtcdOnPath();
 const herald = await assemblePackage('packages/cli', 'dist');
 process.env.HERALD_TEST_PROGRAM = join(herald, 'bin/herald.js');
 
-/** Ends the tests that run with us, and what they started with them. */
+/** Ends the running tests and their child processes when this runner is interrupted. */
 const interruption = new AbortController();
 setMaxListeners(0, interruption.signal); // each file that runs has one
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
@@ -127,7 +130,7 @@ function writeEntry(paths) {
   return entry;
 }
 
-/** What happens in all rounds, and one summary at the end. */
+/** Yields the events of all rounds, and one summary at the end. */
 async function* results() {
   const totals = new Map();
   const skipped = [];
@@ -139,7 +142,7 @@ async function* results() {
       if (event.type === 'test:fail') process.exitCode = 1;
       const { name, skip } = event.data;
       if (event.type === 'test:pass' && typeof skip === 'string') skipped.push(`${skip}: ${name}`);
-      // The totals of a round are of no file.
+      // A round's totals are the diagnostics that belong to no file.
       if (event.type === 'test:diagnostic' && event.data.file === undefined) {
         const [name, count] = event.data.message.split(' ');
         totals.set(name, (totals.get(name) ?? 0) + Number(count));

@@ -1,7 +1,7 @@
 /**
- * Grows the corpus of the wire anew: `node scripts/wire-corpus.mjs`, after a build. For each kind of frame one
- * valid one, what is left of it when the stream breaks in the middle, and what a few bit flips make of it.
- * Files are hexadecimal, so that a change shows in a review; names say what they hold.
+ * Regenerates the corpus of wire frames: `node scripts/wire-corpus.mjs`, after a build. For each kind of frame it
+ * writes a valid one, a truncated one, and some with flipped bits. The files are hexadecimal, so that changes show in a
+ * review, and their names describe their content.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const mutationsOfEach = 4;
 const byKind = new Map();
 for (const each of fc.sample(frame, { seed, numRuns: samples })) {
   const known = byKind.get(each.kind);
-  // The longest of a kind has the most fields to be wrong in, within what is pleasant to read.
+  // The longest frame of each kind that is still readable is chosen, because it has the most fields to corrupt.
   const bytes = encodeFrame(each);
   const isReadable = bytes.length <= 400 || each.kind === 'member-hashes';
   if (isReadable && bytes.length > (known?.length ?? -1)) byKind.set(each.kind, bytes);
@@ -44,7 +44,7 @@ function write(name, bytes) {
   writeFileSync(join(folder, `${name}.hex`), `${lines.join('\n')}\n`);
 }
 
-/** A flip every so many bytes, at another place for each index. */
+/** Flips bits at regular intervals, with another offset for each index. */
 function mutated(bytes, index) {
   const result = Buffer.from(bytes);
   for (let at = index + 1; at < result.length; at += 7 + 5 * index)
@@ -52,7 +52,7 @@ function mutated(bytes, index) {
   return result;
 }
 
-/** What a generator of valid frames does not come upon. */
+/** Frames that a generator of valid frames would never produce. */
 function byHand() {
   return {
     empty: '',

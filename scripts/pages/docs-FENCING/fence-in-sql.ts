@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 
-// Its types are a package of their own, so the compiler does not look at them.
+// pg's types are a separate package, so the name is hidden from the compiler.
 const driver: string = 'pg';
 const { default: pg } = await import(driver);
 const connect = async () => {
@@ -39,7 +39,7 @@ const begin = async (client: typeof next, level: string, epoch: number) => {
   return (await client.query(stillLeads, ['payments', 0, epoch])).rowCount;
 };
 
-/** Who has paid invoice 7, when the leader of epoch 17 did it while epoch 18 began. */
+/** Lists the payers of invoice 7, after the leader of epoch 17 paid it while epoch 18 began. */
 async function payers(level: string, isPassedAlone: boolean) {
   await next.query(`TRUNCATE fence, payment; ${firstRow}`);
   await next.query(pass, ['payments', 0, 17]);
