@@ -2,7 +2,7 @@
 # NODE_IMAGE is any image with Node 20.19 or newer, npm and a shell. The classic builder suffices.
 ARG NODE_IMAGE=node:24-bookworm-slim
 
-# Only what decides which dependencies are installed, so that a change of a source does not install them anew.
+# This stage holds only the manifests, so that a change of a source file does not reinstall the dependencies.
 FROM ${NODE_IMAGE} AS manifests
 WORKDIR /herald
 COPY . .
@@ -11,7 +11,7 @@ RUN find . -type f ! -name package.json ! -name package-lock.json ! -name .npmrc
 FROM ${NODE_IMAGE} AS build
 WORKDIR /herald
 COPY --from=manifests /herald .
-# First what runs, then what builds it too. No install script is run (docs/DECISIONS.md).
+# Installs the run-time dependencies first, and then those for the build. No install script is run (docs/DECISIONS.md).
 RUN npm ci --ignore-scripts --omit=dev --workspace herald \
  && rm -r node_modules/herald node_modules/@herald && mv node_modules / \
  && npm ci --ignore-scripts
@@ -23,12 +23,12 @@ RUN npm run generate --workspace @herald/wire && npm run compile -- packages/cli
 FROM ${NODE_IMAGE}
 COPY --from=build /node_modules /herald/node_modules
 COPY --from=build /package /herald
-# A volume belongs to whom the folder belongs to that it is mounted on: these are docker-compose.yml's.
+# A new volume takes the owner of the folder that it is mounted on. These are the mount points of docker-compose.yml.
 RUN ln -s /herald/bin/herald.js /usr/local/bin/herald \
  && ln -s /herald/bin/herald-init /usr/local/bin/herald-init && mkdir /certs && cd /certs \
  && install -d -o 1000 -g 1000 -m 700 /keys authority node client operator \
       elector-1 elector-2 elector-3 etcd-1 etcd-2 etcd-3
-# A number, by which an orchestrator can tell that it is not root.
+# The user is numeric, so that an orchestrator can verify that it is not root.
 USER 1000:1000
 ENTRYPOINT ["herald-init", "herald"]
 CMD ["--help"]

@@ -6,17 +6,17 @@
 #   docker compose up --detach --scale node=50
 #   docker compose down --volumes
 #
-# Everything speaks TLS with certificates at both ends, and electors sign their records. `herald certs` makes what
-# is needed before anything else starts, and each service has its part in a volume of its own.
-# `docker compose up --detach` once more renews what ends soon (a year after it was made).
+# All connections use mutual TLS, and electors sign their records. `herald certs` creates the keys and certificates
+# before anything else starts, and each service gets its files in its own volume.
+# Running `docker compose up --detach` again renews certificates that expire soon. They are valid for a year.
 #
 #   NODE_IMAGE         what the image is built on (node:24-bookworm-slim)
 #   ETCD_IMAGE         any etcd from 3.4 on (an official 3.6)
 #   HERALD_PORT        where the published node answers gRPC on this machine (7410)
 #   HERALD_HTTP_PORT   where it answers /readyz and /metrics on this machine (9410)
 
-# What a container may do: nothing beyond what it was made for, and no more of the machine than its share.
-# It is started again when it fails, but not after it was stopped by hand.
+# Each container gets minimal privileges and limited resources. It is restarted when it fails, but not after it was
+# stopped by hand.
 x-container: &container
   restart: unless-stopped
   read_only: true
@@ -26,7 +26,7 @@ x-container: &container
     driver: json-file
     options: { max-size: 10m, max-file: '3' }
 
-# `certs` builds the image, as everybody waits for it. Nobody looks for one of that name in a registry.
+# Only `certs` builds the image, because all other services wait for it. The image is never pulled from a registry.
 x-herald: &herald
   <<: *container
   image: herald:local
@@ -38,14 +38,14 @@ x-etcd: &etcd
   <<: *container
   image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.6.6}
   command: etcd
-  # The user of Herald's image, to whom its volume belongs.
+  # The user of Herald's image, which owns the volume.
   user: '1000:1000'
   depends_on:
     certs: { condition: service_completed_successfully }
   mem_limit: 512m
   cpus: 1.0
   pids_limit: 256
-  # Asks for a read that needs a majority: a member without one is not healthy.
+  # The check makes a read that needs a quorum, so a member without a quorum is unhealthy.
   healthcheck:
     test: [CMD, etcdctl, endpoint, health]
     interval: 10s
@@ -53,8 +53,8 @@ x-etcd: &etcd
     retries: 5
     start_period: 30s
 
-# etcd has an authority of its own: it lets in whomever that one vouches for, which are the electors; and
-# as a peer only who is called etcd.
+# etcd has its own CA. It accepts clients with a certificate of that CA, which only the electors have, and peers only
+# if their certificate is named etcd.
 x-etcd-environment: &etcd-environment
   ETCD_DATA_DIR: /var/lib/etcd/data
   ETCD_CERT_FILE: /var/lib/etcd/cert.pem
@@ -83,7 +83,7 @@ x-member: &member
   <<: *herald
   # Longer than an elector takes to step down when etcd does not answer.
   stop_grace_period: 15s
-  # Starts a Node for a moment, which costs more than the member takes in seconds: so not more often.
+  # The check starts a Node process, which costs more CPU than the member uses in seconds, so it runs rarely.
   healthcheck:
     test:
       - CMD
@@ -99,7 +99,7 @@ x-member: &member
 x-elector: &elector
   <<: *member
   command: elector
-  # An elector waits for etcd by itself, but not for ever; so it starts when there is a majority.
+  # An elector waits for etcd only for a limited time, so it is started when etcd has a quorum.
   depends_on:
     certs: { condition: service_completed_successfully }
     etcd-1: { condition: service_healthy }
@@ -125,9 +125,9 @@ x-node: &node
     HERALD_ADVERTISE: own-address:7410
     HERALD_HTTP_LISTEN: 0.0.0.0:9410
     HERALD_JOIN: *join
-  # One certificate for all nodes: it says that its holder is a node, not which one.
+  # All nodes share one certificate. It names the role, not a particular node.
   volumes: ['node:/keys:ro']
-  # A node waits for nobody but its keys: it joins when there is somebody to join. The rest only tells in what order.
+  # A node needs only its keys, and joins as soon as another member is up. The other entries only set the start order.
   depends_on:
     certs: { condition: service_completed_successfully }
     elector-1: { condition: service_started }
@@ -145,8 +145,8 @@ x-command: &command
     HERALD_JOIN: published-node:7410,node:7410
 
 services:
-  # Makes the certificates and keys that are missing or end soon, and is done. Whoever can read the volume
-  # `authority` can issue anything; nothing else mounts it.
+  # Creates the certificates and keys that are missing or expire soon, and exits. The volume `authority` is enough to
+  # issue any certificate, so no other service mounts it.
   certs:
     <<: *herald
     build: { context: ., args: { NODE_IMAGE: '${NODE_IMAGE:-node:24-bookworm-slim}' } }
@@ -216,31 +216,31 @@ services:
       HERALD_ADVERTISE: elector-3:7400
     volumes: ['elector-3:/keys:ro']
 
-  # As many as there shall be: each is called after its container and advertises its container's address.
+  # Can be scaled to any number. Each node is named after its container, and advertises the container's address.
   node:
     <<: *node
     scale: 10
 
-  # One that is reached from outside of the containers.
+  # A node that is reachable from outside the containers.
   published-node:
     <<: *node
     ports:
       - 127.0.0.1:${HERALD_PORT:-7410}:7410
       - 127.0.0.1:${HERALD_HTTP_PORT:-9410}:9410
 
-  # The command, as a client. Not brought up by itself; and it depends on nobody, since compose would start
-  # again what was stopped to see what happens.
+  # The `herald` command with a client's keys. `up` does not start it. It has no dependencies, because compose would
+  # restart services that you stopped for an experiment.
   herald:
     <<: *command
     volumes: ['client:/keys:ro']
 
-  # The same as an operator, who may also let a leader step down.
+  # The same command with an operator's keys, which may also make a leader step down.
   operator:
     <<: *command
     volumes: ['operator:/keys:ro']
 
-# A volume for each that holds secrets, so that nobody is given those of another. Those of etcd's members hold
-# their data besides.
+# Each holder of secrets has its own volume, so that no service can read those of another. The volumes of etcd's
+# members also hold their data.
 volumes:
   authority:
   client:

@@ -41,7 +41,7 @@ tests:
               description: Run herald status. It shows what keeps each elector from leading.
               runbook: docs/TROUBLE.md#heraldnoleader
 
-  - name: a job that is not begun, whoever leads, and one whose standby has not looked yet
+  - name: a job that no leader starts, and one that a standby has not read yet
     interval: 15s
     input_series:
       - {

@@ -1,9 +1,9 @@
-// Twenty callers, each with one payment a second. They follow the leader, whoever that is.
+// Twenty callers, each with one payment a second. They follow the current leader.
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClient } from 'herald/client';
 
 const herald = createClient({
-  seeds: ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'], // one that lives is enough
+  seeds: ['127.0.0.1:7401', '127.0.0.1:7402', '127.0.0.1:7403'], // one running replica is enough
   election: 'payments',
   insecure: true,
 });

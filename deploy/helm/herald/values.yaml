@@ -1,4 +1,4 @@
-# Only etcd.endpoints has to be set, and the Secrets to be there: see docs/DEPLOY.md.
+# Only etcd.endpoints must be set, and the Secrets must exist: see docs/DEPLOY.md.
 
 # Built from the Dockerfile of this repository. The tag's default is the chart's appVersion.
 image:
@@ -31,34 +31,38 @@ electors:
   election: payments
   # The port of your service, if it runs in these pods. The elector leads only while the service answers there.
   port: null
-  # Your service, as the containers of a pod, which get a preStop that outlasts the hand-over unless they have one …
+  # Your service as containers of the pod. Unless they have a preStop, they get one that outlasts the hand-over.
   containers: []
-  # … or as a command that runs only where it leads, by `herald run`: [payments, --port, '8080']. It has to be in the image.
+  # Or your service as a command that `herald run` starts only on the leader: [payments, --port, '8080']. It must be in
+  # the image.
   run: []
-  # For these pods alone, if the command is in an image of its own. Where pods have IPv6 alone, add to env what callers reach:
+  # An image for these pods only, if the command needs its own. If pods have only IPv6, add the address for callers to
+  # env:
   # {name: HERALD_ADDRESS, value: 'own-address:8080'}.
   image: ''
-  # What an elector remembers of etcd's history, some hundred bytes. It outlives a crash, and with a size, such as 1Mi, in a
-  # volume of its own also the pod. Kubernetes takes that for new StatefulSets only: delete the present one with
-  # --cascade=orphan first.
+  # An elector's record of etcd's history, a few hundred bytes. It survives a crash. With a size, such as 1Mi, it gets
+  # its own volume and also survives the pod. Kubernetes accepts that only for a new StatefulSet, so delete the current
+  # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
-  # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}: without it only the port of your service is
-  # checked, and one that hangs leads on.
+  # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}. Without that one only the port
+  # of your service is checked, so a service that hangs keeps leading.
   env: []
   # Mounts the Secret NAME-operator at /operator, for `herald step-down` and `herald pause` in the elector's container.
   operatorKeys: false
   # The default covers a planned change, by the values of HERALD_STOP_DELAY, HERALD_STOP_TIMEOUT and HERALD_FINISH_TIMEOUT in
   # env. Set it if these come from valueFrom.
   terminationGracePeriodSeconds: null
-  # No limit for the CPU: an elector that has to wait for it can lose its lease. Request 5m more for each proxy of leaderService.
+  # There is no CPU limit, because a throttled elector can lose its lease. Request 5m more for each proxy of
+  # leaderService.
   resources:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 256Mi }
-  # Replaces fields of the elector's container, which is not root and cannot write to its image. For a command in `run`.
+  # Overrides fields of the elector's securityContext, for a command in `run`. By default it is not root and has a
+  # read-only image.
   securityContext: {}
-  # Of the pod, for all its containers.
+  # Volumes of the pod, for all its containers.
   volumes: []
-  # Of the elector's container.
+  # Mounts of the elector's container.
   volumeMounts: []
   nodeSelector: {}
   tolerations: []
@@ -74,10 +78,11 @@ leaderService:
   # By default each machine has a proxy. A number makes a Deployment instead. If the machine of one of its pods is lost, that
   # pod's share of all calls fails for most of a minute.
   replicas: null
-  # How often each proxy asks each elector. Above 50 proxies allow 2 ms for each: 500 for 250 machines. Callers may then wait
-  # that much longer in a change.
+  # How often each proxy checks each elector. Above 50 proxies, allow 2 ms for each: 500 for 250 machines. Callers may
+  # then wait that much longer when the leader changes.
   checkIntervalMs: 100
-  # For each proxy; further callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which fits the memory below.
+  # The limit for each proxy, beyond which callers wait. The default is 4000 in TCP mode and 1000 in HTTP mode, which
+  # fits the memory below.
   maxConnections: null
   # An image that is stopped with SIGUSR1, as the official ones are.
   image: haproxy:3.2-alpine
@@ -94,7 +99,7 @@ leaderService:
   priorityClassName: ''
   podAnnotations: {}
 
-# One on each machine. The Service NAME-node leads to the one on the caller's own machine.
+# One node runs on each machine. The Service NAME-node routes to the one on the caller's own machine.
 nodes:
   enabled: true
   env: []

@@ -7,7 +7,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{ include "herald.selector" . }}
 {{- end }}
 
-{{- /* What pods are found by; `component` is added where it is used. */}}
+{{- /* The selector labels of pods. Each use adds `component`. */}}
 {{- define "herald.selector" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -17,7 +17,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{- /* Whom a member joins: each elector by its own name, so that one that is gone hides no other. */}}
+{{- /* The addresses that a member joins. Each elector is listed by its own name, so a missing one hides no other. */}}
 {{- define "herald.join" -}}
 {{- $seeds := .Values.join }}
 {{- range $number := until (int .Values.electors.replicas) }}
@@ -68,7 +68,7 @@ readOnlyRootFilesystem: true
 capabilities: { drop: [ALL] }
 {{- end }}
 
-{{- /* An elector answers when it has reached etcd. It waits 30 s for that, and then says what is wrong. */}}
+{{- /* An elector answers when it has reached etcd. It waits 30 s for that, and then reports the error. */}}
 {{- define "herald.probes" -}}
 startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 2, failureThreshold: 30 }
 livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, timeoutSeconds: 5 }

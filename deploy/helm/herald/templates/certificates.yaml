@@ -1,4 +1,4 @@
-{{- /* What docs/CERTIFICATES.md says of each role, for cert-manager. */}}
+{{- /* cert-manager's Certificate for each role, as docs/CERTIFICATES.md specifies it. */}}
 {{- with .Values.certificates }}
 {{- if .issuer }}
 {{- $uris := dict }}

@@ -79,7 +79,7 @@ metadata:
 spec:
   serviceName: {{ $name }}
   replicas: {{ $values.replicas }}
-  # One that cannot start keeps no other from starting.
+  # A pod that cannot start does not block the others.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "herald.selector" . | nindent 6 }}
@@ -171,7 +171,7 @@ spec:
   {{- end }}
   {{- end }}
 ---
-# Gives each elector a name of its own, also before it is ready: others have to find it first.
+# Gives each elector its own DNS name, even before it is ready, because other members have to find it first.
 apiVersion: v1
 kind: Service
 metadata:
@@ -193,7 +193,7 @@ metadata:
   labels: {{- include "herald.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # An elector whose service is ill does not keep a machine from being drained.
+  # An elector whose service is unhealthy does not block the drain of a machine.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {{- include "herald.selector" . | nindent 6 }}
