@@ -12,6 +12,7 @@ import {
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
+  Name,
   PemConverter,
   SubjectAlternativeNameExtension,
   SubjectKeyIdentifierExtension,
@@ -62,11 +63,19 @@ export class CertificateAuthority {
     lifetime: Lifetime = {},
   ): Promise<CertificateAuthority> {
     const keys = await subtle.generateKey(algorithm, true, ['sign', 'verify']);
+    return CertificateAuthority.#selfSigned(keys, new Name([{ CN: [name] }]), lifetime);
+  }
+
+  static async #selfSigned(
+    keys: webcrypto.CryptoKeyPair,
+    name: Name,
+    lifetime: Lifetime,
+  ): Promise<CertificateAuthority> {
     const certificate = await X509CertificateGenerator.createSelfSigned({
       ...datesOf(lifetime),
       keys,
       signingAlgorithm: algorithm,
-      name: [{ CN: [name] }],
+      name,
       serialNumber: newSerialNumber(),
       extensions: [
         new BasicConstraintsExtension(true, 0, true),
@@ -88,6 +97,11 @@ export class CertificateAuthority {
     const publicKey = await subtle.importKey('spki', spki, algorithm, true, ['verify']);
     const privateKey = await subtle.importKey('pkcs8', pkcs8, algorithm, true, ['sign']);
     return new CertificateAuthority({ publicKey, privateKey }, new Certificate(cert));
+  }
+
+  /** The same name and key with other dates. Both certificates verify everything that either has issued. */
+  renewed(lifetime: Lifetime): Promise<CertificateAuthority> {
+    return CertificateAuthority.#selfSigned(this.#keys, this.#certificate.subjectName, lifetime);
   }
 
   /** Its own certificate, PEM: what others trust. */

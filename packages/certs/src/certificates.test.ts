@@ -112,10 +112,34 @@ describe('the keys of a cluster', () => {
     assert.ok(after.expiresAtMs > before.expiresAtMs);
   });
 
-  it('have new authorities before the old ones end', async () => {
+  it('renew their authorities in time, and work with the folders of the run before', async () => {
     await write();
     const laterMs = 9 * validForMs + dayMs;
+    await write(laterMs - 65 * dayMs);
+    const readAll = () =>
+      Promise.all(
+        [
+          ['node/ca.pem', 'node/cert.pem'],
+          ['etcd-1/ca.pem', 'elector-1/etcd.pem'],
+          ['elector-1/etcd-ca.pem', 'etcd-1/cert.pem'],
+        ].map(async ([ca = '', cert = '']) => ({
+          ca: await certificate(ca),
+          cert: await certificate(cert),
+        })),
+      );
+    const before = await readAll();
     const renewed = await write(laterMs);
+    for (const [index, after] of (await readAll()).entries()) {
+      const old = before[index] ?? assert.fail();
+      assert.ok(Date.parse(after.ca.validTo) > Date.parse(old.ca.validTo));
+      assert.notEqual(after.cert.serialNumber, old.cert.serialNumber);
+      for (const [{ ca }, { cert }] of [
+        [old, after],
+        [after, old],
+      ] as const) {
+        assert.ok(cert.checkIssued(ca) && cert.verify(ca.publicKey));
+      }
+    }
     assert.ok(renewed.includes('authority/herald.key') && renewed.includes('node/ca.pem'));
     assert.equal((await keeper('node', startMs + laterMs)).identity.role, 'node');
   });
@@ -256,12 +280,15 @@ describe('herald certs', () => {
     ]);
   });
 
-  it('says that an authority had to be replaced', async () => {
+  it('says that an authority was renewed, and which signing keys the folders trust', async () => {
     const keys = { folder: join(folder, 'keys'), cluster, electors, etcd: [], validForMs };
     await writeClusterKeys({ ...keys, nowMs: Date.UTC(2020, 0, 1) });
     const { exit, stderr } = await run('--cluster', 'demo');
     assert.equal(exit, 0);
     assert.match(stderr, /authority was at the end of its life .* copy every folder again/);
+    const { keyId } = parseSigningKey(await readFile('keys/elector-1/signing.key', 'utf8'));
+    assert.ok(stderr.includes(`${keyId}  keys/elector-1/signing.key`));
+    assert.match(stderr, /Otherwise the old key returns/);
   });
 
   it('leaves the keys of another cluster alone', async () => {

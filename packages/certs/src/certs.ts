@@ -66,7 +66,8 @@ export const certsCommand = defineCommand({
   description:
     'Writes the certificates and keys of a cluster: a folder for each holder, to be given to it with ' +
     '--keys. Run it again to renew them or to add an elector, and copy what was made or renewed to its ' +
-    'holder. To take an elector out, remove its folder and run it again without that --elector.',
+    'holder. To take an elector out, remove its folder and run it again without that --elector. That does not ' +
+    'revoke its certificates: see "A folder was lost" in docs/CERTIFICATES.md.',
   options,
   examples: [
     'herald certs --cluster demo',
@@ -87,11 +88,25 @@ export const certsCommand = defineCommand({
     }
     if (folders.some(({ holder, outcome }) => holder === 'authority' && outcome === 'renewed')) {
       note(
-        'The authority was at the end of its life and has a successor: copy every folder again.\n',
+        'The authority was at the end of its life and was renewed with the same key: copy every folder again, in any order.\n',
       );
     }
+    if (folders.some(({ outcome }) => outcome === 'renewed'))
+      note(describeSigningKeys(folders, out));
   },
 });
+
+/** This command cannot see the machines, so the operator has to compare. */
+function describeSigningKeys(folders: readonly HolderFolder[], out: string): string {
+  const keys = folders.flatMap(({ name, signingKeyId }) =>
+    signingKeyId === undefined ? [] : `  ${signingKeyId}  ${join(out, name, 'signing.key')}\n`,
+  );
+  return (
+    `These folders trust the signing keys\n${keys.join('')}` +
+    'If you have replaced one on the machines (see herald_signing_key), put the new one there and run this again ' +
+    'before you copy. Otherwise the old key returns.\n'
+  );
+}
 
 function purposeOf({ holder, isShared, name }: HolderFolder, path: string): string {
   switch (holder) {

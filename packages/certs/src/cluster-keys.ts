@@ -43,6 +43,8 @@ export interface HolderFolder {
   readonly holder: PeerRole | 'etcd' | 'authority';
   /** Set for the folder that all electors may use. */
   readonly isShared?: true;
+  /** For an elector: the id of its signing key, as in the metric `herald_signing_key`. */
+  readonly signingKeyId?: string;
   readonly outcome: 'made' | 'renewed' | 'kept';
   /** Files that were written. */
   readonly written: readonly string[];
@@ -50,7 +52,7 @@ export interface HolderFolder {
 
 /** An authority outlives what it signs: when it ends, all of that has to be replaced. */
 const authorityLifetimes = 10;
-/** An authority is replaced in the last tenth of its life, a certificate in the last third. */
+/** An authority is renewed in the last tenth of its life, a certificate in the last third. */
 const replacedShares = { authority: 1 / authorityLifetimes, certificate: 1 / 3 };
 
 /** One certificate for each of these roles: any member of the role may use it. */
@@ -128,7 +130,9 @@ export async function writeClusterKeys(
     const changed = before.includes(name) ? 'renewed' : 'made';
     const outcome = written.length === 0 ? 'kept' : changed;
     const isShared = holder === 'elector' && name === shared;
-    return { name, holder, written, outcome, ...(isShared && { isShared }) };
+    const key = signingKeys.get(name);
+    const signs = key === undefined ? {} : { signingKeyId: parseSigningKey(key).keyId };
+    return { name, holder, written, outcome, ...(isShared && { isShared }), ...signs };
   });
 }
 
@@ -136,6 +140,10 @@ export async function writeClusterKeys(
 interface KeptAuthority {
   readonly authority: CertificateAuthority;
   readonly text: string;
+}
+
+async function keep(authority: CertificateAuthority): Promise<KeptAuthority> {
+  return { authority, text: (await authority.exportKey()) + authority.ca };
 }
 
 /** The folder that is written to. Processes may read its files meanwhile. */
@@ -195,13 +203,14 @@ class KeyFolder {
   }
 
   /**
-   * The authority that is there. Without it all certificates have to be replaced at once, so that only one that
-   * is about to end gets a successor.
+   * The authority that is there. One that is about to expire gets a new certificate for the same key, so folders
+   * that were copied and folders that were not yet accept each other.
    */
   async authority(name: 'herald' | 'etcd'): Promise<KeptAuthority> {
     const { cluster, folder, nowMs, validForMs } = this.#options;
     const path = join(authorityFolder, `${name}.key`);
     const text = await this.#read(path);
+    const lifetime = { validFromMs: nowMs, expiresAtMs: nowMs + authorityLifetimes * validForMs };
     if (text !== '') {
       const found = await restoreAuthority(text).catch((error: unknown) => {
         const problem = `${join(folder, path)} is damaged (${describeError(error)})`;
@@ -212,17 +221,16 @@ class KeyFolder {
         throw refusal(`${folder} belongs to cluster ${found.cluster}; ${fix}`);
       }
       if (!endsSoon(found.cert, replacedShares.authority, nowMs)) return { ...found, text };
-    } else {
-      const [holder] = await this.holdersOf('ca.pem');
-      if (holder !== undefined) {
-        const problem = `${join(folder, path)} is missing, but ${join(folder, holder)} has certificates`;
-        throw refusal(`${problem}; put it back, or choose another --out`);
-      }
+      // With a smaller --days, a renewal must not cut short what was issued before.
+      const expiresAtMs = Math.max(lifetime.expiresAtMs, Date.parse(found.cert.validTo));
+      return keep(await found.authority.renewed({ ...lifetime, expiresAtMs }));
     }
-    const expiresAtMs = nowMs + authorityLifetimes * validForMs;
-    const lifetime = { validFromMs: nowMs, expiresAtMs };
-    const made = await CertificateAuthority.create(`${name} of cluster ${cluster}`, lifetime);
-    return { authority: made, text: (await made.exportKey()) + made.ca };
+    const [holder] = await this.holdersOf('ca.pem');
+    if (holder !== undefined) {
+      const problem = `${join(folder, path)} is missing, but ${join(folder, holder)} has certificates`;
+      throw refusal(`${problem}; put it back, or choose another --out`);
+    }
+    return keep(await CertificateAuthority.create(`${name} of cluster ${cluster}`, lifetime));
   }
 
   /** `ca.pem`, `cert.pem` and `cert.key`; for use at etcd `etcd-ca.pem`, `etcd.pem` and `etcd.key`. */
