@@ -63,6 +63,23 @@ describe('P10: a folder of keys', () => {
     }
   });
 
+  it('warns when a signing key returns that was removed, and not of a new one', async () => {
+    const material = await materialOf(authority, 'herald://prod/client');
+    const folder = await write('c', { ...material, trustedKeys: pair.trustedKey });
+    const warnings: string[] = [];
+    const party = partyPathsIn(keyPathsIn(folder), folder);
+    using holder = new KeyFiles({ party }, { warn: (text) => warnings.push(text) });
+    const next = generateKeyPair().trustedKey;
+    const counts: number[] = [];
+    for (const trustedKeys of [pair.trustedKey + next, next, pair.trustedKey, pair.trustedKey]) {
+      await write('c', { trustedKeys });
+      holder.reload();
+      counts.push(warnings.length);
+    }
+    assert.deepEqual(counts, [0, 0, 1, 1]);
+    assert.ok(warnings[0]?.startsWith(`the signing key ${pair.keyId} was removed, and is trusted`));
+  });
+
   it('P7: is reloaded when its files match each other, and ignored while they do not', async () => {
     const uri = 'herald://prod/elector/b';
     const first = await materialOf(authority, uri);

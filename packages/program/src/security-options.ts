@@ -112,6 +112,7 @@ interface OpenKeyFiles {
   /** Only for an elector, which also has a signing key. */
   readonly etcd?: EtcdPaths;
   readonly report?: FileReport;
+  readonly warn?: (text: string) => void;
 }
 
 /**
@@ -121,13 +122,13 @@ interface OpenKeyFiles {
  */
 export function openKeyFiles(
   options: KeyOptions & { readonly insecure: boolean },
-  { etcd, report }: OpenKeyFiles = {},
+  { etcd, report, warn }: OpenKeyFiles = {},
 ): KeyFiles {
   const { insecure, keys = 'the folder of keys' } = options;
   try {
     const signs = etcd !== undefined;
     const party = insecure ? undefined : partyPathsIn(keyPathsOf(options), keys, signs);
-    return new KeyFiles({ party, etcd }, { report });
+    return new KeyFiles({ party, etcd }, { report, warn });
   } catch (error) {
     throw new ProcessError('BAD_CONFIGURATION', describeError(error));
   }

@@ -3,7 +3,7 @@
  * the public keys that it trusts. An elector also has a signing key and credentials for etcd.
  */
 import { WireError } from '../errors.ts';
-import { parseSigningKey, parseTrustedKeys } from '../signing/keys.ts';
+import { parseSigningKey, parseTrustedKeys, trustedKeysMax } from '../signing/keys.ts';
 import { RecordSigner } from '../signing/record-signer.ts';
 import { TrustSet } from '../signing/trust-set.ts';
 import type { RecordCheck } from '../signing/trust-set.ts';
@@ -45,6 +45,8 @@ export interface Credentials extends Disposable {
 export interface KeyFilesOptions {
   /** Default: a process warning for each rejection. */
   readonly report?: FileReport | undefined;
+  /** Called when a signing key that was removed is trusted again. Default: a process warning. */
+  readonly warn?: ((text: string) => void) | undefined;
   readonly intervalMs?: number | undefined;
 }
 
@@ -66,6 +68,9 @@ export class KeyFiles implements Credentials {
   readonly #party: FileSet<keyof PartyPaths, Party> | undefined;
   readonly #etcd: FileSet<keyof EtcdSecrets, EtcdSecrets> | undefined;
   readonly #timer: NodeJS.Timeout;
+  readonly #warn: (text: string) => void;
+  /** Ids of the signing keys that were trusted, and are no longer. */
+  #removedKeyIds: readonly string[] = [];
 
   /**
    * Reads the files and starts polling them. The timer does not keep the process alive.
@@ -74,8 +79,13 @@ export class KeyFiles implements Credentials {
    */
   constructor(
     { party, etcd }: KeySources,
-    { report: tell = warn, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
+    {
+      report: tell = warnOfRefusal,
+      warn = emitWarning,
+      intervalMs = reloadIntervalMs,
+    }: KeyFilesOptions = {},
   ) {
+    this.#warn = warn;
     const report: FileReport = (outcome, text) => {
       this.reloads[outcome]++;
       tell(outcome, text);
@@ -107,17 +117,37 @@ export class KeyFiles implements Credentials {
 
   /** Reads the files now. */
   reload(): void {
+    const trustedBefore = this.trust?.keyIds ?? [];
     this.#party?.reload();
+    this.#warnOfReturningKeys(trustedBefore);
     this.#etcd?.reload();
   }
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
   }
+
+  /** Such a key is accepted, because an operator may be undoing a rotation on purpose. */
+  #warnOfReturningKeys(trustedBefore: readonly string[]): void {
+    const trusted = this.trust?.keyIds ?? [];
+    for (const keyId of this.#removedKeyIds.filter((each) => trusted.includes(each))) {
+      this.#warn(
+        `the signing key ${keyId} was removed, and is trusted again. If it came with a folder of "herald certs", ` +
+          'replace it there too: see docs/CERTIFICATES.md',
+      );
+    }
+    this.#removedKeyIds = [...this.#removedKeyIds, ...trustedBefore]
+      .filter((keyId) => !trusted.includes(keyId))
+      .slice(-trustedKeysMax);
+  }
 }
 
-const warn: FileReport = (outcome, text) => {
-  if (outcome === 'refused') process.emitWarning(text, 'HeraldWarning');
+function emitWarning(text: string): void {
+  process.emitWarning(text, 'HeraldWarning');
+}
+
+const warnOfRefusal: FileReport = (outcome, text) => {
+  if (outcome === 'refused') emitWarning(text);
 };
 
 /** These objects last as long as the process. A reload replaces their contents. */

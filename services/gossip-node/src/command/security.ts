@@ -23,7 +23,10 @@ export function openSecurity(
   etcd?: EtcdPaths,
 ): MemberSecurity {
   const report = createFileReport(logger);
-  const keys = own('keys', openKeyFiles(options, { report, ...(etcd && { etcd }) }));
+  const warn = (text: string): void => {
+    logger.warn(text);
+  };
+  const keys = own('keys', openKeyFiles(options, { report, warn, ...(etcd && { etcd }) }));
   const reload = (): void => {
     keys.reload();
   };
