@@ -802,6 +802,22 @@ export const mutations = [
     [['P1.6', 'clusters share their keys', '`${prefix}/${cluster}`', '`${prefix}/default`']],
   ),
   editsOf(
+    'campaign/strangers.ts',
+    ['campaign/strangers'],
+    [
+      ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
+      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
+      ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
+      ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
+      [
+        'P1.13',
+        'an elector yields to a later stranger',
+        'key.createRevision < ticket.epoch',
+        'key',
+      ],
+    ],
+  ),
+  editsOf(
     'campaign/membership-check.ts',
     ['campaign/membership-check'],
     [

@@ -191,6 +191,24 @@ tests:
               description: Run herald certs again and copy the folders. No restart is needed.
               runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
+  - name: a CA that ends in a day, beside a certificate that lasts
+    interval: 15s
+    input_series:
+      - { series: 'herald_certificate_expiry_timestamp_seconds{instance="a"}', values: 9000000x8 }
+      - series: 'herald_certificate_file_expiry_timestamp_seconds{instance="a", file="cert"}'
+        values: 9000000x8
+      - series: 'herald_certificate_file_expiry_timestamp_seconds{instance="a", file="ca"}'
+        values: 86460x8
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: HeraldCertificateEndsSoon
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: The certificate of a ends in 1d 0h 0m 0s
+              description: Run herald certs again and copy the folders. No restart is needed.
+              runbook: docs/TROUBLE.md#heraldcertificateendssoon
+
   - name: a new certificate that cannot be used
     interval: 15s
     input_series:

@@ -94,7 +94,10 @@ groups:
           runbook: docs/TROUBLE.md#heraldisolated
 
       - alert: HeraldCertificateEndsSoon
-        expr: herald_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        # Members of an earlier build have only the second metric.
+        expr: >-
+          (min without (file) (herald_certificate_file_expiry_timestamp_seconds)
+          or herald_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
         labels:
           severity: warning
         annotations:

@@ -34,6 +34,8 @@ export interface TransportCall {
 export interface MemberSample {
   readonly sampleSize: number;
   readonly addresses?: readonly Address[];
+  /** @internal For `herald status`. */
+  readonly withCertificates?: true;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** A running gossip member: the core, a monotonic clock, gRPC links. */
+export { Acceptance } from './acceptance.ts';
 export { systemClock } from './clock.ts';
 export type { LeaseClock } from './clock.ts';
 export { createMember } from './create-member.ts';

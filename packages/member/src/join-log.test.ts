@@ -6,7 +6,10 @@ import { createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { it } from 'node:test';
 import { parseAddress, parseClusterName } from '@herald/core';
+import type { LinkId } from '@herald/core';
 import { eventually } from '@herald/testbed';
+import { tlsTroubleIn } from '@herald/wire';
+import { JoinLog } from './join-log.ts';
 import { silentLogger } from './options.ts';
 import { startMember } from './testing.ts';
 
@@ -46,6 +49,7 @@ it('the cause of a failed join is logged once, and again when it changes; the fi
   assert.equal(causes.length, 1);
   assert.match(causes[0] ?? '', /speak TLS: give --keys, or start that one with --insecure/);
   assert.equal(refusal(), `${address}: ${causes[0]}`);
+  assert.equal(member.acceptance.strangers.size, 0, 'a busy member closes connections too');
 
   closing.close();
   await eventually('the next cause', () => causes.length === 2);
@@ -56,6 +60,8 @@ it('the cause of a failed join is logged once, and again when it changes; the fi
   const stranger = await startMember('stranger', { ...at, cluster: parseClusterName('other') });
   await eventually('the next cause', () => causes.length === 3);
   assert.match(causes[2] ?? '', /wrong cluster: .*"other"/);
+  assert.deepEqual([...member.acceptance.strangers], [[address, causes[2]]]);
+  assert.ok(!member.acceptance.isAccepted);
   await stranger.close();
   await eventually('a dial that nobody answers', () => causes.length === 4);
   assert.match(refusal() ?? '', /wrong cluster/, 'it may be starting again');
@@ -64,12 +70,30 @@ it('the cause of a failed join is logged once, and again when it changes; the fi
   await eventually('the link', () => member.links()[0]?.peer.nodeId === friend.nodeId);
   await eventually('the first join', () => joined.length > 0);
   assert.deepEqual(joined, [{ address, members: 2 }]);
+  assert.deepEqual([member.acceptance.isAccepted, member.acceptance.strangers.size], [true, 0]);
   assert.equal(refusal(), undefined);
 
   await friend.close();
   await eventually('the next cause', () => causes.length === 5);
   assert.match(causes[4] ?? '', /connection refused.*address$/, 'it is not the first member');
   assert.ok(causes.every((cause, index) => cause !== causes[index + 1]));
+});
+
+it('P1.13: of the failures of TLS, only the certificate of another cluster makes a stranger', () => {
+  const engine = { links: () => [], memberCounts: { live: 1, unreachable: 0, left: 0 } };
+  const link = 1 as LinkId;
+  for (const [error, count] of [
+    ['self-signed certificate in certificate chain', 1],
+    ['whoever answered: wrong cluster', 1],
+    ['certificate has expired', 0],
+    ['Last error: read ECONNRESET', 0],
+    ['Last error: Error: Socket closed', 0],
+  ] as const) {
+    const log = new JoinLog(silentLogger, [], engine, new AbortController().signal);
+    log.dialled(link, parseAddress('127.0.0.1:1'));
+    log.failed(link, tlsTroubleIn(error)?.explanation ?? assert.fail(error), 'ended');
+    assert.equal(log.acceptance.strangers.size, count, error);
+  }
 });
 
 it('an unknown host, a web server and a silent port have different explanations', async () => {

@@ -5,6 +5,7 @@
 import { limits } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
+import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
 import { dropOldest } from './oldest.ts';
@@ -15,6 +16,9 @@ const countAfterMs = 1000;
 
 /** No process listens at that address, or not yet. */
 const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
+
+/** How the dialer explains a certificate of another cluster. One that has expired may be of this cluster. */
+const foreignCertificate = /not signed by an authority that we trust|not that of a member of our/;
 
 /** Members that speak TLS end plain connections like this, and so do members that are stopping. */
 const endedAtOnce =
@@ -47,6 +51,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
 ];
 
 export class JoinLog {
+  readonly acceptance = new Acceptance();
   readonly #logger: MemberLogger;
   /** The addresses to join through: configured ones, and those found in etcd. */
   readonly #joinAddresses: Set<Address>;
@@ -102,8 +107,9 @@ export class JoinLog {
     }
   }
 
-  memberChanged({ state: { contact, status } }: MemberView): void {
+  memberChanged({ reachability, self, state: { contact, status } }: MemberView): void {
     const { address } = contact;
+    if (!self && status === 'up' && reachability === 'reachable') this.acceptance.met(address);
     if (status === 'left' && !this.#configuredAddresses.has(address)) {
       this.#vacatedAddresses.add(address);
       dropOldest(this.#vacatedAddresses, limits.addressesMax);
@@ -141,6 +147,7 @@ export class JoinLog {
       reason === 'cluster-mismatch'
         ? `wrong cluster: ${detail}; correct --cluster, or the address`
         : `refused (${reason}): ${detail}`;
+    if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
     // That member would accept us under another node id.
     if (detail.includes('is taken by')) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
@@ -155,6 +162,7 @@ export class JoinLog {
     const address = this.#dials.get(link);
     if (address === undefined) return;
     this.#dials.delete(link);
+    if (foreignCertificate.test(reason)) this.acceptance.rejected(address, reason);
     const explanation = explanations.find(([pattern]) => pattern.test(reason))?.[1];
     const isAnswered = cause === 'ended' && explanation === undefined;
     if (isAnswered || explanation === endedAtOnce) {

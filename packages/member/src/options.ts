@@ -10,7 +10,7 @@ import type {
   NodeId,
   Role,
 } from '@herald/core';
-import type { RecordCheck, RecordSigner, TlsKeeper } from '@herald/wire';
+import type { EtcdMaterial, RecordCheck, RecordSigner, TlsKeeper } from '@herald/wire';
 
 /** The part of a pino logger that a member uses. */
 export interface MemberLogger {
@@ -64,6 +64,8 @@ export interface MemberSettings {
   readonly connectionsPerAddressMax?: number | undefined;
   /** The member's own certificate and the authorities that it trusts. Plain text without it. */
   readonly tls?: TlsKeeper | undefined;
+  /** @internal An elector's certificates for etcd. The member only reports when they expire. */
+  readonly etcdTls?: (() => EtcdMaterial) | undefined;
   /** Checks the signatures of records. All records are accepted without it. */
   readonly trust?: RecordCheck;
   /** Signs the records that this member publishes. Members with `trust` reject unsigned records. */

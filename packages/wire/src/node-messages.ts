@@ -1,6 +1,5 @@
 /** The requests that clients send to a gossip member, and its responses (`node.proto`). */
 import { limits } from '@herald/core';
-import type { Address } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 import {
   address,
@@ -8,6 +7,7 @@ import {
   bool,
   choice,
   clusterName,
+  detail,
   electionName,
   invalid,
   cappedNumber,
@@ -85,11 +85,13 @@ export type LeaderAnswer = ValueOf<typeof leaderAnswer>;
 const pageToken: Field<string> = { ...nodeId, write: (token) => token };
 
 /** Protobuf does not distinguish an empty list from an absent one. */
-const addressesToCheck = converted<readonly Address[] | undefined, readonly Address[]>(
-  listOf(address, wireBounds.addressesToCheckMax),
-  (addresses = []) => addresses,
-  (addresses) => (addresses.length > 0 ? addresses : undefined),
-);
+function unlessEmpty<Item>(list: Field<readonly Item[]>): Field<readonly Item[] | undefined> {
+  return converted<readonly Item[] | undefined, readonly Item[]>(
+    list,
+    (items = []) => items,
+    (items) => (items.length > 0 ? items : undefined),
+  );
+}
 
 /** Asks for one page of the members, in the order of their ids, or for a sample of them. */
 export const listMembersRequest = sparse(
@@ -104,7 +106,13 @@ export const listMembersRequest = sparse(
     /** Asks for a sample with up to this many reachable nodes instead of a page. Older members send a page. */
     sampleSize: optional(uint32, 0),
     /** The members at these addresses are in the sample too, reachable or not. At most 64. */
-    addresses: addressesToCheck,
+    addresses: unlessEmpty(listOf(address, wireBounds.addressesToCheckMax)),
+    /** Also asks when the certificates of the answering member expire. Older members ignore it. */
+    withCertificates: converted<true | undefined, boolean>(
+      bool,
+      Boolean,
+      (isSet) => isSet || undefined,
+    ),
   }),
 );
 export type ListMembersRequest = ValueOf<typeof listMembersRequest>;
@@ -145,12 +153,26 @@ const memberInfo = sparse(
 );
 export type MemberInfo = ValueOf<typeof memberInfo>;
 
+/** The certificate of one file that expires first. */
+const certificateExpiry = message({
+  /** `cert`, `ca`, `etcd-cert` or `etcd-ca`. Later builds may add others. */
+  file: detail,
+  subject: detail,
+  /** In milliseconds since 1970. */
+  expiresAtMs: cappedNumber(Number.MAX_SAFE_INTEGER),
+});
+export type CertificateExpiry = ValueOf<typeof certificateExpiry>;
+
+const certificateFilesMax = 16;
+
 export const memberList = sparse(
   message({
     cluster: clusterName,
     members: listOf(memberInfo, limits.membersMax),
     /** Asks for the next page; absent on the last one. */
     nextPageToken: optional(pageToken, ''),
+    /** Those of the answering member, if the request has `withCertificates`. */
+    certificates: unlessEmpty(listOf(certificateExpiry, certificateFilesMax)),
   }),
 );
 export type MemberList = ValueOf<typeof memberList>;

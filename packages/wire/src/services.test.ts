@@ -322,7 +322,12 @@ describe('the node service', () => {
     for await (const next of watch as AsyncIterable<LeaderAnswer>) watched.push(next);
     assert.deepStrictEqual(watched, [answer]);
     const list = await valueOf((done) => client.listMembers({}, done));
-    assert.deepEqual(list, { cluster: 'test', members: [], nextPageToken: undefined });
+    assert.deepEqual(list, {
+      cluster: 'test',
+      members: [],
+      certificates: undefined,
+      nextPageToken: undefined,
+    });
   });
 
   it('works with a plain addService too', async () => {

@@ -84,19 +84,21 @@ const checkNames = {
   proclaim: optionCheck<ProfileChange>('proclaim', { address: true, metadata: true }),
 } as const;
 
+type Loop = Pick<ControlLoop, 'troubleIn'> & Partial<Pick<ControlLoop, 'strangerIn'>>;
+
 /** One election of an elector: `elector.election('payments')`. */
 export class Candidacy {
   /** Name of the election. */
   readonly election: ElectionName;
   readonly #campaign: Campaign;
-  readonly #loop: Pick<ControlLoop, 'troubleIn'>;
+  readonly #loop: Loop;
   readonly #options: CandidacyOptions;
   readonly #healthTrouble: TroubleLog;
   readonly #job: ElectionJob;
   readonly #loops: LeadershipLoops;
 
   /** Use `createElector`. */
-  constructor(campaign: Campaign, loop: Pick<ControlLoop, 'troubleIn'>, options: CandidacyOptions) {
+  constructor(campaign: Campaign, loop: Loop, options: CandidacyOptions) {
     const { election } = campaign;
     this.election = election;
     this.#campaign = campaign;
@@ -254,6 +256,11 @@ export class Candidacy {
   }
 
   // What follows is for the programs that Herald ships, such as `herald run`, and for the guard.
+
+  /** @internal Names a candidate that the cluster refuses; empty if there is none. It keeps nobody from leading. */
+  get stranger(): string {
+    return this.#loop.strangerIn?.(this.#campaign) ?? '';
+  }
 
   /** @internal The present leadership, also while it is handed over. */
   get term(): Term | undefined {

@@ -72,7 +72,7 @@ export async function startElector(
     });
     warnOfTwin(elector, identity?.name !== undefined, warn);
     if (registry && meter) {
-      const metrics = meter.expose(elector, protection);
+      const metrics = meter.expose(elector, protection, etcdAccess.tls);
       unregister = register(registry, metrics, { elector: elector.id, warn });
     }
     followOwnAddress(options.advertise, asMovable(elector));
@@ -132,6 +132,7 @@ async function joinGossip(
     seeds: join,
     logger,
     tls,
+    etcdTls: settings.etcd.access.tls,
     connectionsPerAddressMax,
     facts: { zone: '', build: heraldVersion, metadata: {} },
     addServices: (server, answering) => {

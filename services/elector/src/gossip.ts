@@ -1,7 +1,7 @@
 /**
  * What an elector needs of the gossip tier: a running member is one, and tests have one in memory.
  */
-import type { Member, MemberObserver } from '@herald/member';
+import type { Acceptance, Member, MemberObserver } from '@herald/member';
 
 export interface Gossip extends Pick<
   Member,
@@ -9,5 +9,6 @@ export interface Gossip extends Pick<
 > {
   /** See `Member.refusal`. */
   readonly refusal?: string | undefined;
+  readonly acceptance?: Pick<Acceptance, 'isAccepted' | 'onChange' | 'strangers'>;
   readonly observers: { add(observer: MemberObserver): void };
 }

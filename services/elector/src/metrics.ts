@@ -7,7 +7,7 @@ import {
   Metrics,
   samplesOf,
 } from '@herald/gossip-node/metrics';
-import type { Credentials } from '@herald/wire';
+import type { Credentials, EtcdMaterial } from '@herald/wire';
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
 import type { Meter } from './meter.ts';
@@ -42,10 +42,14 @@ export class ElectorMeter implements Meter {
   }
 
   /** All metrics of the elector that has started with this meter. Call it once. */
-  expose({ elections, history, member }: Elector, keys: Credentials): Metrics {
+  expose(
+    { elections, history, member }: Elector,
+    keys: Credentials,
+    etcdTls?: () => EtcdMaterial,
+  ): Metrics {
     const metrics = this.#metrics;
     this.#leaders.expose(member);
-    exposeKeys(metrics, keys);
+    exposeKeys(metrics, keys, etcdTls);
     exposeMember(metrics, member);
     exposeCandidacies(metrics, elections);
     exposeJobs(metrics, elections);

@@ -18,6 +18,8 @@ import type {
 import type { Connection } from '../ask/asking.ts';
 import { membersState, standingOf } from '../ask/members.ts';
 import type { MembersState } from '../ask/members.ts';
+import { askCertificates } from './certificates.ts';
+import type { CertificatesState } from './certificates.ts';
 
 /**
  * Of so many elections it is counted who knows, of those whose leader changed last: neighbours compare all that they hold each
@@ -37,6 +39,7 @@ const lostForMsDefault = 24 * 3_600_000;
 
 export interface ClusterState {
   readonly cluster: string;
+  readonly certificates?: CertificatesState | undefined;
   /** The member that was asked who the others are. */
   readonly toldBy: string | undefined;
   readonly elections: readonly ElectionState[];
@@ -62,6 +65,8 @@ export interface ElectionState {
   readonly leaderId: string | undefined;
   /** Where its service is reached. */
   readonly address: string | undefined;
+  /** Where the leader's elector should answer. Set only if the leader is known from a record alone. */
+  readonly electorAddress?: string | undefined;
   readonly epoch: bigint | undefined;
   /** As the leader says; undefined when it does not answer. */
   readonly ledForMs: number | undefined;
@@ -123,7 +128,10 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
   const asked = reported.filter(
     (member) => member.contact.role === 'elector' && standingOf(member) !== 'left',
   );
-  const answers = await Promise.all(asked.map((elector) => askElector(elector, look)));
+  const [answers, certificates] = await Promise.all([
+    Promise.all(asked.map((elector) => askElector(elector, look))),
+    askCertificates(reported, look),
+  ]);
   const statuses = answers.flatMap(({ status }) => status ?? []);
   const named = statuses.flatMap(({ elections }) => elections.map((each) => each.election));
   const seen = look.before?.elections.map((each) => each.election) ?? [];
@@ -140,6 +148,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
   );
   return {
     cluster: list.cluster,
+    certificates,
     toldBy: list.members.find(({ self }) => self)?.contact.nodeId,
     elections,
     electors: answers.map(({ state }) => state),
@@ -287,7 +296,8 @@ function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
 function claimOf(record: LeaderClaim | Vacancy): Partial<WithoutNews> {
   if (record.kind === 'vacancy') return { unknownHolder: record.unknownHolder === true };
   const { leader, version } = record;
-  return { leaderId: leader.id, address: leader.address, epoch: version.epoch };
+  const { address, electorAddress, id: leaderId } = leader;
+  return { leaderId, address, electorAddress, epoch: version.epoch };
 }
 
 function newestOf<Status extends Pick<ElectionStatus, 'best'>>(
@@ -313,8 +323,8 @@ async function askNodes(
     .catch(() => undefined);
   signal.throwIfAborted();
   if (known === undefined) return { ...nobody, election, status: 'unknown' };
-  const { address, epoch, leaderId, status, validForMs: leaseLeftMs } = known;
-  return { ...nobody, election, status, leaderId, address, epoch, leaseLeftMs };
+  const { address, electorAddress, epoch, leaderId, status, validForMs: leaseLeftMs } = known;
+  return { ...nobody, election, status, leaderId, address, electorAddress, epoch, leaseLeftMs };
 }
 
 /** The latest first. */

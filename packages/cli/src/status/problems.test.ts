@@ -68,6 +68,12 @@ const withElectors = (...electors: readonly ElectorState[]): ClusterState => ({
 const withB = (changed: Partial<CandidacyState>): ClusterState =>
   withElectors(a, elector('b', changed));
 
+function withExpiry(inMs: number): ClusterState {
+  const expiry = { file: 'etcd-cert', subject: 'CN=x', expiresAtMs: nowMs + inMs };
+  const expiries = ['a', 'b'].map((holder) => ({ holder, ...expiry }));
+  return { ...well, certificates: { askedAtMs: nowMs, expiries, expiredNodes: [] } };
+}
+
 /** Due every hour, and last run in time. */
 const job = (nextDueMs: number): JobInfo => ({
   schedule: '0 * * * *',
@@ -78,6 +84,19 @@ const job = (nextDueMs: number): JobInfo => ({
 
 /** By the judge that finds it; where there are several, by each thing that it tells apart. */
 const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState, RegExp])[]>> = {
+  strangeLeaders: [
+    [
+      withElection({ leaderId: 's', electorAddress: 's:7400' }),
+      /^s at s:7400 leads payments, but is not a member.*keys of this cluster/,
+    ],
+  ],
+  expiredCertificates: [
+    [withExpiry(-60_000), /^a.*b: the certificate "CN=x" in etcd\.pem expired 1 min ago -> renew/],
+    [
+      { ...well, certificates: { askedAtMs: nowMs, expiries: [], expiredNodes: ['n'] } },
+      /^n: the certificate or its CA has expired/,
+    ],
+  ],
   alone: [
     [
       { ...well, electors: [], elections: [], members: { ...members, total: 1, live: 1 } },
@@ -201,6 +220,17 @@ for (const [name, judge] of Object.entries(judges)) {
     }
   });
 }
+
+test('a certificate that expires within two weeks is a note, and no problem', () => {
+  const dayMs = 24 * 3_600_000;
+  assert.deepEqual(problemsOf(withExpiry(5 * dayMs), nowMs), []);
+  assert.match(notesOf(withExpiry(5 * dayMs), nowMs).join(), /etcd\.pem expires in 5 days/);
+  assert.deepEqual(notesOf(withExpiry(15 * dayMs), nowMs), []);
+});
+
+test('a leader that is known from its record alone is no stranger if it is a member', () => {
+  assert.deepEqual(problemsOf(withElection({ electorAddress: 'a:7400' }), nowMs), []);
+});
 
 test('electors that give out one address are told of once', () => {
   const trouble = 'another elector, b, gives out the address of this one, a:7400';

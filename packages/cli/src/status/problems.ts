@@ -6,7 +6,9 @@ import { counted, limits } from '@herald/core';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { formatSpan, listNames } from '../output.ts';
+import { expiredCertificates, expiringCertificates } from './certificates.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import { strangeLeaders } from './strange-leaders.ts';
 
 export interface Problem {
   readonly problem: string;
@@ -20,6 +22,8 @@ export const judges = {
   alone,
   leaderless,
   ledTwice,
+  strangeLeaders,
+  expiredCertificates,
   historyLost,
   tooManyElections,
   overdueJobs,
@@ -43,8 +47,8 @@ export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): r
 }
 
 /** What is not wrong, and worth to know. */
-export function notesOf(state: ClusterState): readonly string[] {
-  return [...handOversOf(state), ...laxChecksOf(state)];
+export function notesOf(state: ClusterState, nowMs = new Date().getTime()): readonly string[] {
+  return [...handOversOf(state), ...laxChecksOf(state), ...expiringCertificates(state, nowMs)];
 }
 
 export function handOversOf({ electors }: ClusterState): readonly string[] {

@@ -130,8 +130,9 @@ async function listMembers(
       stub.listMembers(request, done),
     );
     members.push(...page.members);
-    const { cluster, nextPageToken } = page;
-    if (nextPageToken === undefined) return { cluster, members };
+    const { certificates, cluster, nextPageToken } = page;
+    if (nextPageToken === undefined)
+      return { cluster, members, ...(certificates && { certificates }) };
     // A broken node must not keep us asking.
     if (nextPageToken <= pageToken || page.members.length === 0 || members.length > listedMax) {
       throw new HeraldClientError('UNREACHABLE', 'the list of members from this node does not end');

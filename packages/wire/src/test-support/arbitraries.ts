@@ -325,6 +325,7 @@ export const listMembersRequest: fc.Arbitrary<ListMembersRequest> = plain({
   pageToken: optional(nodeId),
   sampleSize: optional(fc.integer({ min: 1, max: 2 ** 32 - 1 })),
   addresses: optional(fc.array(address, { minLength: 1, maxLength: 64 })),
+  withCertificates: optional(fc.constant(true as const)),
 });
 
 const facts = plain({
@@ -335,6 +336,16 @@ const facts = plain({
   ...memberFacts,
 });
 export const memberList: fc.Arbitrary<MemberList> = plain({
+  certificates: optional(
+    fc.array(
+      plain({
+        file: printable(limits.detailBytesMax),
+        subject: printable(limits.detailBytesMax),
+        expiresAtMs: measure(Number.MAX_SAFE_INTEGER),
+      }),
+      { minLength: 1, maxLength: 4 },
+    ),
+  ),
   cluster: clusterName,
   members: fc.array(
     plain({

@@ -247,7 +247,7 @@ function contextOf(options: SecureContextOptions): SecureContext {
   }
 }
 
-function oneLine(name: string): string {
+export function oneLine(name: string): string {
   return name.replaceAll('\n', ', ');
 }
 

@@ -66,6 +66,7 @@ export class Campaign {
   #resumed = new AbortController();
   #isStopped = false;
   #isHealthy: boolean;
+  #isMarkedAccepted = false;
   #profile: Profile;
   /** The value that its key has to have. */
   #value: string;
@@ -198,7 +199,7 @@ export class Campaign {
    */
   async proclaim(profile: Profile): Promise<void> {
     this.#profile = profile;
-    this.#value = formatProposal(profile);
+    this.#value = formatProposal(profile, this.#isMarkedAccepted);
     await this.#writeProfile();
   }
 
@@ -285,6 +286,13 @@ export class Campaign {
     const ticket = this.#ticket;
     if (ticket?.isLeader() !== true) return;
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
+  }
+
+  /** Adds to its key, and to all later ones, that other members accept this elector. */
+  markAccepted(): void {
+    this.#isMarkedAccepted = true;
+    this.#value = formatProposal(this.#profile, true);
+    this.repairProfile();
   }
 
   /** Writes its profile again if its key holds something else: a write failed, or one that was given up arrived late. */

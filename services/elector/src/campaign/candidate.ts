@@ -71,12 +71,14 @@ export interface Proposal {
   readonly priority: number;
   /** Whether its build obeys an operator's orders for a job (`jobs/orders.ts`). */
   readonly takesOrders: boolean;
+  /** Other members accept it. It writes this only after it has stood behind a stranger (`strangers.ts`). */
+  readonly isAccepted?: true;
 }
 
 /** Raised when a field changes its meaning; fields may be added without. */
 const valueFormat = 1;
 
-export function formatProposal(profile: Profile): string {
+export function formatProposal(profile: Profile, isAccepted = false): string {
   const { id, address, electorAddress, isMember, metadata, ttlSeconds, priority } = profile;
   const fields = {
     herald: valueFormat,
@@ -88,7 +90,7 @@ export function formatProposal(profile: Profile): string {
     ttlSeconds,
     priority,
   };
-  const value = JSON.stringify({ ...fields, takesOrders: true });
+  const value = JSON.stringify({ ...fields, takesOrders: true, ...(isAccepted && { isAccepted }) });
   // A profile that only just fits stays valid, and counts as that of an earlier build.
   const fits = Buffer.byteLength(value) <= electorLimits.candidateValueBytesMax;
   return fits ? value : JSON.stringify(fields);
@@ -144,6 +146,7 @@ function readOurs(value: string): Proposal | undefined {
       ttlSeconds,
       priority: wholeNumberIn(priority, 0, electorLimits.priorityMax),
       takesOrders: fields['takesOrders'] === true,
+      ...(fields['isAccepted'] === true && { isAccepted: true }),
     };
   } catch {
     // Whatever is wrong with it, it is a candidate all the same, and not one of ours.

@@ -30,6 +30,7 @@ import type { LeaseKeeperOptions } from './lease-keeper.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
 import type { ReconcilerOptions } from './reconciler.ts';
+import { Strangers } from './strangers.ts';
 
 export interface ControlLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
   readonly meter: Meter;
@@ -43,6 +44,7 @@ export class ControlLoop implements LoopHandle {
   readonly #reader: ElectionReader;
   readonly #keeper: LeaseKeeper;
   readonly #membership: MembershipCheck;
+  readonly #strangers: Strangers;
   readonly #seeds: ElectorSeeds;
   readonly #trouble: TroubleLog;
   readonly #reads = new Changes();
@@ -67,6 +69,9 @@ export class ControlLoop implements LoopHandle {
     });
     this.#trouble = new TroubleLog('campaigning', logger, clock);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
+    this.#strangers = new Strangers(options, () => {
+      for (const election of profiles.keys()) this.wake(election);
+    });
     this.#seeds = new ElectorSeeds(gossip);
     const { cache } = this.#reader;
     this.#all = [...profiles].map(
@@ -103,9 +108,13 @@ export class ControlLoop implements LoopHandle {
   /** What is wrong between this elector and etcd, in all elections or in this one, for people; empty when nothing is. */
   troubleIn(election: ElectionName): string {
     const shared = this.#options.history.refusal ?? this.#membership.refusal ?? this.#trouble.text;
-    return (
-      shared || (this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election) ?? '')
-    );
+    const own = this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election);
+    return shared || (own ?? this.#strangers.refusalIn(election) ?? '');
+  }
+
+  /** Names a candidate that the cluster refuses; empty if there is none. */
+  strangerIn(campaign: Campaign): string {
+    return this.#strangers.warningIn(campaign);
   }
 
   /** Resolves when the latest renewal has failed, or was published in every election. The next one cannot begin before. */
@@ -224,6 +233,7 @@ export class ControlLoop implements LoopHandle {
     const { due, read } = reading.value;
     // There is no `await` in between: nothing can ask who leads before both are done.
     for (const reconciler of due) reconciler.decide(read);
+    for (const { election } of due) this.#reviewStrangers(election);
     const renewed = renewal.status === 'fulfilled' ? renewal.value : undefined;
     const isRenewed =
       lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
@@ -267,6 +277,18 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
+  #reviewStrangers(election: ElectionName): void {
+    const campaign = this.campaigns.get(election);
+    if (campaign === undefined) return;
+    this.#strangers.review(campaign);
+    // A later pass gives back the key that it keeps for a while.
+    if (this.#isYielding(campaign) && campaign.ticket !== undefined) this.#due.add(election);
+  }
+
+  #isYielding({ election }: Campaign): boolean {
+    return this.#strangers.refusalIn(election) !== undefined;
+  }
+
   /** No renewal counts for an election that cannot be read, and its key would keep other electors from leading. */
   #setAside(election: ElectionName): void {
     this.#reconcilers.get(election)?.suspend();
@@ -284,7 +306,8 @@ export class ControlLoop implements LoopHandle {
   }
 
   #standAtMs(campaign: Campaign): number {
-    return this.#isSetAside(campaign) ? Infinity : this.#keeper.standAtMs(campaign);
+    const isOut = this.#isSetAside(campaign) || this.#isYielding(campaign);
+    return isOut ? Infinity : this.#keeper.standAtMs(campaign);
   }
 
   #measure(outcome: 'ok' | 'failed', durationMs: number): void {

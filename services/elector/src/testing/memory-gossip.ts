@@ -17,6 +17,7 @@ import type {
   Role,
   Version,
 } from '@herald/core';
+import { Acceptance } from '@herald/member';
 import type { LeaseClock, MemberObserver } from '@herald/member';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
@@ -41,6 +42,7 @@ export class MemoryGossip implements Gossip {
   };
   /** Why the cluster refuses the elector that it belongs to. */
   refusal: string | undefined;
+  readonly acceptance = new Acceptance();
   /** Records that are not let in: the tier is cut off from whoever issues them. */
   isDeafTo: (record: LeaderRecord) => boolean = () => false;
 

@@ -1,13 +1,28 @@
 /** Metrics of a member's certificate and keys, which show how far a rotation has come. */
-import type { Credentials } from '@herald/wire';
+import { expiriesOf } from '@herald/wire';
+import type { Credentials, EtcdMaterial } from '@herald/wire';
 import { samplesOf } from './metrics.ts';
 import type { Metrics } from './metrics.ts';
 
-export function exposeKeys(metrics: Metrics, { reloads, signer, tls, trust }: Credentials): void {
+/** @param etcdTls The certificates for etcd, if they are not those of `keys`. */
+export function exposeKeys(
+  metrics: Metrics,
+  keys: Credentials,
+  etcdTls = (): EtcdMaterial => keys.etcd,
+): void {
+  const { reloads, signer, tls, trust } = keys;
   metrics.counter(
     'herald_reloads_total',
     'Replaced files with keys or certificates; refused: the previous ones stay in use',
     () => samplesOf('outcome', reloads),
+  );
+  const expiries = () => expiriesOf({ tls, etcd: etcdTls() });
+  if (expiries().length === 0) return;
+  metrics.gauge(
+    'herald_certificate_file_expiry_timestamp_seconds',
+    'When the first certificate in use from this file expires: cert, ca, etcd-cert or etcd-ca',
+    () =>
+      expiries().map(({ expiresAtMs, file }) => ({ labels: { file }, value: expiresAtMs / 1_000 })),
   );
   if (tls === undefined) return;
   metrics.gauge(

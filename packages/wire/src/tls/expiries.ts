@@ -1,0 +1,82 @@
+/**
+ * When the certificates that a process relies on expire. It relies on its own certificates and their chains, expired or not.
+ * Other CAs in its files count until they expire, because peers may use them until then: an old CA that was left behind
+ * after a rotation is no fault.
+ */
+import type { X509Certificate } from 'node:crypto';
+import type { CertificateExpiry } from '../node-messages.ts';
+import { certificatesIn, oneLine, wallClock } from './tls-material.ts';
+import type { EtcdMaterial } from './tls-material.ts';
+
+/** Material that has passed `checkTlsMaterial` and `checkEtcdMaterial`, so the own certificate comes first. */
+export interface CertificatesInUse {
+  readonly tls?: { readonly material: EtcdMaterial } | undefined;
+  readonly etcd?: EtcdMaterial | undefined;
+}
+
+/** For each file, the certificate that expires first. */
+export function expiriesOf(
+  { tls, etcd = {} }: CertificatesInUse,
+  nowMs = wallClock(),
+): readonly CertificateExpiry[] {
+  const [members, forEtcd] = [reliedOn(tls?.material ?? {}, nowMs), reliedOn(etcd, nowMs)];
+  const files = [
+    ['cert', members.cert],
+    ['ca', members.ca],
+    ['etcd-cert', forEtcd.cert],
+    ['etcd-ca', forEtcd.ca],
+  ] as const;
+  return files.flatMap(([file, certificates]) =>
+    certificates
+      .toSorted(byExpiry)
+      .slice(0, 1)
+      .map((first) => ({ file, subject: subjectOf(first), expiresAtMs: expiryOf(first) })),
+  );
+}
+
+function reliedOn({ ca, cert }: EtcdMaterial, nowMs: number) {
+  const [own, ...intermediates] = cert === undefined ? [] : certificatesIn('cert', cert);
+  const authorities = withoutRenewed(ca === undefined ? [] : certificatesIn('ca', ca));
+  const chain = own === undefined ? [] : [own];
+  const links = withoutRenewed(intermediates);
+  let anchor: X509Certificate | undefined;
+  // The loop also visits the issuers that it appends.
+  for (const subject of chain) {
+    anchor = authorities.find((each) => hasSigned(each, subject));
+    if (anchor !== undefined) break;
+    const issuer = links.find((each) => !chain.includes(each) && hasSigned(each, subject));
+    if (issuer !== undefined) chain.push(issuer);
+  }
+  const inUse = authorities.filter((each) => each === anchor || expiryOf(each) > nowMs);
+  return { cert: chain, ca: inUse.length > 0 ? inUse : authorities.slice(-1) };
+}
+
+/** Of certificates with the same name and key, the one that expires last. Ordered by expiry. */
+function withoutRenewed(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
+  return certificates
+    .toSorted(byExpiry)
+    .filter((each, index, all) =>
+      all
+        .slice(index + 1)
+        .every(
+          (later) => later.subject !== each.subject || !later.publicKey.equals(each.publicKey),
+        ),
+    );
+}
+
+function hasSigned(issuer: X509Certificate, subject: X509Certificate): boolean {
+  return subject.checkIssued(issuer) && subject.verify(issuer.publicKey);
+}
+
+/** Node reports an empty subject, which cert-manager and SPIRE issue, as undefined. */
+function subjectOf({ subject }: { readonly subject: string | undefined }): string {
+  return oneLine(subject ?? '');
+}
+
+function expiryOf({ validTo }: X509Certificate): number {
+  return Date.parse(validTo);
+}
+
+function byExpiry(a: X509Certificate, b: X509Certificate): number {
+  return expiryOf(a) - expiryOf(b);
+}

@@ -1,0 +1,119 @@
+/**
+ * P1.13 for candidates that were found through etcd. A stranger is a candidate with another CA or cluster name: if it leads,
+ * no member learns of it. Refusal is mutual, so neither side can tell from it which has the wrong keys.
+ *
+ * | this elector           | the stranger                         | then                                      |
+ * | ---------------------- | ------------------------------------ | ----------------------------------------- |
+ * | has met another member | is ahead of it                       | it stands, and marks its key as accepted  |
+ * |                        | is behind it                         | it stands                                 |
+ * | has met no member      | is ahead of it, or marked accepted   | it yields                                 |
+ * |                        | is behind it, and not marked         | it stands                                 |
+ *
+ * An elector yields until it meets a member, or no other elector has a key. Elections are judged separately, so none is left
+ * without a candidate. Without a stranger, nothing is written or waited for.
+ */
+import type { ElectionName } from '@herald/core';
+import type { Logger } from '@herald/program/log';
+import type { Clock } from '../clock.ts';
+import type { Gossip } from '../gossip.ts';
+import type { Campaign } from './campaign.ts';
+import type { CandidateKey } from './election-cache.ts';
+
+/**
+ * An elector that yields keeps its key for this long, unless it would lead. Electors that have yielded before it find it by
+ * that key, and together they outnumber the stranger.
+ */
+export const findableMs = 3_000;
+
+interface Yielding {
+  readonly reason: string;
+  readonly sinceMs: number;
+}
+
+interface StrangersOptions {
+  readonly gossip: Pick<Gossip, 'acceptance'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly logger: Logger;
+}
+
+export class Strangers {
+  readonly #options: StrangersOptions;
+  readonly #yielding = new Map<ElectionName, Yielding>();
+  /** One stranger can stand in a thousand elections, and is logged once. */
+  #logged = '';
+
+  /** @param reconsider Called when all elections need another `review`. */
+  constructor(options: StrangersOptions, reconsider: () => void) {
+    this.#options = options;
+    const { acceptance } = options.gossip;
+    acceptance?.onChange(() => {
+      if (acceptance.strangers.size + this.#yielding.size > 0) reconsider();
+    });
+  }
+
+  /** Why this elector stays out of the election; undefined while it may stand. */
+  refusalIn(election: ElectionName): string | undefined {
+    const { reason } = this.#yielding.get(election) ?? {};
+    return reason && `the cluster refuses this elector, so it does not stand: ${reason}`;
+  }
+
+  /** Names a stranger among the candidates; empty if there is none. */
+  warningIn(campaign: Campaign): string {
+    const [stranger] = this.#strangersAmong(otherElectorsIn(campaign));
+    return stranger === undefined ? '' : `the cluster refuses the candidate ${stranger.text}`;
+  }
+
+  /** To be called after a read has shown the own key, and before the elector leads with it. */
+  review(campaign: Campaign): void {
+    const { clock, gossip, logger } = this.#options;
+    const { election, ticket } = campaign;
+    const isAccepted = gossip.acceptance?.isAccepted === true;
+    const others = otherElectorsIn(campaign);
+    if ((isAccepted || others.length === 0) && this.#yielding.delete(election)) {
+      if (this.#yielding.size === 0) logger.info('stands for election: it yields to nobody');
+      this.#logged = '';
+    }
+    if (ticket === undefined || ticket.epoch === 0n) return;
+
+    const strangers = this.#strangersAmong(others);
+    const ahead = strangers.find(({ key }) => key.createRevision < ticket.epoch);
+    const rival = ahead ?? strangers.find(({ key }) => key.proposal.isAccepted === true);
+    if (isAccepted && ahead !== undefined) campaign.markAccepted();
+    if (!isAccepted && rival !== undefined && !this.#yielding.has(election)) {
+      this.#yielding.set(election, { reason: rival.text, sinceMs: clock.nowMs() });
+    }
+
+    const yielding = this.#yielding.get(election);
+    if (yielding === undefined) {
+      const [stranger] = strangers;
+      if (stranger) this.#warn('a candidate is not a member of this cluster', stranger.text);
+      return;
+    }
+    this.#warn('stays out of the election: the cluster refuses this elector', yielding.reason);
+    const wouldLead = campaign.candidates[0]?.createRevision === ticket.epoch;
+    if (wouldLead || clock.nowMs() - yielding.sinceMs >= findableMs) ticket.end('refused');
+  }
+
+  #strangersAmong(keys: readonly CandidateKey[]): readonly { key: CandidateKey; text: string }[] {
+    const causes = this.#options.gossip.acceptance?.strangers;
+    return keys.flatMap((key) => {
+      const { electorAddress, id } = key.proposal.leader;
+      const cause = electorAddress && causes?.get(electorAddress);
+      return cause === undefined ? [] : { key, text: `${id} at ${electorAddress}: ${cause}` };
+    });
+  }
+
+  #warn(text: string, refusal: string): void {
+    if (this.#logged === text + refusal) return;
+    this.#logged = text + refusal;
+    this.#options.logger.warn({ refusal }, text);
+  }
+}
+
+/** Candidates that answer nowhere, such as `herald once`, neither refuse nor accept an elector. */
+function otherElectorsIn({ candidates, profile }: Campaign): readonly CandidateKey[] {
+  return candidates.filter(({ proposal }) => {
+    const { electorAddress } = proposal.leader;
+    return electorAddress !== undefined && electorAddress !== profile.electorAddress;
+  });
+}
