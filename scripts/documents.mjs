@@ -12,7 +12,7 @@
  *   ```lua file        is there for other blocks
  *   ```ts excerpt      stands word for word in examples/payments, whose own tests run it
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
- *   ```sh run needs=x  is not run where there is no program x, and the test says so; root installs some (`packages`)
+ *   ```sh run needs=x,y  is not run where one of these programs is missing, and the test says so; root installs some (`packages`)
  *
  * Blocks of a page run in their order, in one folder, with this repository as `$CLONE`.
  * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
@@ -79,7 +79,13 @@ function blocksOf(page) {
     const file = name ?? `block-${index}.${language}`;
     const isRun = use !== 'check' && use !== 'file';
     const whole = `${first}${text}${last}`;
-    return { language, use, file, needs, text: isRun ? onOneMachine(whole) : whole };
+    return {
+      language,
+      use,
+      file,
+      needs: needs?.split(',') ?? [],
+      text: isRun ? onOneMachine(whole) : whole,
+    };
   });
 }
 
@@ -154,8 +160,9 @@ export async function runPage(t, home, document) {
     for (const program of started.reverse()) await stop(program);
   });
   for (const { file, language, needs, text, use } of document.blocks) {
-    if (needs !== undefined && !(await has(needs))) {
-      await t.test(file, { skip: `NOT RUN, since there is no ${needs}` });
+    const missing = await firstMissing(needs);
+    if (missing !== undefined) {
+      await t.test(file, { skip: `NOT RUN, since there is no ${missing}` });
       continue;
     }
     if (use === 'env') {
@@ -189,6 +196,11 @@ function programOf(language, file, text) {
   return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
 }
 
+async function firstMissing(programs) {
+  for (const program of programs) if (!(await has(program))) return program;
+  return undefined;
+}
+
 /** Whether there is such a program. As root, one that is missing is installed. */
 async function has(program) {
   const isThere = () => spawnSync('which', [program]).status === 0;
@@ -204,7 +216,7 @@ async function has(program) {
 }
 
 async function succeed(program, options) {
-  const timeout = /^npm (install|test)/m.test(program) ? INSTALL_MS : 2 * PATIENCE_MS;
+  const timeout = /^npm (install|test)|pip install/m.test(program) ? INSTALL_MS : 2 * PATIENCE_MS;
   for (const deadlineMs = performance.now() + PATIENCE_MS; ; await delay(500)) {
     try {
       return await execute('bash', ['-ec', program], { ...options, timeout });
