@@ -1,39 +1,63 @@
 /** The links and imports in the documents. Their code is compiled and run by `published.slow.test.mjs`. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
 import { describe, it } from 'node:test';
 import { slugOf, withOutsideLinks } from '../site/pages.mjs';
 import { pages } from './documents.mjs';
+import { withManual } from './manual.mjs';
+
+const anchors = new Map();
+function anchorsIn(page) {
+  if (!anchors.has(page)) {
+    const text = readFileSync(page, 'utf8').replaceAll(/^```.*?^```/gms, '');
+    anchors.set(
+      page,
+      [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => slugOf(heading)),
+    );
+  }
+  return anchors.get(page);
+}
+
+/** Fails if a link on these pages leads out of `root`, or to a file or heading that is not there. */
+function checkLinks(root, paths) {
+  const links = paths.flatMap((page) =>
+    [...readFileSync(page, 'utf8').matchAll(/\]\(([^)\s#:]*)(?:#([^)\s]+))?\)/g)].map(
+      ([link, path, anchor]) => ({
+        link,
+        page,
+        anchor,
+        target: path ? join(dirname(page), path) : page,
+      }),
+    ),
+  );
+  assert.ok(links.length > 100);
+  const broken = links.filter(
+    ({ anchor, target }) =>
+      relative(root, target).startsWith('..') ||
+      !existsSync(target) ||
+      (anchor && !anchorsIn(target).includes(anchor)),
+  );
+  assert.deepEqual(
+    broken.map(({ link, page }) => `${page}: ${link}`),
+    [],
+  );
+}
+
+/** Checks the links of every page in a package, its README included. */
+function checkPackage(folder) {
+  const names = readdirSync(folder, { recursive: true }).filter((name) => name.endsWith('.md'));
+  assert.ok(names.includes('README.md'));
+  checkLinks(
+    folder,
+    names.map((name) => join(folder, name)),
+  );
+}
 
 describe('links in the documents', () => {
-  const anchorsIn = (page) => {
-    const text = readFileSync(page, 'utf8').replaceAll(/^```.*?^```/gms, '');
-    return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => slugOf(heading));
-  };
-
-  it('lead to files and headings that exist', () => {
-    const links = pages.flatMap((page) =>
-      [...readFileSync(page, 'utf8').matchAll(/\]\(([^)\s#:]*)(?:#([^)\s]+))?\)/g)].map(
-        ([link, path, anchor]) => ({
-          link,
-          page,
-          anchor,
-          target: path ? join(dirname(page), path) : page,
-        }),
-      ),
-    );
-    assert.ok(links.length > 100);
-    const broken = links.filter(
-      ({ anchor, target }) =>
-        !existsSync(target) || (anchor && !anchorsIn(target).includes(anchor)),
-    );
-    assert.deepEqual(
-      broken.map(({ link, page }) => `${page}: ${link}`),
-      [],
-    );
-  });
+  it('lead to files and headings that exist', () => checkLinks('.', pages));
 });
 
 describe('links in the README of a published package', () => {
@@ -47,11 +71,19 @@ describe('links in the README of a published package', () => {
     );
   });
 
-  it('become names of files if there is none', () => {
-    assert.equal(
-      withOutsideLinks(page, 'packages/cli', undefined),
-      'a last\nwill (`docs/OPERATIONS.md#last-will`), it (`packages/client/README.md`), [up](#lead)',
-    );
+  const { homepage } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const skip = homepage !== undefined && 'NOT RUN, since the links lead to the homepage';
+
+  it('lead into the package `herald` if there is none', { skip }, () =>
+    checkPackage('dist/herald'),
+  );
+
+  it("lead into the client's package too", (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'herald-manual-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const readme = readFileSync('packages/client/README.md', 'utf8');
+    writeFileSync(join(folder, 'README.md'), withManual(readme, 'packages/client', folder));
+    checkPackage(folder);
   });
 });
 

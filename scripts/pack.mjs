@@ -19,6 +19,7 @@ import {
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { withOutsideLinks } from '../site/pages.mjs';
 import { bundleLibrary, bundleProgram } from './bundle.mjs';
+import { withManual } from './manual.mjs';
 
 const OUT = 'dist-packages';
 
@@ -60,7 +61,7 @@ export async function assemblePackage(source, out = OUT, name = published[source
   assemble(manifest, folder);
   // The image is built without documents.
   if (existsSync(join(source, 'README.md'))) {
-    writeFileSync(join(folder, 'README.md'), publishedReadme(source, name));
+    writeFileSync(join(folder, 'README.md'), publishedReadme(source, name, folder));
   }
   const entries = libraryEntries(manifest);
   const peers = optionalPeers(manifest);
@@ -140,12 +141,13 @@ function removeModules(folder) {
   for (const part of ['dist', 'lib']) prune(join(folder, part));
 }
 
-/** A package's page as a registry shows it: samples import the published name, and no link is relative. */
-function publishedReadme(source, name) {
+/** A package's README. Its samples import the published name, and its links lead to the site or else into the package. */
+function publishedReadme(source, name, folder) {
   // In the repository, samples import the client from `herald/client`.
   const inSamples = readManifest(source).name.replace('@', '');
   const imports = new RegExp(`(?<=(?:from|import) ')${inSamples}(?=['/])`, 'g');
   const page = readFileSync(join(source, 'README.md'), 'utf8').replaceAll(imports, name);
+  if (homepage === undefined) return withManual(page, source, folder);
   return withOutsideLinks(page, source, homepage);
 }
 

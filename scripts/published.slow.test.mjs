@@ -63,11 +63,11 @@ describe('the package under a scope of its own', () => {
     assert.match(stdout, /elector-\d/);
   });
 
-  it('has a page whose samples import that name, and whose links are not relative', () => {
+  it('has a page whose samples import that name, and whose links do not lead out of the package', () => {
     const page = readFileSync(join(cwd, 'node_modules', name, 'README.md'), 'utf8');
     assert.ok(page.includes(`import { createElector } from '${name}';`));
     const { homepage } = readJson('package.json');
-    const lastWill = homepage ? `${homepage}/operations.html` : 'docs/OPERATIONS.md';
+    const lastWill = homepage ? `${homepage}/operations.html` : 'manual/docs/OPERATIONS.md';
     assert.ok(page.includes(`${lastWill}#last-will`));
     assert.doesNotMatch(page, /\]\(\.|from 'herald/);
   });

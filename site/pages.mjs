@@ -12,6 +12,7 @@ export const sections = {
     Example: 'examples/three-replicas/README.md',
     'Production, for a Node service': 'docs/PRODUCTION.md',
     'Its example': 'examples/payments/README.md',
+    'Production, for any program': 'docs/RUN.md',
   },
   'How to': {
     'run a job once': 'docs/JOBS.md',
@@ -82,14 +83,10 @@ export function urlOf(link) {
   return `/${path}${anchor === undefined ? '' : `#${anchor}`}`;
 }
 
-/**
- * Rewrites a page of `folder` for readers outside the repository. Its links lead to the site, or
- * become file names if there is no site.
- */
+/** Rewrites a page of `folder` for readers outside the repository, so that its links lead to the site. */
 export function withOutsideLinks(page, folder, homepage) {
   return page.replaceAll(/\[([^\]]+)\]\((\.\.\/[^)]+)\)/g, (_, text, link) => {
     const target = join(folder, link);
-    if (homepage === undefined) return `${text} (\`${target}\`)`;
     return `[${text}](${homepage}${urlOf(target).replace(/(?<!\/)(#|$)/, '.html$1')})`;
   });
 }
