@@ -37,7 +37,10 @@ export function withTable(document: string, outcomes: readonly RowOutcome[], tri
 
 function caption({ machine, date, electors, nodes, repeats, ttlSeconds }: Trial): string {
   const tier = `${electors} electors, ${nodes} nodes, keys, three members of etcd, a lease of ${ttlSeconds} s`;
-  const times = repeats === 1 ? 'each row once' : `each row ${repeats} times: median, worst`;
+  const times =
+    repeats === 1
+      ? 'each row once'
+      : `each row ran ${repeats} times, and shows the median and the worst time`;
   return `Measured on ${date}: ${machine}; ${tier}; ${times}.`;
 }
 

@@ -17,6 +17,7 @@ import { Release } from './release.ts';
 import type { Outcome } from './release.ts';
 
 const earlierChart = '6b7fa89';
+const earlierVersion = '0.2.0';
 const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
 /** Calls that are made while a machine is cut off. They end before Kubernetes notices the loss, so it cannot help. */
@@ -50,7 +51,7 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   await using release = await Release.install({ cluster, page, machine, serviceImage });
   const step = stepsOf(t, release);
 
-  await step(`an upgrade from the chart of ${earlierChart} fails few calls`, async () => {
+  await step(`an upgrade from the chart of ${earlierVersion} fails few calls`, async () => {
     await release.settle();
     await release.checkOut(await Page.read());
     const outcome = await release.during(() => release.run(upgrade));

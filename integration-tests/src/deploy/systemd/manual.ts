@@ -8,6 +8,7 @@ import { deployFolder, runTool } from '../tools.ts';
 
 /** The last commit whose page has one folder of keys for both roles. */
 export const earlierCommit = '6b7fa89';
+export const earlierVersion = '0.2.0';
 
 export interface Section {
   /** The first block of code that contains these words. */

@@ -16,7 +16,7 @@ import { whyNoContainers } from './container.ts';
 import { callersUrl, startFleet } from './fleet.ts';
 import type { Host } from './fleet.ts';
 import { underLoad } from './load.ts';
-import { earlierCommit, readSection } from './manual.ts';
+import { earlierCommit, earlierVersion, readSection } from './manual.ts';
 
 const missing =
   (await whyNoContainers()) ??
@@ -120,15 +120,13 @@ test('the units work under systemd as docs/DEPLOY.md says', { skip: missing }, a
     await handTo(earlier);
   });
 
-  await step(
-    'a machine that was set up by the earlier manual keeps its keys and its override in an upgrade',
-    () =>
-      withoutFailure(`upgrade from the units of ${earlierCommit}`, async () => {
-        const upgrade = () => earlier.run(page.block('daemon-reload'));
-        assert.deepEqual(await notesOf(earlier, upgrade), ['SIGTERM', 'finished']);
-        assert.equal(await earlier.property('Type'), 'notify');
-        await earlier.ready();
-      }),
+  await step('a machine of the earlier page keeps its keys and its override in an upgrade', () =>
+    withoutFailure(`upgrade from the units of ${earlierVersion}`, async () => {
+      const upgrade = () => earlier.run(page.block('daemon-reload'));
+      assert.deepEqual(await notesOf(earlier, upgrade), ['SIGTERM', 'finished']);
+      assert.equal(await earlier.property('Type'), 'notify');
+      await earlier.ready();
+    }),
   );
 
   await step('a rolling restart fails no call, and a program gets SIGTERM once', () =>

@@ -74,7 +74,8 @@ export const etcdRows: readonly FaultRow[] = [
   },
   {
     id: 'etcd-leader-paused-cut-off',
-    fault: 'the same, and the leader loses etcd in a black hole as that member resumes',
+    fault:
+      "etcd's Raft leader is paused, and Herald's leader is cut off from etcd when it continues",
     isCountedFromEnd: true,
     etcdErrs: true,
     run: async (cluster) => {

@@ -32,7 +32,7 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'will-guardian-killed',
-    fault: 'the guardian of a last will is killed, and then the leader, once it has a new one',
+    fault: 'the guardian of a last will is killed and replaced, and then the leader is killed',
     ...withWill,
     run: async (cluster) => {
       const { electorId, epoch } = await cluster.settled();
@@ -45,7 +45,8 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'will-both-killed',
-    fault: 'the leader and the guardian of its last will are killed together: the lease decides',
+    fault:
+      'the leader and the guardian of its last will are killed together, so the lease has to expire',
     leader: { lastWill: true },
     run: (cluster) =>
       recoveryFrom(cluster, (leader) => {
@@ -55,12 +56,12 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'leader-frozen',
-    fault: 'the leader is paused past its lease (SIGSTOP), and resumes',
+    fault: 'the leader is frozen for longer than its lease (SIGSTOP), and then continues',
     run: freeze,
   },
   {
     id: 'will-frozen',
-    fault: 'the leader is paused, and has a last will: the lease decides',
+    fault: 'a leader with a last will is frozen, so the lease has to expire',
     leader: { lastWill: true },
     run: freeze,
   },
@@ -74,18 +75,18 @@ export const leaderRows: readonly FaultRow[] = [
   },
   {
     id: 'service-gone',
-    fault: 'the service beside the leader is gone, and its elector is not (`--check`)',
+    fault: "the leader's service stops while its elector keeps running (`--check`)",
     leader: { check: 'tcp' },
     run: (cluster) => recoveryFrom(cluster, (leader) => leader.call('endService')),
   },
   {
     id: 'leader-cut-off',
-    fault: 'the leader loses etcd in a black hole',
+    fault: 'all packets between the leader and etcd are dropped',
     run: disturbEtcdLine('black-hole'),
   },
   {
     id: 'leader-late',
-    fault: 'traffic between the leader and etcd arrives too late',
+    fault: 'messages between the leader and etcd arrive too late',
     run: disturbEtcdLine('hold'),
   },
 ];

@@ -36,7 +36,7 @@ export const surroundingRows: readonly FaultRow[] = [
   {
     id: 'bad-lines',
     fault:
-      'every line but those to etcd is late by 200 ± 100 ms and loses 5 %, and the leader is killed',
+      'all connections except those to etcd have 200 ± 100 ms of delay and 5 % loss, and the leader is killed',
     run: (cluster) => {
       cluster.network.set((_, dialed) =>
         cluster.isEtcd(dialed)
@@ -54,8 +54,7 @@ export const surroundingRows: readonly FaultRow[] = [
   },
   {
     id: 'one-name',
-    fault:
-      'all nodes are killed, and find each other again by one name that stands for all of them',
+    fault: 'all nodes are killed, and find each other again through one DNS name',
     isCountedFromEnd: true,
     on: 'one-name',
     run: async (cluster) => {
@@ -67,7 +66,7 @@ export const surroundingRows: readonly FaultRow[] = [
   /** TCP alone would detect this only after a quarter of an hour. */
   {
     id: 'flows-forgotten',
-    fault: 'a load balancer silently drops every open connection',
+    fault: 'a load balancer silently drops all open connections',
     run: async (cluster) => {
       const before = await cluster.settled();
       const sinceMs = monotonicNowMs();
@@ -83,7 +82,7 @@ export const surroundingRows: readonly FaultRow[] = [
   /** The leader continues for longer than an unrenewed lease would last, and a successor takes over as usual. */
   {
     id: 'wall-clock-set',
-    fault: 'wall clocks are set an hour forward or back, and the leader steps down',
+    fault: 'wall clocks jump forward and back by an hour, and the leader steps down',
     run: async (cluster) => {
       let hasLedOn = false;
       for (let attempt = 1; attempt <= attemptsMax && !hasLedOn; attempt++) {

@@ -45,7 +45,7 @@ export const tierRows: readonly FaultRow[] = [
   },
   {
     id: 'node-stalled',
-    fault: 'the event loop of a node is full for 3 s, and the leader steps down meanwhile',
+    fault: 'the event loop of a node is blocked for 3 s, and the leader steps down meanwhile',
     isCountedFromEnd: true,
     run: async (cluster) => {
       const [stalled = ''] = cluster.nodeIds;
@@ -82,7 +82,7 @@ export const tierRows: readonly FaultRow[] = [
    */
   {
     id: 'rolling-restart',
-    fault: 'everything is restarted, one after the other; the slowest counts',
+    fault: 'all processes are restarted one after the other (the slowest recovery is shown)',
     isCountedFromEnd: true,
     run: async (cluster) => {
       const recoveriesMs: number[] = [];
