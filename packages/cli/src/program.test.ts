@@ -822,8 +822,7 @@ test('pause and resume: the elector is found by its id among the members', async
   const paused = await run({ ...c, operator }, ['pause', 'elector-a']);
   assert.equal(
     paused.stdout,
-    'cluster prod, through the elector at elector-a:1\n' +
-      'elector-a is paused, until "herald resume elector-a"\n  payments: nobody leads\n',
+    'elector-a is paused, until "herald resume elector-a"\n  payments: nobody leads\n',
   );
   const resumed = await run({ ...c, operator }, ['resume', 'elector-a', '--json']);
   assert.match(resumed.stdout, /"state":"joining"/);

@@ -117,10 +117,11 @@ export const stepDownCommand = (asking: Asking) =>
       const outcome = steppedDown
         ? `stepped down from ${election}: epoch ${epoch} ended${describeNext(to, successor, hasStandby)}`
         : `does not lead ${election}: nothing was changed`;
+      if (!options.json) note(formatRoute(route));
       print(
         options.json
           ? toLine({ election, ...response, successor, hasStandby, ...route })
-          : `${formatRoute(route)}the elector at ${asked} ${outcome}\n`,
+          : `the elector at ${asked} ${outcome}\n`,
       );
       if (!steppedDown) return exitCodes.noLeader;
       return to === undefined || successor === to ? exitCodes.ok : exitCodes.failed;
@@ -239,7 +240,8 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
               signal,
               report: (line) => note(`herald pause: ${line}\n`),
             });
-      print(options.json ? electorLine(route, status) : formatRoute(route) + format(status));
+      if (!options.json) note(formatRoute(route));
+      print(options.json ? electorLine(route, status) : format(status));
       return isDone(status) ? exitCodes.ok : exitCodes.failed;
     },
   });

@@ -116,7 +116,8 @@ export const raiseLineageCommand = (asking: Asking) =>
       };
       const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
       const route = throughElector(cluster, asked);
-      print(isJson ? toLine({ ...found, ...route }) : formatRoute(route) + formatRaise(found));
+      if (!isJson) note(formatRoute(route));
+      print(isJson ? toLine({ ...found, ...route }) : formatRaise(found));
       if (!yes || found.outcome !== 'leader-lives') return exitCodes.ok;
       throw new ProcessError(
         'FAILED',

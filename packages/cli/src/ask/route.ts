@@ -24,7 +24,10 @@ interface Call {
   readonly timeoutMs: number;
 }
 
-/** `cluster prod, through the elector at 10.0.0.1:7400`: the first line of the answer to an order. */
+/**
+ * `cluster prod, through the elector at 10.0.0.1:7400`: the first line of the answer to an order. It
+ * goes to standard error, because scripts read the lines of standard output by their position.
+ */
 export function formatRoute({ cluster = 'unknown', via }: Route): string {
   const process = via.kind === 'etcd' ? 'etcd' : 'the elector';
   return `${visibleText(`cluster ${cluster}, through ${process} at ${via.address}`)}\n`;

@@ -117,7 +117,7 @@ export const runsCommand = (asking: Asking) =>
         act(jobs, election, change),
       );
       const nowMs = new Date().getTime();
-      if (change !== undefined && !options.json) print(formatRoute(route));
+      if (change !== undefined && !options.json) note(formatRoute(route));
       if (options.json)
         print(toLine({ election, ...job, overdue: isOverdue(job, nowMs), ...route }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);

@@ -133,9 +133,9 @@ test('an order reaches the cluster that a flag, a variable or "herald use" names
   for (const line of allOrders) {
     for (const [flag, env] of ways) {
       const { dialled, herald, orders } = world();
-      const { exit, stderr, stdout } = await herald(line + flag, env);
+      const { exit, stderr } = await herald(line + flag, env);
       assert.deepEqual([exit, orders, dialled.has(local)], [0, ['p:1'], false], line + stderr);
-      assert.match(stdout, /^cluster prod, through the elector at p:1\n/);
+      assert.match(stderr, /^cluster prod, through the elector at p:1$/m);
     }
     const { stdout } = await world().herald(`${line} --join p:1 --json`);
     const { cluster, via } = JSON.parse(stdout) as Record<string, unknown>;
@@ -163,7 +163,7 @@ test('the default addresses count as named if the user writes them', async () =>
 test('without a target, an order reaches the elector of this machine', async () => {
   for (const line of allOrders) {
     const { herald, orders } = world();
-    assert.match((await herald(line)).stdout, /^cluster here, through the elector at 127/);
+    assert.match((await herald(line)).stderr, /^cluster here, through the elector at 127/m);
     assert.deepEqual(orders, [local]);
   }
 });

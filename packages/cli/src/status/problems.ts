@@ -6,14 +6,10 @@ import { counted, limits } from '@herald/core';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { formatSpan, listNames } from '../output.ts';
-import { expiredCertificates, expiringCertificates } from './certificates.ts';
+import { expiredCertificates, expiringCertificates } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import type { Problem } from './problem.ts';
 import { strangeLeaders } from './strange-leaders.ts';
-
-export interface Problem {
-  readonly problem: string;
-  readonly remedy: string;
-}
 
 type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
 

@@ -1,7 +1,7 @@
 /** Leaders that are not members. Electors vouch for them because etcd shows them, but no caller can confirm them. */
 import { listNames } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
-import type { Problem } from './problems.ts';
+import type { Problem } from './problem.ts';
 
 export function strangeLeaders({ elections, electors }: ClusterState): readonly Problem[] {
   const members = new Set(electors.map(({ address, electorId }) => `${electorId} at ${address}`));

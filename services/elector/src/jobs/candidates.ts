@@ -5,7 +5,7 @@ import type { Proposal } from '../campaign/candidate.ts';
 import { CandidateValues } from '../campaign/candidate-values.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
-import type { AskedJob } from './job-info.ts';
+import type { AskedJob } from './asked-job.ts';
 
 export async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{
   readonly proposals: readonly Proposal[];

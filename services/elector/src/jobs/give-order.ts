@@ -9,7 +9,7 @@ import { markKey, readMark } from '../history/index.ts';
 import { findOlder, isElector, readCandidates } from './candidates.ts';
 import { readHeldJob } from './etcd-job-store.ts';
 import { noJob, readJobInfo } from './job-info.ts';
-import type { AskedJob } from './job-info.ts';
+import type { AskedJob } from './asked-job.ts';
 import {
   describeHold,
   formatOrders,

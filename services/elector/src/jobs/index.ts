@@ -9,7 +9,7 @@ export type { DueRun, JobProgress } from './job.ts';
 export { readHeldJob } from './etcd-job-store.ts';
 export { forgetRuns, giveOrder, refuseHeld, refuseOlder } from './give-order.ts';
 export { listJobs, readJobInfo } from './job-info.ts';
-export type { AskedJob } from './job-info.ts';
+export type { AskedJob } from './asked-job.ts';
 export type { HeldJob } from './job-store.ts';
 export { OrderWatch } from './order-watch.ts';
 export { describeHold, ordersKey, orderToRun, readOrders } from './orders.ts';

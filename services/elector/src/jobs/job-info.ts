@@ -5,8 +5,8 @@ import { wireBounds } from '@herald/wire';
 import type { JobInfo, ListedJob } from '@herald/wire';
 import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
-import type { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
+import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
 import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
 import type { HeldJob } from './job-store.ts';
@@ -16,13 +16,6 @@ import type { Orders } from './orders.ts';
 import { jobsPrefix } from './record.ts';
 import type { JobRecord, Run } from './record.ts';
 import type { DueTimes } from './schedule.ts';
-
-export interface AskedJob {
-  /** What all keys of the cluster lie under. */
-  readonly clusterPath: string;
-  readonly election: ElectionName;
-  readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
-}
 
 export const noJob: JobInfo = {
   schedule: '',

@@ -1,0 +1,10 @@
+/** The job that an operator asks about, and the etcd that holds it. */
+import type { ElectionName } from '@herald/core';
+import type { Etcd } from '../etcd/etcd.ts';
+
+export interface AskedJob {
+  /** What all keys of the cluster lie under. */
+  readonly clusterPath: string;
+  readonly election: ElectionName;
+  readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
+}
