@@ -131,7 +131,7 @@ export class FollowedElection implements Election {
     let cancelExpiry: CancelTimer = () => undefined;
     const arm = (): void => {
       const leftMs = belief.known === undefined ? 0 : validForMs(belief.known, clock.nowMs());
-      if (leftMs > 0) cancelExpiry = clock.startTimer(leftMs, tell);
+      if (leftMs > 0 && !this.#isClosed) cancelExpiry = clock.startTimer(leftMs, tell);
     };
     const tell = (): void => {
       cancelExpiry();
@@ -140,7 +140,7 @@ export class FollowedElection implements Election {
       notify();
     };
     arm();
-    const cleanups = [monitor.follow(), belief.onChange(tell), onAbort(closing, notify)];
+    const cleanups = [monitor.follow(), belief.onChange(tell), onAbort(closing, tell)];
     return () => {
       cancelExpiry();
       for (const cleanUp of cleanups.splice(0)) cleanUp();

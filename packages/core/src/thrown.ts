@@ -31,7 +31,9 @@ export function messageOf(thrown: unknown): string {
     typeof message === 'string'
       ? message
       : (tryRead(() => String(thrown)) ?? 'a value that cannot be converted to text');
+  // Both ends are kept, because the cause often follows a long key or path.
+  const half = messageCharactersMax / 2;
   const kept =
-    text.length > messageCharactersMax ? `${text.slice(0, messageCharactersMax)}…` : text;
+    text.length > messageCharactersMax ? `${text.slice(0, half)}…${text.slice(-half)}` : text;
   return kept.replace(/\p{Cs}/gu, '\ufffd');
 }
