@@ -1,6 +1,6 @@
 /**
- * An authority that issues certificates, for trials and tests. Whoever runs Herald in earnest may have one of
- * their own. Certificates are ECDSA P-256, good for both ends of a connection.
+ * A certificate authority (CA) for trials and tests. In production, operators may use a CA of their own. Certificates are
+ * ECDSA P-256, and are valid for both servers and clients.
  */
 import 'reflect-metadata';
 import { createPrivateKey, randomBytes, webcrypto, X509Certificate } from 'node:crypto';
@@ -24,7 +24,7 @@ cryptoProvider.set(webcrypto);
 const { subtle } = webcrypto;
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
-/** Clocks differ a little, and a certificate must be good at once. */
+/** Certificates are backdated, so that a machine whose clock is behind accepts them at once. */
 const backdatedMs = 60 * 60_000;
 const defaultLifetimeMs = 7 * 24 * 3_600_000;
 
@@ -34,18 +34,18 @@ export interface IssuedCertificate {
   readonly key: string;
 }
 
-/** When a certificate begins and ends, milliseconds since 1970; default: an hour ago, in a week. */
+/** When a certificate is valid, in milliseconds since 1970. Default: from an hour ago until a week from now. */
 export interface Lifetime {
   readonly validFromMs?: number;
   readonly expiresAtMs?: number;
 }
 
 export interface CertificateRequest extends Lifetime {
-  /** Whom it names, e.g. `herald://demo/node/n1`. */
+  /** URIs that identify the holder, such as `herald://demo/node/n1`. */
   readonly uris?: readonly string[];
-  /** Host names and IPv4 addresses, for callers that look at the address that they have dialled. */
+  /** Host names and IPv4 addresses, for callers that check the certificate against the address that they dialled. */
   readonly hosts?: readonly string[];
-  /** Default: the first of the above. */
+  /** Default: the first URI, or else the first host. */
   readonly commonName?: string;
 }
 
@@ -86,7 +86,7 @@ export class CertificateAuthority {
     return new CertificateAuthority(keys, certificate);
   }
 
-  /** The authority that this certificate and key are of. Throws when they do not belong together. */
+  /** Restores a CA from its certificate and private key. Throws if they do not belong together. */
   static async restore({ cert, key }: IssuedCertificate): Promise<CertificateAuthority> {
     const found = new X509Certificate(cert);
     if (!found.checkPrivateKey(createPrivateKey(key))) {
@@ -99,17 +99,17 @@ export class CertificateAuthority {
     return new CertificateAuthority({ publicKey, privateKey }, new Certificate(cert));
   }
 
-  /** The same name and key with other dates. Both certificates verify everything that either has issued. */
+  /** Returns a CA with the same name and key, but new dates. Each of the two verifies what the other has issued. */
   renewed(lifetime: Lifetime): Promise<CertificateAuthority> {
     return CertificateAuthority.#selfSigned(this.#keys, this.#certificate.subjectName, lifetime);
   }
 
-  /** Its own certificate, PEM: what others trust. */
+  /** The CA's own certificate as PEM, for others to trust. */
   get ca(): string {
     return `${this.#certificate.toString('pem')}\n`;
   }
 
-  /** Its private key, PEM: whoever has it can issue anything. */
+  /** The CA's private key as PEM. Keep it secret, because it can sign any certificate. */
   exportKey(): Promise<string> {
     return toPem(this.#keys.privateKey);
   }
@@ -133,7 +133,7 @@ export class CertificateAuthority {
         ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-        // Tells authorities of one name apart: while one replaces another, both are trusted.
+        // Distinguishes CAs with the same name, because both are trusted while one replaces the other.
         await AuthorityKeyIdentifierExtension.create(this.#keys.publicKey),
       ],
     });
@@ -141,7 +141,7 @@ export class CertificateAuthority {
   }
 }
 
-/** Whether `cert` says of its holder what one that was issued for `request` would say. */
+/** Whether `cert` has exactly the names that `request` asks for. */
 export function isNamedAs(cert: X509Certificate, request: CertificateRequest): boolean {
   const { uris = [], hosts = [] } = request;
   const names = [
@@ -152,7 +152,7 @@ export function isNamedAs(cert: X509Certificate, request: CertificateRequest): b
   return isNamed && cert.subject === `CN=${commonNameOf(request)}`;
 }
 
-/** At most 64 characters, by the standard. */
+/** X.509 limits a common name to 64 characters. */
 function commonNameOf({ commonName, uris, hosts }: CertificateRequest): string {
   return (commonName ?? uris?.[0] ?? hosts?.[0] ?? 'nobody').slice(-64);
 }
@@ -162,7 +162,7 @@ async function toPem(privateKey: webcrypto.CryptoKey): Promise<string> {
   return `${PemConverter.encode(key, 'PRIVATE KEY')}\n`;
 }
 
-/** Positive, and never twice the same. */
+/** A serial number must be positive and unique. */
 function newSerialNumber(): string {
   return `01${randomBytes(15).toString('hex')}`;
 }

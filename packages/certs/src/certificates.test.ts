@@ -1,4 +1,4 @@
-/** What `herald certs` writes: everybody finds what is theirs, nothing is made without need, nothing ends unnoticed. */
+/** Tests that `herald certs` gives each holder the right files, keeps valid ones, and renews those that expire soon. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
@@ -39,7 +39,7 @@ describe('the keys of a cluster', () => {
     return new TlsKeeper({ ca, cert, key }, () => nowMs);
   };
 
-  it('tell each holder who it is and whom to believe', async () => {
+  it('give each holder its identity and the trusted signing keys', async () => {
     await write();
     for (const holder of holders) {
       const isElector = holder.startsWith('elector');
@@ -52,7 +52,7 @@ describe('the keys of a cluster', () => {
     assert.ok(trusted.some((key) => key.keyId === keyId));
   });
 
-  it('have one folder for all electors if none is named, and it stays beside named ones', async () => {
+  it('have a shared folder if no elector is named, which stays when electors are named later', async () => {
     await write(0, { electors: [] });
     const signingKey = await read('elector', 'signing.key');
     await write();
@@ -68,7 +68,7 @@ describe('the keys of a cluster', () => {
     assert.equal((await keeper('elector')).identity.name, 'elector');
   });
 
-  it('have names for tools that look at the host', async () => {
+  it('include host names for tools that check them', async () => {
     await write();
     for (const member of ['elector-1', 'node']) {
       const found = await certificate(member, 'cert.pem');
@@ -78,7 +78,7 @@ describe('the keys of a cluster', () => {
     }
   });
 
-  it('open etcd to electors only', async () => {
+  it('give only electors access to etcd', async () => {
     await write();
     const etcd = await certificate('etcd-1', 'ca.pem');
     const server = await certificate('etcd-1', 'cert.pem');
@@ -92,7 +92,7 @@ describe('the keys of a cluster', () => {
     }
   });
 
-  it('are for their holder’s eyes where they are secret', async () => {
+  it('are readable only by their owner if they are private', async () => {
     for (const path of await write()) {
       const isSecret = (await read(path)).includes('PRIVATE KEY');
       const mode = (await stat(join(folder, path))).mode & 0o777;
@@ -100,7 +100,7 @@ describe('the keys of a cluster', () => {
     }
   });
 
-  it('stay until the last third of their lives, and are then renewed by the same authority', async () => {
+  it('are renewed by the same CA in the last third of their lifetime, and not before', async () => {
     await write();
     const before = await keeper('node');
     assert.deepEqual(await write((validForMs * 2) / 3 - dayMs), []);
@@ -112,7 +112,7 @@ describe('the keys of a cluster', () => {
     assert.ok(after.expiresAtMs > before.expiresAtMs);
   });
 
-  it('renew their authorities in time, and work with the folders of the run before', async () => {
+  it('renew their CAs before these expire, and stay compatible with the previous folders', async () => {
     await write();
     const laterMs = 9 * validForMs + dayMs;
     await write(laterMs - 65 * dayMs);
@@ -144,7 +144,7 @@ describe('the keys of a cluster', () => {
     assert.equal((await keeper('node', startMs + laterMs)).identity.role, 'node');
   });
 
-  it('are mended where one was lost or is somebody else’s', async () => {
+  it('are reissued if a file is missing or belongs to another holder', async () => {
     await write();
     await rm(join(folder, 'node', 'cert.key'));
     assert.deepEqual([...(await write())].sort(), ['node/cert.key', 'node/cert.pem']);
@@ -154,7 +154,7 @@ describe('the keys of a cluster', () => {
     assert.deepEqual([...(await write())].sort(), ['client/cert.key', 'client/cert.pem']);
   });
 
-  it('of an elector that is new are trusted by all others, and the old ones stay trusted', async () => {
+  it('trust an added elector in every folder, and still trust the existing ones', async () => {
     await write();
     const written = await write(0, { electors: [parseNodeId('elector-3')], etcd: [] });
     const others = written.filter((path) => !path.startsWith('elector-3/'));
@@ -171,14 +171,14 @@ describe('the keys of a cluster', () => {
     assert.ok(atEtcd.verify((await certificate('etcd-1', 'ca.pem')).publicKey));
   });
 
-  it('of an elector are trusted no more when its folder was removed', async () => {
+  it('no longer trust an elector whose folder was removed', async () => {
     await write();
     await rm(join(folder, 'elector-2'), { recursive: true });
     await write(0, { electors: electors.slice(0, 1) });
     assert.equal(parseTrustedKeys(await read('node', 'trusted-keys.pem')).length, 1);
   });
 
-  it('are made for as many electors as members trust, and for no more', async () => {
+  it('are refused for more electors than a member can trust', async () => {
     const many = Array.from({ length: trustedKeysMax + 1 }, (_, index) => parseNodeId(`e${index}`));
     const message = /^--elector: that makes 65 electors, and members trust the keys of 64 at most/;
     await assert.rejects(write(0, { electors: many }), { code: 'BAD_CONFIGURATION', message });
@@ -187,7 +187,7 @@ describe('the keys of a cluster', () => {
     assert.equal(parseTrustedKeys(await read('node', 'trusted-keys.pem')).length, trustedKeysMax);
   });
 
-  it('are made in folders that exist and are empty, as new volumes are', async () => {
+  it('can be written into existing empty folders, such as new volumes', async () => {
     for (const name of [...holders, 'elector-3', 'etcd-1', 'authority']) {
       await mkdir(join(folder, name));
     }
@@ -196,7 +196,7 @@ describe('the keys of a cluster', () => {
     assert.deepEqual(await readdir(join(folder, 'elector-3')), []);
   });
 
-  it('keep their authority when new certificates shall last longer than it does', async () => {
+  it('keep their CA, and expire with it if a longer validity is requested', async () => {
     await write();
     const written = await write(validForMs, { validForMs: 100 * validForMs });
     assert.ok(written.includes('node/cert.pem') && !written.includes('node/ca.pem'));
@@ -204,7 +204,7 @@ describe('the keys of a cluster', () => {
     assert.equal((await certificate('node', 'cert.pem')).validTo, authority.validTo);
   });
 
-  it('are not replaced because an authority or a signing key is missing or damaged', async () => {
+  it('are left unchanged if a CA is missing or damaged, or a signing key is damaged', async () => {
     await write();
     const refuses = async (path: string, content: string, message: RegExp) => {
       const whole = await read(path);
@@ -226,7 +226,7 @@ describe('the keys of a cluster', () => {
     assert.deepEqual(await write(), []);
   });
 
-  it('are completed after a run that was cut off', async () => {
+  it('are completed by the next run after an interrupted one', async () => {
     await write();
     for (const name of [...holders, 'etcd-1']) await rm(join(folder, name), { recursive: true });
     await rm(join(folder, 'authority', 'etcd.key'));
@@ -235,7 +235,7 @@ describe('the keys of a cluster', () => {
   });
 });
 
-/** All files with what they hold. */
+/** The content of every file, by its path. */
 async function snapshot(): Promise<ReadonlyMap<string, string>> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
   const paths = entries.filter((entry) => entry.isFile()).map((e) => join(e.parentPath, e.name));
@@ -255,7 +255,7 @@ describe('herald certs', () => {
   const run = (...args: string[]) =>
     runHere(heraldWith(certsCommand), ['certs', '--elector', 'a', ...args]);
 
-  it('says where each folder goes, and whether it was made, renewed or kept', async () => {
+  it('prints the holder of each folder, and whether it was made, renewed or kept', async () => {
     const first = await run('--cluster', 'demo');
     assert.deepEqual([first.exit, first.stderr], [0, '']);
     assert.deepEqual(first.stdout.split('\n'), [
@@ -280,7 +280,7 @@ describe('herald certs', () => {
     ]);
   });
 
-  it('says that an authority was renewed, and which signing keys the folders trust', async () => {
+  it('reports a renewed CA, and the signing keys that the folders trust', async () => {
     const keys = { folder: join(folder, 'keys'), cluster, electors, etcd: [], validForMs };
     await writeClusterKeys({ ...keys, nowMs: Date.UTC(2020, 0, 1) });
     const { exit, stderr } = await run('--cluster', 'demo');
@@ -301,7 +301,7 @@ describe('herald certs', () => {
     assert.deepEqual(await snapshot(), before);
   });
 
-  it("overwrites nobody else's certificate, and names an --out that is no folder", async () => {
+  it('refuses to overwrite foreign certificates, and reports an --out that is not a folder', async () => {
     const foreign = join(folder, 'keys', 'client', 'cert.key');
     await mkdir(join(folder, 'keys', 'client'), { recursive: true });
     await writeFile(foreign, 'mine');

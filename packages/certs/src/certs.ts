@@ -15,7 +15,7 @@ import type { HolderFolder } from './cluster-keys.ts';
 
 const dayMs = 24 * 3_600_000;
 
-/** As in DNS: it is also the name of a folder. */
+/** Accepts only DNS names, because the host name also becomes the name of a folder. */
 function parseHostName(given: string): string {
   if (/^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$/.test(given)) return given;
   throw new Error('must be a host name: letters, digits, hyphens and dots');
@@ -96,7 +96,7 @@ export const certsCommand = defineCommand({
   },
 });
 
-/** This command cannot see the machines, so the operator has to compare. */
+/** Lists the signing keys. This command cannot see which keys the machines use, so the operator has to compare them. */
 function describeSigningKeys(folders: readonly HolderFolder[], out: string): string {
   const keys = folders.flatMap(({ name, signingKeyId }) =>
     signingKeyId === undefined ? [] : `  ${signingKeyId}  ${join(out, name, 'signing.key')}\n`,

@@ -1,10 +1,10 @@
 /**
- * Writes the certificates and keys of a cluster: a folder for each holder, which is all that `--keys` needs.
- * What is there and good for a while yet stays, so that running it again renews what ends soon. Whoever has a
- * folder stays part of the cluster.
+ * Writes the certificates and keys of a cluster. Each holder gets a folder with everything that `--keys` needs. A later run
+ * renews only the certificates that expire soon. An elector or etcd member that has a folder stays part of the cluster, even
+ * if that run does not name it.
  *
- * There are two authorities. Whoever etcd lets in decides who leads, so that a node's or client's certificate
- * opens nothing there. Their keys are kept in a folder of their own, for the next run.
+ * There are two CAs, one for Herald and one for etcd. Access to etcd is enough to take the leadership, so etcd must not
+ * accept the certificate of a node or client. The keys of both CAs are kept in a separate folder for the next run.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
@@ -27,11 +27,11 @@ import type { CertificateRequest, IssuedCertificate } from './authority.ts';
 export interface ClusterKeysOptions {
   readonly folder: string;
   readonly cluster: ClusterName;
-  /** Those that have a folder already need not be named again. None: one folder for all electors. */
+  /** Electors that already have a folder need not be named again. If empty, all electors share one folder. */
   readonly electors: readonly NodeId[];
-  /** Members of etcd, by the host names that others dial; none when etcd has certificates of its own. */
+  /** The host names at which the members of etcd are dialled. Empty if etcd gets its certificates elsewhere. */
   readonly etcd: readonly string[];
-  /** How long new certificates are good. */
+  /** How long new certificates are valid. */
   readonly validForMs: number;
   /** Milliseconds since 1970; default: the wall clock. */
   readonly nowMs?: number;
@@ -50,7 +50,7 @@ export interface HolderFolder {
   readonly written: readonly string[];
 }
 
-/** An authority outlives what it signs: when it ends, all of that has to be replaced. */
+/** A CA is valid this many times as long as a certificate, because its expiry invalidates all that it has signed. */
 const authorityLifetimes = 10;
 /** An authority is renewed in the last tenth of its life, a certificate in the last third. */
 const replacedShares = { authority: 1 / authorityLifetimes, certificate: 1 / 3 };
@@ -58,16 +58,16 @@ const replacedShares = { authority: 1 / authorityLifetimes, certificate: 1 / 3 }
 /** One certificate for each of these roles: any member of the role may use it. */
 const sharedRoles = ['node', 'client', 'operator'] as const satisfies readonly PeerRole[];
 const authorityFolder = 'authority';
-/** Its certificate has no name, so any elector may use it. */
+/** The certificate in this folder names no elector, so any elector may use it. */
 const sharedElectorFolder = 'elector';
 
 /**
- * Herald's members look at the URI alone. Tools that come without Herald look at the host that they have
- * dialled; a member's address is not known here, so that they are told to expect `herald`.
+ * Herald's members check only the URI of a certificate, but other tools check the host that they dialled. The addresses of
+ * members are not known here, so users configure such tools to expect the name `herald`.
  */
 const hostsForTools = ['herald', 'localhost', '127.0.0.1'];
 
-/** @throws ProcessError `BAD_CONFIGURATION`, with nothing written, when the folder is of another cluster or damaged. */
+/** @throws ProcessError `BAD_CONFIGURATION` if the folder is damaged or belongs to another cluster. Nothing is written then. */
 export async function writeClusterKeys(
   options: ClusterKeysOptions,
 ): Promise<readonly HolderFolder[]> {
@@ -98,7 +98,7 @@ export async function writeClusterKeys(
   await files.refuseForeign(holders.map(({ name }) => name));
   const before = [...(await files.holdersOf('ca.pem')), ...(await files.holdersOf('herald.key'))];
 
-  // First: while nobody has a certificate, an authority that is missing was never there.
+  // The CAs are written first, so that an interrupted run leaves no certificate without its CA.
   await files.write(join(authorityFolder, 'herald.key'), herald.text);
   await files.write(join(authorityFolder, 'etcd.key'), forEtcd.text);
   const identify = (role: PeerRole, name?: NodeId): CertificateRequest => {
@@ -115,14 +115,14 @@ export async function writeClusterKeys(
     await files.certificate(elector, herald, identify('elector', name));
     await files.write(join(elector, 'trusted-keys.pem'), trustedKeys);
     if (etcd.length === 0) continue;
-    // No host names: etcd would look them up, to see whether the caller has such an address.
+    // This certificate has no host names, because etcd would resolve them and compare them with the caller's address.
     await files.certificate(elector, forEtcd, { commonName: elector }, 'etcd');
   }
   for (const member of etcd) {
     const request = { commonName: 'etcd', hosts: [member, 'localhost', '127.0.0.1'] };
     await files.certificate(member, forEtcd, request);
   }
-  // Last: nobody signs with a key before all trust it.
+  // The signing keys are written last, so that no elector signs with a key before every folder trusts it.
   for (const [elector, key] of signingKeys) await files.write(join(elector, 'signing.key'), key);
 
   return holders.map(({ name, holder }) => {
@@ -136,7 +136,7 @@ export async function writeClusterKeys(
   });
 }
 
-/** An authority, and its file: one for key and certificate, so that a run that was cut off leaves both or none. */
+/** A CA and the text of its file. Key and certificate share one file, so an interrupted run leaves both or neither. */
 interface KeptAuthority {
   readonly authority: CertificateAuthority;
   readonly text: string;
@@ -146,7 +146,7 @@ async function keep(authority: CertificateAuthority): Promise<KeptAuthority> {
   return { authority, text: (await authority.exportKey()) + authority.ca };
 }
 
-/** The folder that is written to. Processes may read its files meanwhile. */
+/** The output folder. Running processes may read its files while they are being replaced. */
 class KeyFolder {
   readonly written: string[] = [];
   readonly #options: Required<ClusterKeysOptions>;
@@ -157,7 +157,7 @@ class KeyFolder {
     this.#options = { nowMs: Date.now(), ...options };
   }
 
-  /** Folders that have this file. The empty folder of a new volume has none. */
+  /** The folders that contain this file. An empty folder, such as a new volume, therefore does not count as a holder. */
   async holdersOf(file: string): Promise<readonly string[]> {
     const names = await unlessMissing(readdir(this.#options.folder), []);
     const found: string[] = [];
@@ -167,7 +167,10 @@ class KeyFolder {
     return found;
   }
 
-  /** The authority is written first. Where there is none, a certificate in a holder's folder is somebody else's. */
+  /**
+   * Refuses to overwrite the files of another tool. This command writes the CA first, so if there is no CA, it did not write
+   * the certificates in the holders' folders.
+   */
   async refuseForeign(holders: readonly string[]): Promise<void> {
     if ((await this.#read(join(authorityFolder, 'herald.key'))) !== '') return;
     const names = [
@@ -185,7 +188,10 @@ class KeyFolder {
     }
   }
 
-  /** An elector may have the id `elector`. A folder that exists keeps its kind, because running electors depend on it. */
+  /**
+   * Whether the folder `elector` belongs to an elector with that id, instead of being shared by all. An existing folder
+   * keeps its kind, because running electors depend on it.
+   */
   async isElectorFolderNamed(): Promise<boolean> {
     const cert = parseCertificate(await this.#read(join(sharedElectorFolder, 'cert.pem')));
     if (cert === undefined) return this.#options.electors.some((id) => id === sharedElectorFolder);
@@ -203,8 +209,8 @@ class KeyFolder {
   }
 
   /**
-   * The authority that is there. One that is about to expire gets a new certificate for the same key, so folders
-   * that were copied and folders that were not yet accept each other.
+   * Returns the existing CA, or creates one. A CA that is about to expire gets a new certificate for the same key, so that
+   * machines with old and new folders accept each other.
    */
   async authority(name: 'herald' | 'etcd'): Promise<KeptAuthority> {
     const { cluster, folder, nowMs, validForMs } = this.#options;
@@ -233,7 +239,7 @@ class KeyFolder {
     return keep(await CertificateAuthority.create(`${name} of cluster ${cluster}`, lifetime));
   }
 
-  /** `ca.pem`, `cert.pem` and `cert.key`; for use at etcd `etcd-ca.pem`, `etcd.pem` and `etcd.key`. */
+  /** Writes `ca.pem`, `cert.pem` and `cert.key`, or for access to etcd `etcd-ca.pem`, `etcd.pem` and `etcd.key`. */
   async certificate(
     holder: string,
     { authority }: KeptAuthority,
@@ -246,14 +252,14 @@ class KeyFolder {
     const found = { cert: await this.#read(certFile), key: await this.#read(keyFile) };
     const issuer = new X509Certificate(authority.ca);
     if (isGood(found, issuer, request, nowMs)) return;
-    // Nobody accepts a certificate whose authority has ended.
+    // A certificate is useless after its CA has expired.
     const expiresAtMs = Math.min(nowMs + validForMs, Date.parse(issuer.validTo));
     const { cert, key } = await authority.issue({ ...request, validFromMs: nowMs, expiresAtMs });
     await this.write(keyFile, key);
     await this.write(certFile, cert);
   }
 
-  /** The key that is there, or a new one: a key that signs records has no end. */
+  /** Returns the existing key, or a new one. Signing keys do not expire. */
   async signingKey(elector: string): Promise<string> {
     const path = join(elector, 'signing.key');
     const found = await this.#read(path);
@@ -267,7 +273,7 @@ class KeyFolder {
     }
   }
 
-  /** Replaces the file as a whole, and only if it holds something else. */
+  /** Replaces the file atomically, unless it already has this content. */
   async write(path: string, content: string): Promise<void> {
     if ((await this.#read(path)) === content) return;
     const whole = join(this.#options.folder, path);
@@ -279,7 +285,7 @@ class KeyFolder {
     this.written.push(path);
   }
 
-  /** Empty where there is no such file. */
+  /** Returns an empty string if the file does not exist. */
   #read(path: string): Promise<string> {
     return unlessMissing(readFile(join(this.#options.folder, path)).then(textIn), '');
   }
@@ -305,7 +311,7 @@ async function restoreAuthority(text: string) {
   return { authority, cert: found, cluster };
 }
 
-/** Whether a certificate is what would be issued now, has its key, and lasts for a while. */
+/** Whether a certificate can be kept: it has the right names, issuer and key, is valid now, and does not expire soon. */
 function isGood(
   { cert, key }: IssuedCertificate,
   issuer: X509Certificate,
@@ -324,17 +330,17 @@ function isGood(
       !endsSoon(found, replacedShares.certificate, nowMs)
     );
   } catch {
-    return false; // no key, or half of one
+    return false; // The key is missing or truncated.
   }
 }
 
-/** Whether it is in the last part of its life. */
+/** Whether less than `share` of the certificate's lifetime is left. */
 function endsSoon(cert: X509Certificate, share: number, nowMs: number): boolean {
   const [fromMs, toMs] = [Date.parse(cert.validFrom), Date.parse(cert.validTo)];
   return nowMs > toMs - (toMs - fromMs) * share;
 }
 
-/** Undefined when it is empty, cut off, or something else. */
+/** Returns undefined if the text is empty, truncated or not a certificate. */
 function parseCertificate(pem: string): X509Certificate | undefined {
   try {
     return new X509Certificate(pem);
@@ -343,7 +349,7 @@ function parseCertificate(pem: string): X509Certificate | undefined {
   }
 }
 
-/** They are folders side by side. */
+/** Names must be unique, because each becomes a folder beside those of the roles. */
 function checkNames(names: readonly string[]): void {
   const taken = new Set<string>([...sharedRoles, authorityFolder]);
   for (const name of names) {
@@ -352,12 +358,12 @@ function checkNames(names: readonly string[]): void {
   }
 }
 
-/** Leaves out what others put there, such as `lost+found`. */
+/** Excludes entries that Herald did not create, such as `lost+found`. */
 function isFolderName(name: string): boolean {
   return /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name);
 }
 
-/** Sorted: the same names make the same files, in whatever order they were given. */
+/** The result is sorted, so that the order of the options does not change the files. */
 function union(some: readonly string[], others: readonly string[]): readonly string[] {
   return [...new Set([...some, ...others])].sort();
 }

@@ -1,4 +1,4 @@
-/** Which certificates of its files a process relies on. The test is here because it needs an authority. */
+/** Tests which expiry dates a process reports for its files. The test is in this package because it needs a CA. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expiriesOf } from '@herald/wire';
@@ -14,7 +14,7 @@ function expiriesOn(day: number, inUse: Parameters<typeof expiriesOf>[0]): reado
   );
 }
 
-test('the own CA counts also after it has expired, other CAs until then, and a renewed one by its new date', async () => {
+test("a process's own CA is reported even after it expires, other CAs only before, and a renewed CA with its new date", async () => {
   const ours = await CertificateAuthority.create('ours', until(20));
   const other = await CertificateAuthority.create('other', until(5));
   const later = await CertificateAuthority.create('later', until(500));
@@ -27,7 +27,7 @@ test('the own CA counts also after it has expired, other CAs until then, and a r
   assert.deepEqual(expiriesOn(10, { tls: renewed }), ['cert CN=a 90', 'ca CN=ours 200']);
 });
 
-test('the files for etcd count, with the chain behind the own certificate', async () => {
+test('the expiries of the files for etcd are reported, including the chain of the client certificate', async () => {
   const issuer = await CertificateAuthority.create('issuer', until(7));
   const ofEtcd = await CertificateAuthority.create('etcd', until(3));
   const { cert } = await issuer.issue({ commonName: 'a', ...until(90) });

@@ -1,4 +1,4 @@
-/** Certificates and keys of a cluster: what `herald certs` writes, and an authority for trials and tests. */
+/** Exports `herald certs`, which writes the certificates and keys of a cluster, and a CA for trials and tests. */
 export { CertificateAuthority } from './authority.ts';
 export type { CertificateRequest } from './authority.ts';
 export { certsCommand } from './certs.ts';

@@ -1,3 +1,3 @@
 #!/usr/bin/env node
-// Committed as it is: npm links a program when it installs, which is before anything was built.
+// This file is committed instead of built, because npm links programs during the installation, before any build.
 import '../dist/main.js';

@@ -1,4 +1,4 @@
-/** `herald completion`: a script for the shell, made from the commands themselves. */
+/** `herald completion` generates a completion script for a shell from the definitions of the commands. */
 import { defineCommand, flagsOf, ProcessError } from '@herald/program';
 import type { Command, ListedCommand } from '@herald/program';
 
@@ -18,14 +18,14 @@ export const completionCommand = (commands: readonly ListedCommand[]) =>
       const loaded = await Promise.all(others.map(({ load }) => load()));
       if (shell === 'fish') print(fishScript(loaded));
       else if (shell === 'bash') print(bashScript(loaded));
-      // zsh reads completions of bash.
+      // zsh can use the completions of bash.
       else if (shell === 'zsh')
         print(`autoload -U +X bashcompinit && bashcompinit\n${bashScript(loaded)}`);
       else throw new ProcessError('BAD_CONFIGURATION', 'name your shell: bash, zsh or fish');
     },
   });
 
-/** `keys` for `keys new` and `keys show`. */
+/** The first word of each command, without duplicates: `keys new` and `keys show` both give `keys`. */
 function firstWords(commands: readonly Command[]): readonly string[] {
   const words = [...commands.map(({ name }) => name.split(' ')[0] ?? ''), 'completion'];
   return [...new Set(words)];

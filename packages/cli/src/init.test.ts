@@ -1,4 +1,4 @@
-/** `herald-init` as process 1 of a container; here of a process namespace. */
+/** Tests `herald-init` as process 1. A PID namespace stands in for the container. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ const skip =
     ? false
     : 'this system lets us make no process namespace ("unshare")';
 
-test('it passes on exit code and input, and the dead do not pile up', { skip }, async () => {
+test('it passes on input and exit code, and reaps orphaned processes', { skip }, async () => {
   // The inner shell ends at once, and process 1 inherits ten processes that end soon after.
   const script = `
     read -r code
@@ -25,7 +25,7 @@ test('it passes on exit code and input, and the dead do not pile up', { skip }, 
   assert.deepEqual([stdout, exit, stderr], ['reaped', 7, '']);
 });
 
-test('the command gets the environment that it got, and no ignored signals', { skip }, async () => {
+test('the command gets the same environment, and no ignored signals', { skip }, async () => {
   const given = [
     'PATH=/usr/bin:/bin',
     'spring.profiles.active=it\'s "$a"  \\\n`b`',
@@ -38,7 +38,7 @@ test('the command gets the environment that it got, and no ignored signals', { s
   assert.equal(Number.parseInt(stdout.slice(-1), 16) & 0b110, 0, 'SIGINT and SIGQUIT');
 });
 
-test('it passes signals on, and a command may go on after one', { skip }, async () => {
+test('it forwards signals, and the command may survive one', { skip }, async () => {
   const script = `
     trap 'echo hup' HUP
     trap 'echo term; exit 3' TERM

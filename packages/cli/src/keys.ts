@@ -1,4 +1,4 @@
-/** `herald keys`: makes the pair that an elector signs with, and tells ids of keys. No key is ever overwritten. */
+/** `herald keys` makes an elector's pair of signing keys, and shows the ids of keys. It never overwrites a key. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { messageOf } from '@herald/core';
@@ -29,7 +29,7 @@ export const keysNewCommand = defineCommand({
     const trusted = join(out, trustedFile);
     try {
       mkdirSync(out, { recursive: true });
-      // The private half first: if it is there already, nothing was touched.
+      // The private key is written first, so nothing is changed if it already exists.
       writeFileSync(signing, signingKey, { mode: 0o600, flag: 'wx' });
       writeFileSync(trusted, trustedKey, { mode: 0o644, flag: 'wx' });
     } catch (error) {

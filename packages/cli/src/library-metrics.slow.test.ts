@@ -1,4 +1,4 @@
-/** `createElector({ metrics })`: a program's own registry shows what the shipped alerts ask for. */
+/** Tests that `createElector({ metrics })` adds the metrics of the shipped alerts to a program's own registry. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -38,7 +38,7 @@ test('each metric that an alert names has a series, and a refused key is counted
   await runHerald(['certs', '--cluster', 'prod', '--elector', 'elector-1', '--out', folder.path]);
   const keys = join(folder.path, 'elector-1');
   const metrics = new prom.Registry();
-  // For the timer that reads the folder again.
+  // Captures the timer that reloads the keys, so that the test can fire it.
   const intervals = t.mock.method(globalThis, 'setInterval');
   await using elector = await start({ keys, metrics });
   elector.election('payments').schedule('0 3 * * *', () => undefined);
@@ -63,7 +63,7 @@ test('each metric that an alert names has a series, and a refused key is counted
   ]);
 });
 
-test('electors share a registry, and a closed one makes room for a new one', async () => {
+test('electors can share a registry, and a closed elector removes its series', async () => {
   const metrics = new prom.Registry();
   const leading = async () => (await seriesOf(metrics, 'herald_elector_leading')).join();
   const series = (id: string, value: number) =>
@@ -81,7 +81,7 @@ test('electors share a registry, and a closed one makes room for a new one', asy
   assert.deepEqual(metrics.getMetricsAsArray(), []);
 });
 
-test('what is no registry is refused', async () => {
+test('a metrics option that is not a Registry is rejected', async () => {
   await assert.rejects(start({ insecure: true, metrics: prom as never }), {
     code: 'INVALID_ARGUMENT',
     message: /^metrics: must be a Registry of prom-client/,

@@ -1,4 +1,4 @@
-/** The program. */
+/** The entry point of the program `herald`. */
 import { runProgram } from '@herald/program';
 import { createProgram } from './program.ts';
 

@@ -10,7 +10,7 @@ const screenOf = (columns: number): Screen => ({
   tone: (text) => text,
 });
 
-test('a table never is wider than its terminal, if that has 40 columns', () => {
+test('a table fits any terminal that has at least 40 columns', () => {
   const cell = fc.string({ unit: fc.constantFrom('a', 'b', '-'), maxLength: 60 });
   const row = fc.tuple(cell, cell, cell, cell, cell, cell);
   fc.assert(
@@ -48,7 +48,7 @@ test('colours take no room in a table', () => {
   ]);
 });
 
-test('JSON: large numbers are texts, versions are short, and what is unknown is null', () => {
+test('JSON has bigints and versions as strings, and null for undefined', () => {
   const version = { lineage: 1, epoch: 2n ** 60n, sequence: 3n, renewal: 4 };
   assert.equal(
     toLine({ epoch: version.epoch, version, leader: undefined }),
@@ -56,7 +56,7 @@ test('JSON: large numbers are texts, versions are short, and what is unknown is 
   );
 });
 
-test('many names are counted', () => {
+test('a long list of names is cut off, with the number of the rest', () => {
   const names = Array.from({ length: 20 }, (_, index) => `n${index}`);
   assert.equal(listNames(names.slice(0, 3)), 'n0, n1, n2');
   assert.equal(listNames(names), 'n0, n1, n2, n3, n4, n5, n6, n7 and 12 more');

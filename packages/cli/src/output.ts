@@ -1,4 +1,4 @@
-/** How answers are written: for people in tables that fit their terminal, for programs in JSON. */
+/** Formats the output of commands: tables that fit the terminal for people, and JSON for programs. */
 import { stripVTControlCharacters, styleText } from 'node:util';
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -8,24 +8,24 @@ const tones = { bold: 'bold', dim: 'dim', good: 'green', bad: 'red' } as const;
 
 /** Where answers are shown. */
 export interface Screen {
-  /** Undefined for files and pipes: they get all of a table. */
+  /** Undefined for files and pipes, so their tables are never cut. */
   readonly size: { readonly columns: number; readonly rows: number } | undefined;
-  /** In colour where the terminal has it and NO_COLOR is not set. */
+  /** Colours the text if the terminal supports colour and NO_COLOR is not set. */
   readonly tone: (text: string, tone: keyof typeof tones) => string;
 }
 
 export const standardOutput: Screen = {
   get size() {
     const { columns, isTTY, rows } = process.stdout;
-    // A terminal that does not know its size says 0.
+    // A terminal that does not know its size reports 0 columns.
     return isTTY && columns > 0 ? { columns, rows } : undefined;
   },
   tone: (text, tone) => styleText(tones[tone], text, { stream: process.stdout }),
 };
 
 /**
- * An object as one line of JSON. Epochs become texts, since they are 64 bits wide and JSON's numbers are not; versions
- * become `lineage.epoch.sequence.renewal`. What is not known is null, so that no field is ever missing.
+ * Formats an object as one line of JSON. Epochs become strings, because a JavaScript number cannot hold 64 bits. Versions
+ * become `lineage.epoch.sequence.renewal`. Undefined values become null, so that no field is ever missing.
  */
 export function toLine(value: object): string {
   const line = JSON.stringify(value, (_key, part: unknown) => {
@@ -40,7 +40,7 @@ function isVersion(part: unknown): part is Version {
   return typeof part === 'object' && part !== null && 'lineage' in part && 'renewal' in part;
 }
 
-/** A span of time with about two digits that matter: `3 ms`, `2.6 s`, `4 min`. */
+/** Formats a duration with about two significant digits: `3 ms`, `2.6 s`, `4 min`. */
 export function formatSpan(spanMs: number): string {
   if (spanMs < 1) return `${spanMs.toFixed(1)} ms`;
   if (spanMs < 1_000) return `${Math.round(spanMs)} ms`;
@@ -50,12 +50,12 @@ export function formatSpan(spanMs: number): string {
   return `${Math.round(spanMs / 86_400_000)} days`;
 }
 
-/** A moment as `2027-03-01T03:00:00Z`, which is how a run of a job finds it in `HERALD_DUE`. */
+/** Formats a time as `2027-03-01T03:00:00Z`, the same form as in `HERALD_DUE`. */
 export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');
 }
 
-/** Names that a message lists; the others are counted. */
+/** How many names a message lists. It gives only the number of the others. */
 const namesMax = 8;
 
 /** `a, b, c and 12 more`. */
@@ -65,18 +65,18 @@ export function listNames(names: readonly string[]): string {
   return `${names.slice(0, namesMax).join(', ')} and ${more} more`;
 }
 
-/** Indented, the texts one below the other, each on one line whatever it holds. */
+/** Formats names and values as indented, aligned lines. Line breaks in a value are escaped. */
 export function formatFacts(lines: readonly (readonly [string, string])[]): string {
   const width = Math.max(...lines.map(([name]) => name.length));
   return lines.map(([name, text]) => `  ${name.padEnd(width)}  ${visibleText(text)}\n`).join('');
 }
 
 const gap = '  ';
-/** Where a table is too wide, columns at its right are left out first; then its widest cells are cut. */
+/** A table that is too wide first loses columns from the right, down to this number. Then its widest cells are cut. */
 const columnsKeptMin = 4;
 const cellWidthMin = 8;
 
-/** Columns as wide as their widest cell; those that are empty in every row are left out. */
+/** Each column is as wide as its widest cell. Columns that are empty in every row are left out. */
 export function formatTable(
   header: readonly string[],
   cells: readonly (readonly string[])[],
@@ -109,7 +109,7 @@ export function formatTable(
   return [tone(first, 'dim'), ...others, ...notes].map((line) => `${line}\n`).join('');
 }
 
-/** Without its colours. */
+/** The length of a text without its colour codes. */
 export function widthOf(text = ''): number {
   return stripVTControlCharacters(text).length;
 }

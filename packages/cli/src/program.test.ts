@@ -1,4 +1,4 @@
-/** Command lines against a cluster in memory: what is printed, and how it ends. */
+/** Runs command lines against a cluster in memory, and checks their output and exit codes. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ import type { Screen } from './output.ts';
 import { createProgram } from './program.ts';
 
 const election = parseElectionName('payments');
-/** A pipe. */
+/** Output as to a pipe, without a width or colours. */
 const screen: Screen = { size: undefined, tone: (text) => text };
 
 function leader(epoch: number, validityMs = 60_000): LeaderRecord {
@@ -43,7 +43,7 @@ function leader(epoch: number, validityMs = 60_000): LeaderRecord {
   };
 }
 
-/** An elector that refuses: it would go one above whatever is known. */
+/** The answer of an elector that refuses etcd. It raises the lineage to one above the highest known. */
 function raiseAnswer({ dryRun, knownLineage, atLeast }: RaiseLineageRequest): RaiseLineageResponse {
   return {
     electorId: parseNodeId('elector-a'),
@@ -135,7 +135,7 @@ async function run(
 const ask = ['--join', 'a:1', '--election', 'payments'];
 const never = { signal: new AbortController().signal };
 
-test('leader: who leads, for people', async () => {
+test('leader: shows the leader with its address, epoch, age and source', async () => {
   const c = cluster();
   c.network.at('a:1').hold(leader(17), 2_000, 3);
   const { code, stdout, stderr } = await run(c, ['leader', ...ask]);
@@ -151,7 +151,7 @@ test('leader: who leads, for people', async () => {
   assert.match(stdout, /^ {2}metadata {2}zone=north$/m);
 });
 
-test('leader: metadata stays text, on a terminal as in JSON', async () => {
+test('leader: control characters in metadata are escaped, in text and in JSON', async () => {
   const c = cluster();
   const metadata = { note: '\x1b[2J\x9b31mred\npayments is led by somebody-else' };
   const record = leader(17);
@@ -164,7 +164,7 @@ test('leader: metadata stays text, on a terminal as in JSON', async () => {
   assert.deepEqual((JSON.parse(json.stdout) as { metadata: unknown }).metadata, metadata);
 });
 
-test('leader --verify --json: one line for machines', async () => {
+test('leader --verify --json: prints one line of JSON', async () => {
   const c = cluster();
   c.network.at('a:1').hold(leader(17));
   const elector = c.network.at('elector-a:7400');
@@ -181,7 +181,7 @@ test('leader --verify --json: one line for machines', async () => {
   assert.equal(said['verified'], true);
 });
 
-test('leader: no leader ends with 4, nobody reached with 3, and both say what to do', async () => {
+test('leader: exits with 4 if nobody leads, and with 3 if no member is reachable', async () => {
   const c = cluster();
   const nobody = await run(c, ['leader', ...ask, '--timeout', '100ms']);
   assert.equal(nobody.code, exitCodes.noLeader);
@@ -198,7 +198,7 @@ test('leader: no leader ends with 4, nobody reached with 3, and both say what to
   );
 });
 
-test('leader --allow-expired shows what was known', async () => {
+test('leader --allow-expired shows the last known leader', async () => {
   const c = cluster();
   c.network.at('a:1').hold(leader(17), 120_000);
   const { code, stdout } = await run(c, ['leader', ...ask, '--allow-expired']);
@@ -207,7 +207,7 @@ test('leader --allow-expired shows what was known', async () => {
   assert.match(stdout, /age {7}2 min, expired: nobody has renewed it/);
 });
 
-test('watch: a line per change, until the user ends it', async () => {
+test('watch: prints a line for each change, until the user ends it', async () => {
   const c = cluster();
   c.network.at('a:1').hold(leader(17));
   const { code, stdout } = await run(c, ['watch', ...ask], (text, end) => {
@@ -236,7 +236,7 @@ test('watch: an election that nobody knows is reported on standard error', async
   assert.match(stderr, /^herald watch: NO_LEADER: .* check the name/);
 });
 
-test('members: a table, or JSON', async () => {
+test('members: prints a table or JSON', async () => {
   const c = cluster();
   c.network.at('a:1').members = [parseAddress('b:1')];
   const text = await run(c, ['members', '--join', 'a:1']);
@@ -257,7 +257,7 @@ test('members: a table, or JSON', async () => {
   );
 });
 
-test('members: who takes part, who does not, and who is suspected', () => {
+test('members: shows which members are up, suspected, unreachable or have left', () => {
   const contact = (name: string): MemberInfo['contact'] => ({
     nodeId: parseNodeId(name),
     generation: 1,
@@ -311,7 +311,7 @@ test('members: who takes part, who does not, and who is suspected', () => {
   assert.equal(narrow[6], '(a wider terminal also shows ZONE, BUILD)');
 });
 
-test('convergence: how many have it, who is behind; 4 when nobody knows the election', async () => {
+test('convergence: counts informed members, lists those behind, and exits with 4 for an unknown election', async () => {
   const c = cluster();
   const argv = ['convergence', ...ask];
   const unknown = await run(c, argv);
@@ -342,7 +342,7 @@ test('convergence: how many have it, who is behind; 4 when nobody knows the elec
   ]);
 });
 
-/** What one member answers a census. */
+/** One member's answer to a census. */
 function held(name: string, epoch?: number, parent?: string, hops = 0): CensusEntry {
   return {
     nodeId: parseNodeId(name),
@@ -364,7 +364,7 @@ const counted: ConvergenceAnswer = {
   nodeId: parseNodeId('a'),
 };
 
-test('trace: each member under the one that brought it the change', async () => {
+test('trace: lists each member under the one from which it received the change', async () => {
   const c = cluster();
   c.network.at('a:1').members = [parseAddress('b:1')];
   c.network.at('a:1').hold(leader(17));
@@ -389,7 +389,7 @@ test('trace: each member under the one that brought it the change', async () => 
   });
 });
 
-test('trace: who is behind, or was told by somebody who is not there, comes after the tree', () => {
+test('trace: members that are behind, or whose parent did not answer, are listed after the tree', () => {
   const entries = [
     held('late', 9),
     held('d', 17, 'c', 2),
@@ -415,7 +415,7 @@ test('trace: who is behind, or was told by somebody who is not there, comes afte
   ]);
 });
 
-test('trace: members that claim to have told each other are shown once each', () => {
+test('trace: if the reported parents form a cycle, each answer is shown once', () => {
   const entries = [held('a', 17, 'b', 1), held('b', 17, 'a', 1), held('b', 17, 'b', 1)];
   const lines = formatTrace({ ...counted, entries }, screen).split('\n');
   assert.deepEqual(
@@ -428,7 +428,7 @@ interface Standing {
   readonly state: StatusResponse['elections'][number]['state'];
   readonly place?: number;
   readonly trouble?: string;
-  /** Its job is next due by so much from now. */
+  /** The time until its job is next due. */
   readonly jobInMs?: number;
 }
 
@@ -441,7 +441,7 @@ function jobDueIn(ms: number): JobInfo {
   return { schedule: '0 * * * *', timezone: 'UTC', nextDueMs, runs };
 }
 
-/** Electors by their name, and one node; `undefined`: it does not answer. */
+/** A cluster of one node and these electors. An elector whose value is `undefined` does not answer. */
 function clusterOf(electors: Readonly<Record<string, Standing | undefined>>): Cluster {
   const c = cluster();
   const node = c.network.at('node-1:1');
@@ -492,7 +492,7 @@ function clusterOf(electors: Readonly<Record<string, Standing | undefined>>): Cl
 const leading = { state: 'leading', place: 1 } as const;
 const waiting = { state: 'waiting', place: 2 } as const;
 
-test('status: the whole cluster, asked through one member', async () => {
+test('status: shows the whole cluster through one member', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   const { code, stdout, stderr } = await run(c, ['status', '--join', 'node-1:1']);
   assert.equal(stderr, '');
@@ -514,7 +514,7 @@ test('status: the whole cluster, asked through one member', async () => {
   assert.equal(code, exitCodes.ok);
 });
 
-test('status: what is wrong is told with a remedy, and ends with 5', async () => {
+test('status: reports each problem with a remedy, and exits with 5', async () => {
   const problemsOf = async (electors: Parameters<typeof clusterOf>[0]): Promise<string> => {
     const { code, stdout } = await run(clusterOf(electors), ['status', '--join', 'node-1:1']);
     assert.equal(code, exitCodes.unwell);
@@ -544,7 +544,7 @@ test('status: what is wrong is told with a remedy, and ends with 5', async () =>
   assert.match(none, /the cluster has no elector.*\n.*herald elector --election/);
 });
 
-test('status: the last run of a job and the next one, as whoever has seen the latest run knows', async () => {
+test('status: shows a job as reported by the elector that has seen its latest run', async () => {
   const electors = {
     'elector-a': { ...leading, jobInMs: 3_600_000 },
     'elector-b': { ...waiting, jobInMs: -600_000 },
@@ -556,7 +556,7 @@ test('status: the last run of a job and the next one, as whoever has seen the la
   assert.equal(code, exitCodes.ok);
 });
 
-test('status --json: the same facts, and no field is ever missing', async () => {
+test('status --json: prints the same facts, and never omits a field', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': undefined });
   const { stdout } = await run(c, ['status', '--join', 'node-1:1', '--json']);
   const said = JSON.parse(stdout) as Record<string, readonly Record<string, unknown>[]>;
@@ -580,7 +580,7 @@ test('status --json: the same facts, and no field is ever missing', async () => 
   assert.deepEqual(Object.keys(said['problems']?.[0] ?? {}), ['problem', 'remedy']);
 });
 
-test('status: an elector is not taken for another one that answers at its address', async () => {
+test('status: an elector is reported as silent if another one answers at its address', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   const status: typeof c.operator.status = (_address, request, call) =>
     c.operator.status(parseAddress('elector-a:1'), request, call);
@@ -594,7 +594,7 @@ test('status: an elector is not taken for another one that answers at its addres
   );
 });
 
-test('status: of a thousand elections the members are asked about those that changed last', async () => {
+test('status: with a thousand elections, members are counted only for the four that changed last', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   const status: typeof c.operator.status = async (...question) => {
     const { elections, electorId } = await c.operator.status(...question);
@@ -619,7 +619,7 @@ test('status: of a thousand elections the members are asked about those that cha
   assert.equal(c.network.questions.filter(({ what }) => what === 'convergence').length, 4);
 });
 
-test('status: members that others kept busy are counted again', async () => {
+test('status: the count is repeated if some members did not answer', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   let asked = 0;
   const convergence: Transport['convergence'] = async (...question) => {
@@ -669,7 +669,7 @@ test('doctor: finds what status finds, and needs no --join for members of this m
   assert.match(stdout, /^WRONG +member 127.0.0.1:7410, 127.0.0.1:7400: no member answers there/m);
 });
 
-test('top: without a terminal, a line for each change', async () => {
+test('top: prints a line for each change if there is no terminal', async () => {
   const standings: Record<string, Standing | undefined> = {
     'elector-a': leading,
     'elector-b': waiting,
@@ -688,7 +688,7 @@ test('top: without a terminal, a line for each change', async () => {
   ]);
 });
 
-test('links: whom a member is linked to, how fast, and which links are of the tree', async () => {
+test("links: shows a member's links, their round trips, and which are in the tree", async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   for (const argv of [['links'], ['links', 'node-1']]) {
     const { code, stdout } = await run(c, [...argv, '--join', 'node-1:1']);
@@ -708,7 +708,7 @@ test('links: whom a member is linked to, how fast, and which links are of the tr
   );
 });
 
-/** Its elector knows of the successor at once. */
+/** A cluster whose elector knows its successor at once. */
 function handingOver(): Cluster {
   const c = cluster();
   const next = leader(18);
@@ -723,7 +723,7 @@ function handingOver(): Cluster {
   return { ...c, operator: { ...c.operator, status } };
 }
 
-test('step-down: done is 0, not leading is 4', async () => {
+test('step-down: exits with 0 on success, and with 4 if the elector does not lead', async () => {
   const argv = ['step-down', '--elector', 'elector-a:7400', '--election', 'payments'];
   const done = await run(cluster(), [...argv, '--timeout', '100ms']);
   assert.equal(done.code, exitCodes.ok);
@@ -741,7 +741,7 @@ test('step-down: done is 0, not leading is 4', async () => {
   });
 });
 
-test('step-down: says when nobody was on standby; with --require-standby nothing is changed then', async () => {
+test('step-down: reports a missing standby, and then changes nothing with --require-standby', async () => {
   const asked: string[] = [];
   const withCandidates = (candidates: number | undefined): Cluster => {
     const c = handingOver();
@@ -773,7 +773,7 @@ test('step-down: says when nobody was on standby; with --require-standby nothing
   assert.deepEqual(asked, []);
 });
 
-test('step-down --to: says who leads, and fails if it is another one', async () => {
+test('step-down --to: names the successor, and fails if it is not the requested one', async () => {
   const argv = ['step-down', '--elector', 'elector-a:7400', '--election', 'payments', '--to'];
   const done = await run(cluster(), [...argv, 'elector-b']);
   assert.equal(done.code, exitCodes.ok);
@@ -850,7 +850,7 @@ test('pause and resume: the elector is found by its id among the members', async
   assert.match(unnamed.stderr, /name one elector by its id/);
 });
 
-test('lineage raise: what is wrong and what would be done; with --yes it is done', async () => {
+test('lineage raise: explains the problem, and raises the lineage only with --yes', async () => {
   const c = cluster();
   c.network.at('elector-a:7400').members = [parseAddress('b:1')];
   const argv = ['lineage', 'raise', '--elector', 'elector-a:7400'];
@@ -879,7 +879,7 @@ test('lineage raise: what is wrong and what would be done; with --yes it is done
   );
 });
 
-test('lineage raise: the new one is above what the tier holds of the elections of this elector', async () => {
+test("lineage raise: the new lineage is above any that members hold for this elector's elections", async () => {
   const c = cluster();
   const { version } = leader(9);
   c.network.at('b:1').hold({ ...leader(9), version: { ...version, lineage: 5 } });
@@ -977,7 +977,7 @@ test('help and version go to standard output and end with 0', async () => {
   assert.match(bare.stderr, /Usage: herald/);
 });
 
-test('completion: every shell is told of the commands and their flags', async () => {
+test('completion: the script for each shell lists the commands and their flags', async () => {
   for (const shell of ['bash', 'zsh', 'fish']) {
     const { code, stdout } = await run(cluster(), ['completion', shell]);
     assert.equal(code, exitCodes.ok);
@@ -1000,7 +1000,7 @@ function folder(): Folder {
   };
 }
 
-test('keys new: a pair, the private half for its owner alone, and nothing is overwritten', async () => {
+test('keys new: writes a pair whose private key only the owner can read, and overwrites nothing', async () => {
   using files = folder();
   const out = files.path('keys');
   const made = await run(cluster(), ['keys', 'new', '--out', out]);
@@ -1033,7 +1033,7 @@ test('keys new: a pair, the private half for its owner alone, and nothing is ove
   assert.equal(readFileSync(join(out, 'signing.key'), 'utf8'), before);
 });
 
-test('keys show: what is no key is told with its file and the fix', async () => {
+test('keys show: reports a file without a key, with its name and a remedy', async () => {
   using files = folder();
   writeFileSync(files.path('text'), 'no key at all');
   const text = await run(cluster(), ['keys', 'show', files.path('text')]);

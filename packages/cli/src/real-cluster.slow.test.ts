@@ -1,4 +1,4 @@
-/** `herald status` and its like, against a real cluster with certificates and a real etcd. */
+/** Tests `herald status`, `links` and `doctor` against a real cluster with certificates and a real etcd. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -16,10 +16,10 @@ before(async () => {
 });
 after(() => lab.close());
 
-/** As `holder` of a folder of keys, through the first node. */
+/** Runs a command with the keys of `holder`, through the first node. */
 function herald(holder: string, ...words: readonly string[]): Promise<EndedProgram> {
   const keys = join(lab.keys ?? '', holder);
-  // A busy machine takes its time.
+  // The timeout is long because the machine may be busy.
   const at = ['--keys', keys, '--join', lab.nodes.live[0]?.address ?? '', '--timeout', '20s'];
   return runHere(createProgram(), [...words, ...at]);
 }
@@ -30,13 +30,13 @@ async function untilStatus(what: string, code: number, pattern: RegExp): Promise
     last = await herald('client', 'status');
     return last.exit === code && pattern.test(last.stdout);
   };
-  // A member answers a few such questions a second.
+  // Poll slowly, because members rate-limit these questions.
   await eventually(what, isSo, { pollMs: 500 }).catch((error: unknown) => {
     throw new Error(JSON.stringify(last), { cause: error });
   });
 }
 
-test('status: all is well, until an elector is paused; then it says how to go on', async () => {
+test('status: reports a paused standby with its remedy, and nothing after it is resumed', async () => {
   await untilStatus(
     'all to be well',
     exitCodes.ok,
@@ -50,7 +50,7 @@ test('status: all is well, until an elector is paused; then it says how to go on
   await untilStatus('all to be well again', exitCodes.ok, /All is well/);
 });
 
-test('links: every member has one in the tree', async () => {
+test('links: each elector has a link in the tree', async () => {
   for (const id of ['elector-1', 'elector-2']) {
     const { exit, stdout, stderr } = await herald('client', 'links', id);
     assert.equal(exit, exitCodes.ok, stderr);
@@ -58,7 +58,7 @@ test('links: every member has one in the tree', async () => {
   }
 });
 
-test('doctor: finds nothing in a cluster that is well but known faults of its etcd, and each thing that is not', async () => {
+test('doctor: reports only known faults of etcd in a healthy cluster, and finds an unreachable member and etcd', async () => {
   const etcd = lab.etcd.endpoints.flatMap((url) => ['--etcd', url]);
   const [free = 0] = await takeFreePorts(1);
   const listen = ['--listen', `127.0.0.1:${free}`];

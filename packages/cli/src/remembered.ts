@@ -1,6 +1,6 @@
 /**
- * The cluster that commands ask unless a flag or a variable names another one. `herald use` writes it to a file of the
- * user, which has the form of other files with variables. Services do not read it.
+ * Stores the cluster that commands ask unless a flag or a variable names another one. `herald use` writes it to a file in
+ * the user's configuration folder, as `NAME=value` lines. Services do not read this file.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,11 +12,11 @@ export type Remembered = Partial<Record<(typeof names)[number], string>>;
 
 const assignment = /^\s*(?:export\s+)?(\w+)=(.*)$/;
 
-/** Any of these says how a command proves who asks. The remembered keys then do not count. */
+/** If any of these flags or variables is given, the remembered keys are ignored. */
 const security = /^--(insecure|keys|trusted-keys|tls-[a-z]+)\b/;
 const securityVariables = ['INSECURE', 'KEYS', 'TRUSTED_KEYS', 'TLS_CA', 'TLS_CERT', 'TLS_KEY'];
 
-/** `HERALD_CONFIG`, else a file in the user's configuration folder; undefined if there is no user. */
+/** The path of the file: `HERALD_CONFIG`, or else one in the user's configuration folder. Undefined without a home folder. */
 export function rememberedIn(env: Environment): string | undefined {
   const { HERALD_CONFIG: file, HOME: home, XDG_CONFIG_HOME: folder } = env;
   if (isSet(file)) return file;
@@ -24,7 +24,7 @@ export function rememberedIn(env: Environment): string | undefined {
   return configuration && join(configuration, 'herald', 'cluster.env');
 }
 
-/** `env`, and what is remembered of all that neither it nor the command line says. */
+/** Adds the remembered variables to `env`, unless `env` or the command line overrides them. */
 export function withRemembered(env: Environment, argv: readonly string[]): Environment {
   const remembered = { ...readRemembered(rememberedIn(env)) };
   const saysWhoAsks =
@@ -58,9 +58,9 @@ export function readRemembered(file: string | undefined): Remembered {
 }
 
 /**
- * Remembers this instead of what was remembered. Comments stay, and a file with nothing else is removed.
+ * Replaces the remembered variables, and keeps the file's comments. If nothing is left, the file is removed.
  *
- * @throws ProcessError `BAD_CONFIGURATION`, with nothing changed, if the file holds other variables or cannot be written.
+ * @throws ProcessError `BAD_CONFIGURATION` if the file holds other variables or cannot be written. Nothing is changed then.
  */
 export function remember(file: string, what: Remembered): void {
   const isSame = JSON.stringify(readRemembered(file)) === JSON.stringify(what);

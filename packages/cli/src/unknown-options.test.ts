@@ -1,4 +1,4 @@
-/** Each public function that takes options warns of one that it does not have, and goes on. */
+/** Tests that each public function warns of an unknown option, and still works. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createClient, createGrpcTransport, createOperator } from '@herald/client';
@@ -60,7 +60,7 @@ test('the client warns once of each unknown option, and names the nearest', asyn
   ]);
 });
 
-test('an elector warns of each unknown option, and starts all the same', async (context) => {
+test('an elector warns of each unknown option, and still starts', async (context) => {
   await using etcd = await startEtcd();
   const warnings = listen(context);
   const elector = await createElector(

@@ -36,7 +36,7 @@ describe('the cluster that commands ask', () => {
     assert.deepEqual(withRemembered(env, []), env);
   });
 
-  test('gives way to variables, and its keys to any word about security', async () => {
+  test('is overridden by variables, and its keys by any security option', async () => {
     await use('--join', 'a:1', '--keys', folder);
     const joined = { ...env, HERALD_JOIN: 'c:3' };
     assert.deepEqual(withRemembered(joined, []), { ...joined, HERALD_KEYS: folder });
@@ -46,7 +46,7 @@ describe('the cluster that commands ask', () => {
     assert.deepEqual(withRemembered(insecure, []), insecure);
   });
 
-  test('keeps what is not given, and comments', async () => {
+  test('keeps its comments, and the settings that are not given again', async () => {
     mkdirSync(join(folder, 'herald'));
     writeFileSync(env.HERALD_CONFIG, '# prod\nHERALD_JOIN=a:1\n');
     await use('--keys', folder);
@@ -72,7 +72,7 @@ describe('the cluster that commands ask', () => {
     assert.ok(!existsSync(env.HERALD_CONFIG));
   });
 
-  test('is read as people save files', () => {
+  test('is read from a file with a byte order mark, CRLF, comments and "export"', () => {
     for (const text of ['HERALD_JOIN=a:1', '\uFEFF# ours\r\n\r\nexport HERALD_JOIN=a:1\r\n']) {
       writeFileSync(join(folder, 'file'), text);
       const file = { HERALD_CONFIG: join(folder, 'file') };
@@ -80,7 +80,7 @@ describe('the cluster that commands ask', () => {
     }
   });
 
-  test('a line that says something else is refused, by its number', async () => {
+  test('a line with an unknown variable is rejected, with its line number', async () => {
     await use('--join', 'a:1');
     writeFileSync(env.HERALD_CONFIG, `${readFileSync(env.HERALD_CONFIG, 'utf8')}HERALD_JION=a:1\n`);
     assert.throws(() => withRemembered(env, []), {

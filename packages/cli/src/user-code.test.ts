@@ -1,4 +1,4 @@
-/** One table of values against every callback of a program, and one against the options of every public call. */
+/** Tests that Herald survives any value that a program's callback throws, and any wrong option of a public call. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -62,7 +62,7 @@ const listen = { host: '127.0.0.1', port: 0 };
 /** Hides a mistake from the compiler, as plain JavaScript does. */
 const wrong = (value: unknown): never => value as never;
 
-/** A callback that throws each value in turn, and then rejects with each. */
+/** A callback that throws one of the values, or rejects with it. */
 interface Failing {
   readonly title: string;
   readonly value: unknown;

@@ -1,4 +1,4 @@
-/** Operators run `herald` in the pod of a service, or with the variables of its unit. */
+/** Tests that commands accept a service's variables, because operators run `herald` in its pod or with its unit's variables. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -14,7 +14,7 @@ const commands = await Promise.all(program.commands.map((listed) => listed.load(
 const asking = commands.filter((command) => command.variables !== undefined);
 const needingOneElection = ['leader', 'watch', 'convergence', 'trace', 'step-down'];
 
-/** Runs a command up to where it would ask, and prints the election that it would ask about. */
+/** Parses a command's options without running it, and prints the election that it would ask about. */
 async function read(name: string, env: Environment, ...flags: string[]) {
   const command = asking.find((each) => each.name === name);
   assert.ok(command);
@@ -33,7 +33,7 @@ function unitVariables(role: string): Environment {
   return parseEnv(readFileSync(file, 'utf8').replaceAll('#HERALD_', 'HERALD_'));
 }
 
-test('every command that asks accepts the variables of a service without a warning', async () => {
+test('every command that queries a cluster accepts the variables of a service without a warning', async () => {
   await using folder = await temporaryFolder('herald-variables');
   await runHere(program, ['certs', '--cluster', 'prod', '--elector', 'e', '--out', folder.path]);
   const pod = {
@@ -60,7 +60,7 @@ test('every command that asks accepts the variables of a service without a warni
   }
 });
 
-test('beside an elector of several elections, a command shows all or asks for --election', async () => {
+test('if HERALD_ELECTION names several elections, a command shows all or requires --election', async () => {
   const env = { HERALD_INSECURE: 'true', HERALD_ELECTION: 'payments=[::1]:8080, reports' };
   for (const { name } of asking) {
     const ended = await read(name, env);

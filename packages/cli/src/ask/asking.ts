@@ -1,6 +1,6 @@
 /**
- * What all commands have in common that ask a running cluster: whom they ask, how they prove who asks, whom they
- * believe, and how they end when the answer is no.
+ * Shared code of the commands that query a running cluster: which members they ask, which certificate they present, which
+ * signing keys they trust, and how errors become exit codes.
  */
 import { createClient, createGrpcTransport, HeraldClientError } from '@herald/client';
 import type {
@@ -42,10 +42,10 @@ import type { Screen } from '../output.ts';
 import { hasFlag, withRemembered } from '../remembered.ts';
 import { findLocalMember, openElectorPorts } from './local-member.ts';
 
-/** How the cluster is reached, and how answers are shown. Tests put their own in place. */
+/** How commands reach the cluster and show its answers. Tests substitute their own implementation. */
 export interface Asking {
   readonly transport: (security: SecurityOptions) => Transport & OperatorTransport;
-  /** Where else on this machine an elector may listen. Default: nowhere. */
+  /** Finds other addresses on this machine at which an elector may listen. Default: none. */
   readonly openPorts?: () => Promise<readonly string[]>;
   /** Such as `12:03:04`. */
   readonly timeOfDay: () => string;
@@ -59,7 +59,10 @@ export const overGrpc: Asking = {
   screen: standardOutput,
 };
 
-/** Whoever asks at 0.0.0.0 reaches this machine, and on Windows nobody. Nobody else is told of it. */
+/**
+ * An address to dial. 0.0.0.0 is replaced by the loopback address, because Windows cannot dial it. That needs no warning,
+ * because the command passes the address to no other process.
+ */
 export const address = parsedBy((given: string) =>
   takeDestination(given, 'address', { isLocal: true, warn: () => undefined }),
 );
@@ -68,7 +71,7 @@ const timeoutMsMax = 3_600_000;
 /** Where a node and an elector of this machine listen by default. */
 export const usualMembers: readonly string[] = ['127.0.0.1:7410', '127.0.0.1:7400'];
 
-/** Empty if the user names no member. Only then a command looks for one on this machine. */
+/** The list is empty if the user names no member. Only then does a command look for one on this machine. */
 export const join = {
   flag: '--join <host:port>',
   env: 'HERALD_JOIN',
@@ -77,7 +80,7 @@ export const join = {
   description: `Member to ask. One reachable member is enough; default: ${usualMembers.join(', ')}, or another port up to 7499 that answers`,
 } as const;
 
-/** The names in the `HERALD_ELECTION` of an elector: `payments=10.0.0.1:8080,reports`. */
+/** Extracts the names from an elector's `HERALD_ELECTION`, such as `payments=10.0.0.1:8080,reports`. */
 const electionNames = (items: readonly string[]): readonly string[] => [
   ...new Set(items.map((item) => item.replace(/(?<=.)=.*/s, ''))),
 ];
@@ -95,7 +98,7 @@ export const election = {
   description: 'Name of the election',
 } as const;
 
-/** For a command that can show all elections. It does so beside an elector that has several. */
+/** For a command that can show all elections. It shows all if `HERALD_ELECTION` names several. */
 export const electionFilter = {
   ...election,
   optional: true,
@@ -114,8 +117,8 @@ export const elector = {
 } as const;
 
 /**
- * For a command that can be pointed at a cluster in several ways: the flag `--join` overrides the variables of the other
- * way, unless that way is named by its own flag too.
+ * For a command that has another flag beside `--join` to choose its target. The flag `--join` overrides the variables
+ * `names`, unless `otherFlag` is given too.
  */
 export function joinOverrides(otherFlag: string, ...names: readonly string[]) {
   return (env: Environment, argv: readonly string[]): Environment => {
@@ -138,7 +141,7 @@ export const json = {
   description: 'Print one line of JSON',
 } as const;
 
-/** How a command proves who asks, and whose records it believes. */
+/** The options for a command's certificate, and for the signing keys that it trusts. */
 export const security = defineOptions({
   keys: keysOption,
   trustedKeys: trustedKeysOption,
@@ -149,12 +152,12 @@ type SecurityChoice = ParsedOptions<typeof security>;
 
 export interface Connection {
   readonly transport: Transport & OperatorTransport;
-  /** These two are undefined with `--insecure`: then any record is believed. */
+  /** `tls` and `trustedKeys` are undefined with `--insecure`. Signatures are not checked then. */
   readonly tls: TlsKeeper | undefined;
   readonly trustedKeys: TrustSet | undefined;
 }
 
-/** @throws ProcessError `BAD_CONFIGURATION` that names file and fix. */
+/** @throws ProcessError `BAD_CONFIGURATION`, whose message names the file and the remedy. */
 export function connect({ transport }: Asking, options: SecurityChoice): Connection {
   const { tls, trust: trustedKeys } = openKeyFiles(options);
   return { transport: transport({ insecure: options.insecure, tls }), tls, trustedKeys };
@@ -166,7 +169,7 @@ interface ClientChoice extends SecurityChoice {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The usual addresses, unless they do not answer and an elector on another port of this machine does. */
+/** Returns the default addresses, or another port of this machine if they do not answer and an elector there does. */
 export async function localMembers(
   { openPorts: others, transport }: Asking,
   { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
@@ -183,7 +186,7 @@ export async function localMembers(
   return found === undefined || usual.includes(found) ? usual : [found];
 }
 
-/** Asks the members of `--join`; questions for the members themselves are about no election. */
+/** Opens a client for the members of `--join`. The election `any` is a placeholder for commands that need none. */
 export async function openClient(
   asking: Asking,
   options: ClientChoice,
@@ -207,7 +210,7 @@ const processErrors: Readonly<Record<ClientErrorCode, ProcessErrorCode>> = {
   INVALID_ARGUMENT: 'BAD_CONFIGURATION',
 };
 
-/** Defines a command that asks a cluster: its security is checked, and its errors are told in full. */
+/** Defines a command that queries a cluster. It validates the security options, and maps client errors to exit codes. */
 export function askCommand<const Table extends OptionTable & typeof security>(
   command: Command<Table>,
 ): Command<Table> {
@@ -230,14 +233,14 @@ export function askCommand<const Table extends OptionTable & typeof security>(
   };
 }
 
-/** What the library calls its options, and the command line its flags. */
+/** Maps the library's names of options to the flags of the command line. */
 const flagsByOption = [
   ['the seeds', '--join'],
   ['allowExpired', '--allow-expired'],
   ['trustedKeys', '--trusted-keys'],
 ] as const;
 
-/** In the words of the command line. */
+/** Formats a client error, with flags in place of the library's names of options. */
 export function describeClientError(error: HeraldClientError): string {
   const { code, message, redirects, retries } = error;
   const text = flagsByOption.reduce(

@@ -1,4 +1,4 @@
-/** What operators see of a real leader that finishes its work before it hands over. */
+/** Tests what commands show while a real leader finishes its work before a hand-over. */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
@@ -60,7 +60,7 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
   const untilWaiting = (command: { readonly stderr: string }): Promise<unknown> =>
     eventually('it reports the wait', () => command.stderr.includes('waits up to'));
 
-  test('step-down outlasts a shorter --timeout, and keeps its output clean', async () => {
+  test('step-down waits for the work unless --timeout is given, and reports progress on standard error', async () => {
     await using scene = await startBusy('patient', 'loop');
     await using patient = scene.begin(`${stepDown} --json`);
     await untilWaiting(patient);
@@ -76,7 +76,7 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     );
   });
 
-  test('it goes on without the command, and is shown as no problem', async () => {
+  test('the hand-over continues if the command is interrupted, and is not reported as a problem', async () => {
     await using scene = await startBusy('shown', 'loop');
     const command = scene.begin(stepDown);
     await untilWaiting(command);
@@ -95,7 +95,7 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     await using top = scene.begin('top');
     await eventually('top shows it', () => top.stdout.includes('payments: one (handing over)'));
     await using verified = scene.begin('leader --election payments --verify --timeout 1m');
-    // On a busy machine the second can pass before the leader has answered.
+    // On a busy machine the timeout of 1 s can end before the leader has answered.
     const unverified = await eventually('it asks the leader in time', async () => {
       const ended = await scene.run('leader --election payments --verify --timeout 1s');
       return ended.exit !== exitCodes.unavailable && ended;

@@ -1,6 +1,6 @@
 /**
  * Waits for the answer to `step-down` or `pause`. The leader finishes its work first, which can take hours, so no fixed time
- * limit fits. The leader is asked what it waits for, and the limit counts from the last such report.
+ * limit fits. The command polls the leader instead, and restarts the time limit whenever the leader reports a hand-over.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
@@ -9,7 +9,7 @@ import type { ElectionStatus, HandOver } from '@herald/wire';
 import { formatSpan, listNames } from '../output.ts';
 
 const askEveryMs = 250;
-/** The longest that a call can wait, and that a run can be given. */
+/** One day: the longest time limit of a call, and the longest finish timeout of a run. */
 const orderMsMax = 86_400_000;
 
 export interface HandOverWait {
@@ -20,10 +20,10 @@ export interface HandOverWait {
   readonly election?: string;
   /** Limit of the whole wait, if the user gave one. */
   readonly timeoutMs: number | undefined;
-  /** Otherwise: how long the elector may neither answer nor report a hand-over. */
+  /** Without `timeoutMs`, the wait fails if the elector neither answers nor reports a hand-over for this long. */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
-  /** Takes a line for people. */
+  /** Shows a line of progress to the user. */
   readonly report: (line: string) => void;
 }
 
@@ -65,21 +65,21 @@ export async function awaitHandOver<Answer>(
   }
 }
 
-/** Each report of a hand-over, as lines by what they wait for. Ends when `signal` aborts. */
+/** Polls the elector, and yields the result of `describeWaits` while a hand-over is under way. Ends when `signal` aborts. */
 async function* waitsOf(
   { election, operator, silenceMs }: HandOverWait,
   signal: AbortSignal,
 ): AsyncGenerator<ReadonlyMap<string, string>> {
   const question = { signal, timeoutMs: silenceMs, ...(election !== undefined && { election }) };
   while (await sleep(askEveryMs, true, { signal }).catch(() => false)) {
-    // If the elector is gone, the order fails too, and says why.
+    // If the elector is gone, the order fails too and reports the cause.
     const status = await operator.status(question).catch(() => undefined);
     const waits = describeWaits(status?.elections ?? []);
     if (waits.size > 0) yield waits;
   }
 }
 
-/** One line for all elections that wait for the same. The keys leave out the time, which changes with each report. */
+/** Returns one line for all elections that wait for the same work. The keys omit the time left, because it keeps changing. */
 export function describeWaits(
   elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
 ): ReadonlyMap<string, string> {

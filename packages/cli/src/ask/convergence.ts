@@ -1,7 +1,7 @@
 /**
- * `herald convergence` and `herald trace`: who holds the last change of leader, and the tree that it travelled. Decides
- * how the answers of the members become one tree: each stands under the one that brought it, whatever they say; nobody
- * is left out or shown twice.
+ * `herald convergence` and `herald trace` show which members hold the last change of leader, and how it reached them. The
+ * trace lists each member under the one from which it received the change. Each answer appears exactly once, even if the
+ * answers contradict each other.
  */
 import { formatVersion, isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -12,7 +12,7 @@ import type { Screen } from '../output.ts';
 import { askCommand, election, join, json, openClient, security, timeout } from './asking.ts';
 import type { Asking } from './asking.ts';
 
-/** No honest tree is deeper, and one liar shall not fill a terminal with blanks. */
+/** No real tree is deeper. The limit keeps a member with false answers from filling the terminal with indentation. */
 const indentMax = 32;
 
 type CountedMember = ConvergenceAnswer['entries'][number];
@@ -75,7 +75,7 @@ function formatHolders(answer: ConvergenceAnswer): string {
   return `${head}${others === '' ? '' : `; ${others}`}\n`;
 }
 
-/** Who holds an older change, and which; nothing when nobody does. */
+/** Lists the members that hold an older change, with its version. Empty if there are none. */
 function formatBehind(behind: ConvergenceAnswer['behind'], screen: Screen): string {
   const rows = behind.map(({ nodeId, version }) => [
     nodeId,
@@ -93,7 +93,7 @@ export function formatTrace(answer: ConvergenceAnswer, screen: Screen): string {
     `${'  '.repeat(Math.min(depth, indentMax))}${entry.nodeId}`,
     String(entry.hops),
     formatSpan(entry.ageMs),
-    // At the top stands who published it, and whose bringer did not answer or holds another change by now.
+    // A root is the publisher, or a member whose parent did not answer or holds another change by now.
     depth === 0 ? (entry.parent ?? '') : '',
   ]);
   const behind = entries.filter(({ version }) => !holds(version, newest));
@@ -110,7 +110,7 @@ interface Placed {
   readonly depth: number;
 }
 
-/** Each entry once, under the one that brought it: what members say may be no tree at all. */
+/** Places each entry once, under its parent. The reported parents may be missing or form cycles. */
 function treeOf(entries: readonly CountedMember[]): readonly Placed[] {
   const byHops = [...entries].sort((a, b) => a.hops - b.hops || a.ageMs - b.ageMs);
   const broughtBy = new Map<string | undefined, CountedMember[]>();

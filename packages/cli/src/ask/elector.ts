@@ -1,4 +1,4 @@
-/** What an operator tells an elector: `herald step-down`, `herald pause` and `herald resume`. */
+/** An operator's orders to an elector: `herald step-down`, `herald pause` and `herald resume`. */
 import { createOperator } from '@herald/client';
 import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
@@ -88,7 +88,7 @@ export const stepDownCommand = (asking: Asking) =>
       const status = await operator.status({ election, signal, timeoutMs });
       const route = await routeTo(addressee, status, connection, { signal, timeoutMs });
       const standbys = standbysIn(status);
-      // One that does not lead says so itself.
+      // If the elector does not lead, its answer to the order reports that.
       if (requireStandby && isLeading(status) && standbys !== 'some') {
         const why =
           standbys === 'none'
@@ -131,7 +131,7 @@ function isLeading({ elections }: StatusResponse): boolean {
   return elections.some(({ state }) => state === 'leading');
 }
 
-/** Whether anybody can take over from the leader that was asked about its election. */
+/** Whether the election has a standby. An elector of an earlier build does not report the number of candidates. */
 function standbysIn({ elections: [asked] }: StatusResponse): 'some' | 'none' | 'unknown' {
   if (asked?.candidates === undefined) return 'unknown';
   return asked.candidates > 1 ? 'some' : 'none';
@@ -213,7 +213,7 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
         const fix = `name one elector by its id, as in "herald ${name} elector-2"; "herald members" lists them`;
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
-      // Without --timeout it is undefined for a pause, which the type of the two tables hides.
+      // For `pause` without --timeout this is undefined, but the type that both commands share does not show that.
       const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
       const { cluster, contact } = await findMember(
         id,
@@ -244,13 +244,13 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
     },
   });
 
-/** With the fields that `herald status --json` has. */
+/** Formats an elector's status with the same fields as `herald status --json`. */
 function electorLine(route: Route, status: StatusResponse): string {
   const elections = status.elections.map(({ election }) => electionState(election, [status]));
   return toLine({ electors: [electorState(route.via.address, status)], elections, ...route });
 }
 
-/** What `herald pause` has done, and who leads now. */
+/** Reports the result of `herald pause`, and the current leader of each election. */
 function formatPaused(status: StatusResponse): string {
   const { electorId } = status;
   if (isLeading(status))
@@ -269,7 +269,7 @@ function formatPaused(status: StatusResponse): string {
   );
 }
 
-/** Elections that somebody leads who has the id of the elector that answers, and is another one. */
+/** The elections that are led by another elector with the same id as the one that answered. */
 function namesakesIn({ electorId, elections }: StatusResponse): readonly string[] {
   return elections.flatMap(({ best, election, state }) => {
     const record = best.status === 'current' ? best.carried?.sealed.record : undefined;

@@ -1,10 +1,10 @@
-/** How a run of a job ended and when the next one is due, for people. */
+/** Formats the result of a job's run, and its next due time. */
 import { assertNever } from '@herald/core';
 import type { JobInfo, JobRun } from '@herald/wire';
 import { formatSpan, formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
 
-/** As long after its time as the alert `HeraldJobOverdue`: a failover takes seconds. */
+/** The same threshold as in the alert `HeraldJobOverdue`. A failover takes only seconds, so it stays below this. */
 const overdueMs = 300_000;
 
 /** A job that is held has no next due time. */
@@ -12,7 +12,7 @@ export function isOverdue({ nextDueMs = Infinity }: JobInfo, nowMs: number): boo
   return nowMs - nextDueMs >= overdueMs;
 }
 
-/** `2027-03-01T03:00:00Z`, the same with `, overdue by 5 days`, `held by alice since …`, `never`. */
+/** For example `2027-03-01T03:00:00Z`, `…, overdue by 5 days`, `held by alice since …` or `never`. */
 export function formatNext(job: JobInfo, nowMs: number, { tone }: Screen): string {
   const { hold, holdIgnoredBy, nextDueMs } = job;
   if (hold !== undefined) {

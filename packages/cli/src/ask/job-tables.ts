@@ -1,4 +1,4 @@
-/** What `herald runs` prints for people. */
+/** The tables that `herald runs` prints without `--json`. */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
 import { formatSpan, formatTable, formatTime } from '../output.ts';

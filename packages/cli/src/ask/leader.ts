@@ -1,4 +1,4 @@
-/** `herald leader` and `herald watch`: who leads, now and from now on. */
+/** `herald leader` shows the current leader, and `herald watch` shows each change. */
 import type { LeaderResult, LeaderUpdate } from '@herald/client';
 import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
 import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/program';
@@ -15,7 +15,7 @@ import {
 } from './asking.ts';
 import type { Asking } from './asking.ts';
 
-/** How often trouble with the nodes is looked for, to be told on standard error. */
+/** How often `herald watch` checks whether it has lost its node, which it reports on standard error. */
 const troubleEveryMs = 1_000;
 
 export const leaderCommand = (asking: Asking) =>
@@ -94,7 +94,7 @@ export const watchCommand = (asking: Asking) =>
         const { watchTrouble } = client.stats();
         if (watchTrouble === undefined || watchTrouble === lastTrouble) return;
         lastTrouble = watchTrouble;
-        // No node was lost yet: `onTrouble` tells why none is of use.
+        // Until the first answer there is no node to lose, and `onTrouble` reports the cause.
         if (client.leader === undefined) return;
         note(`herald watch: lost a node: ${visibleText(watchTrouble)}; trying others\n`);
       }, troubleEveryMs);
@@ -146,7 +146,6 @@ function formatSource({ hops, source }: LeaderResult): string {
   return `${source.nodeId} at ${source.endpoint}, ${way} from the elector that issued it`;
 }
 
-/** One line per change. */
 function formatUpdate(timeOfDay: string, update: LeaderUpdate): string {
   const { epoch, hops, status } = update;
   const age = `${formatSpan(update.ageMs)} old, ${hops} hops`;

@@ -1,6 +1,7 @@
 /**
- * `herald lineage raise`: the one command after etcd was restored, wiped or replaced. It first asks what the tier
- * knows, so that the new lineage is above all of it, and waits until the last leader of the old history is gone.
+ * `herald lineage raise` lets electors continue after etcd was restored, wiped or replaced. It first asks members for the
+ * highest lineage that they know, so that the new one is higher. It also waits until the last leader of the old history is
+ * gone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator } from '@herald/client';
@@ -28,12 +29,12 @@ import type { Asking } from './asking.ts';
 import { standingOf } from './members.ts';
 import { formatRoute, throughElector } from './route.ts';
 
-/** After what a leader may live for: its record has expired for sure by then. */
+/** Added to the remaining validity of a leader's record, so that the record has certainly expired after the wait. */
 const waitMarginMs = 50;
 /** Lineages are 32 bits wide on the wire. */
 const lineageMax = 2 ** 32 - 1;
 
-/** How long an elector that is away delays the choice among the others. */
+/** How long `chooseElector` waits for an elector that does not answer. */
 const answerMs = 5_000;
 
 const usualElector = '127.0.0.1:7400';
@@ -64,7 +65,7 @@ const raiseOptions = {
     schema: onOff(),
     description: 'Do it. Without this, the command only explains what it found',
   },
-  // A raise waits until the last record of a leader has expired: as long as a lease lives, mostly seconds.
+  // A raise waits until the last leader's record has expired. That takes up to one lease, which is usually seconds.
   timeoutMs: timeout('60s'),
   json,
   ...security,
@@ -126,7 +127,7 @@ export const raiseLineageCommand = (asking: Asking) =>
     },
   });
 
-/** Asks again as long as a leader may live, until the time is over; once, when it is only to look. */
+/** Repeats the order while an old leader may still be alive, until `signal` aborts. A dry run asks only once. */
 async function raiseWhenFree(
   note: CommandContext<typeof raiseOptions>['note'],
   raise: () => Promise<RaiseLineageResponse>,
@@ -158,7 +159,7 @@ async function chooseElector(
   const answers = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) !== 'left')
     .map(async ({ contact: { address, nodeId } }) => {
-      // Over the connections of the client, so that it is not disposed of here.
+      // The operator shares the client's connections, so it must not be disposed of here.
       const operator = createOperator({ elector: address, ...connection });
       const status = await operator.status({ signal, timeoutMs: answerMs }).catch(() => undefined);
       if (status?.electorId !== nodeId) return [];
@@ -185,7 +186,7 @@ function isAlone({ members }: MemberList): boolean {
   return members.every(({ facts, self }) => self || facts?.reachability !== 'reachable');
 }
 
-/** The highest that these nodes hold a record of, in these elections. */
+/** The highest lineage among the records that these members hold for these elections. */
 async function highestLineage(
   transport: Transport,
   endpoints: readonly string[],
@@ -203,7 +204,7 @@ async function highestLineage(
   return Math.max(0, ...lineages);
 }
 
-/** What an elector finds of etcd's history, and what is or was done about it. */
+/** Formats the elector's findings about etcd's history, and what the command did or would do. */
 function formatRaise(found: RaiseLineageResponse): string {
   const { clusterId, electorId, lineageBefore, outcome, raisedTo, revision, tierLineage } = found;
   const head = `elector ${electorId}, etcd cluster ${clusterId} at revision ${revision}\n`;

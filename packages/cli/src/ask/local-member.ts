@@ -14,7 +14,7 @@ const headStartMs = 250;
 /** How long a port may take to accept, and how long answers are awaited after all ports were asked. */
 const patienceMs = 2_000;
 
-/** The addresses of electors on this machine where something listens. A TCP connection is far cheaper than a gRPC call. */
+/** Returns the open elector ports of this machine. It probes by TCP, which is far cheaper than a gRPC call. */
 export async function openElectorPorts(): Promise<readonly string[]> {
   const ifOpen = async (port: number): Promise<string[]> => {
     const socket = connect({ host, port });
@@ -32,11 +32,11 @@ export async function openElectorPorts(): Promise<readonly string[]> {
 }
 
 export interface LocalSearch {
-  /** Is closed afterwards, so that it does not keep dialling. */
+  /** The search closes this transport, so that it does not keep dialling. */
   readonly transport: Transport;
-  /** Are asked first. */
+  /** The default addresses, which are asked first. */
   readonly usual: readonly string[];
-  /** Is called only if none of the usual addresses answers at once. */
+  /** Finds further addresses. It is called only if none of the default ones answers at once. */
   readonly others: () => Promise<readonly string[]>;
   readonly timeoutMs?: number | undefined;
 }

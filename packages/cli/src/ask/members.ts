@@ -1,4 +1,4 @@
-/** `herald members` and `herald links`: who is there, and who holds connections to whom. */
+/** `herald members` lists the members of a cluster, and `herald links` lists the links of one member. */
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
 import { ProcessError } from '@herald/program';
@@ -54,10 +54,10 @@ export const linksCommand = (asking: Asking) =>
   });
 
 /**
- * The member with that id.
+ * Finds the member with that id.
  *
  * @param role Default: any.
- * @throws ProcessError `FAILED` that names those that are known
+ * @throws ProcessError `FAILED` if there is none. The message lists the known ids.
  */
 export async function findMember(
   id: string,
@@ -83,7 +83,7 @@ function memberJson({ contact, facts, twinAddress, ...link }: MemberInfo): objec
   return { ...contact, ...link, twinAddress, ...(facts ?? unheardOf) };
 }
 
-/** Of a member that was only named by others. */
+/** The JSON fields of a member that is known only because others have named it. */
 const unheardOf: { readonly [Fact in keyof MemberStanding]: undefined } = {
   status: undefined,
   reachability: undefined,
@@ -131,7 +131,7 @@ function formatLinks(own: string, links: readonly MemberInfo[], screen: Screen):
   return `${table}${own} has ${counted(links.length, 'link')}, ${inTree} of them in the tree\n`;
 }
 
-/** `up`, `left`, or what others make of it: `unreachable`, `up, suspected`. */
+/** For example `up`, `left`, `unreachable` or `up, suspected`. */
 function formatStanding(facts: MemberStanding | undefined, { tone }: Screen): string {
   if (facts === undefined) return 'heard of';
   const { reachability, status, suspected } = facts;
@@ -140,7 +140,7 @@ function formatStanding(facts: MemberStanding | undefined, { tone }: Screen): st
   return suspected ? `${status}, suspected` : status;
 }
 
-/** What a member is counted as. */
+/** The categories in which members are counted. */
 export type Standing = 'live' | 'unreachable' | 'left' | 'heard of';
 
 export function standingOf({ facts }: MemberInfo): Standing {
@@ -149,17 +149,17 @@ export function standingOf({ facts }: MemberInfo): Standing {
   return facts.reachability === 'reachable' ? 'live' : 'unreachable';
 }
 
-/** The members by their standing; by name those who need somebody to look after them. */
+/** The number of members in each category, and the ids of those that need attention. */
 export interface MembersState {
   readonly total: number;
   readonly live: number;
   readonly left: number;
-  /** Named by others, without a word of their own so far. */
+  /** Members that others have named, but whose own state has not arrived yet. */
   readonly heardOf: number;
   readonly unreachable: readonly string[];
-  /** Among the live: somebody could not reach them, and they have not refuted that yet. */
+  /** Live members that another member could not reach, and that have not refuted the suspicion yet. */
   readonly suspected: readonly string[];
-  /** Addresses that several of the live give out: whoever dials one of these members reaches another one. */
+  /** Addresses that several live members advertise. Only one of these members can be reached there. */
   readonly sharedAddresses: readonly { readonly address: string; readonly members: string[] }[];
 }
 
@@ -193,7 +193,7 @@ function sharedAddresses(members: readonly MemberInfo[]): MembersState['sharedAd
     .map(([address, ids]) => ({ address, members: ids }));
 }
 
-/** `12 members: 10 live, 1 unreachable, 1 left`; what nobody is, is left out. */
+/** For example `12 members: 10 live, 1 unreachable, 1 left`. Counts of zero are left out. */
 export function countMembers({ heardOf, left, live, total, unreachable }: MembersState): string {
   const counts = [
     ...(live > 0 ? [`${live} live`] : []),

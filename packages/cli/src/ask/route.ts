@@ -1,11 +1,11 @@
-/** The way that an order takes: which cluster it reaches, and through which process. */
+/** Checks and reports which cluster an order reaches, and through which process. */
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { StatusResponse } from '@herald/wire';
 import type { Connection } from './asking.ts';
 
-/** These are also fields of `--json`. */
+/** The cluster and the process that received an order. `--json` prints these fields. */
 export interface Route {
   /** Undefined if the elector takes orders, but is too busy to list the members. */
   readonly cluster: string | undefined;

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { eventually, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 
-/** As version 0.2 writes it, with one run. */
+/** A job's record with one run, as version 0.2 writes it. */
 function recordOf(year: number, result: object): string {
   const due = `${year}-01-02T03:00:00Z`;
   const runs = [{ due, attempt: 1, by: 'db-1', epoch: '17', begun: due, ended: due, ...result }];
@@ -34,7 +34,7 @@ describe('herald runs', { concurrency: 2 }, () => {
   };
   const ask = (...words: readonly string[]) => herald('runs', ...words);
 
-  test('lists all jobs, and ends with 5 while one is overdue or failed and not held', async () => {
+  test('lists all jobs, and exits with 5 if a job that is not held is overdue or has failed', async () => {
     const there = ['--etcd', etcd.endpoint, '--cluster', 'listed'];
     const json = async (...words: readonly string[]) => {
       const { exit, stdout } = await ask(...words, ...there, '--json');
@@ -106,7 +106,7 @@ describe('herald runs', { concurrency: 2 }, () => {
     assert.match(refused.stderr, /Release it first: herald runs yearly --release/);
   });
 
-  test('an order needs one name, and comes alone', async () => {
+  test('an order needs the name of a job, and cannot be combined with another order', async () => {
     const [nameless, both] = await Promise.all([ask('--hold'), ask('nightly', '--hold', '--now')]);
     assert.deepEqual([nameless.exit, both.exit], [2, 2]);
     assert.match(nameless.stderr, /name one election, as in "herald runs nightly --hold"/);

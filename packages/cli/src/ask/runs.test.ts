@@ -1,4 +1,7 @@
-/** `herald runs`, asked of an elector and of etcd. What etcd holds is written here as text: other builds have to read it. */
+/**
+ * Tests `herald runs` against an elector and against etcd. The stored record is spelled out, because other builds must read
+ * it.
+ */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { startEtcd, startHerald } from '@herald/testbed';
@@ -45,7 +48,7 @@ describe('herald runs', () => {
     return { exit, stderr: command.stderr, stdout: command.stdout };
   };
 
-  test('shows the same whoever is asked: an elector, or etcd where none runs', async () => {
+  test('shows the same runs through an elector as directly from etcd', async () => {
     const fromEtcd = await ask('nightly', '--etcd', etcd.endpoint);
     assert.equal(fromEtcd.exit, 0, fromEtcd.stderr);
     assert.deepEqual(
@@ -69,7 +72,7 @@ describe('herald runs', () => {
     assert.deepEqual([unknown.exit, unknown.stdout], [4, 'nobody has run a job in weekly yet']);
   });
 
-  test('--forget lets due times count from now on', async () => {
+  test('--forget removes the runs, and counts due times from now on', async () => {
     const before = Date.now();
     const { exit, stdout } = await ask('nightly', '--etcd', etcd.endpoint, '--forget', '--json');
     assert.equal(exit, 0);

@@ -156,7 +156,8 @@ async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): P
   if (change === undefined) return jobs.job(election);
   if (change === 'forget') return jobs.forgetRuns(election);
   if (change !== 'now') return jobs.orderJob({ election, order: change });
-  // An elector that cannot reach etcd has to fail here, because only a question can be repeated elsewhere.
+  // Read first, so that an elector without etcd fails before the order. A read can be repeated elsewhere, but an order
+  // cannot.
   await jobs.job(election);
   return jobs.orderJob({ election, order: 'run' }).catch((error: unknown) => {
     if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
@@ -172,7 +173,7 @@ interface Answered<Answer> {
   readonly route: Route;
 }
 
-/** Only if neither a member nor etcd is named, the etcd of this machine stands in for electors that are away. */
+/** Asks the named etcd or members. If neither is named and no elector answers, it asks the etcd of this machine. */
 async function ask<Answer>(
   asking: Asking,
   context: RunsContext,
@@ -184,7 +185,7 @@ async function ask<Answer>(
   try {
     return await askElectors(asking, context, question);
   } catch (error) {
-    // One that answered and said no is not asked again by another way.
+    // If an elector has refused the request, do not bypass it through etcd.
     const isAway = error instanceof HeraldClientError && !isRefusal(error);
     if (!isAway || context.signal.aborted) throw error;
     const etcd = etcdOptions.etcd.default;
@@ -206,7 +207,7 @@ function askEtcd<Answer>(
   }));
 }
 
-/** The first one that answers. */
+/** Tries the live electors in turn, and returns the first answer. */
 async function askElectors<Answer>(
   asking: Asking,
   { options, signal }: RunsContext,
@@ -229,13 +230,13 @@ async function askElectors<Answer>(
   let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
   for (const { contact } of electors) {
     const { address, nodeId: id } = contact;
-    // Over the connections of the client, so that it is not disposed of here.
+    // The operator shares the client's connections, so it must not be disposed of here.
     const operator = createOperator({ elector: address, ...connection });
     try {
       const status = await operator.status(call);
       const route = await routeTo({ address, cluster, id }, status, connection, call).catch(
         (error: unknown) => {
-          // Nothing was asked of the wrong process, so the next elector can be.
+          // The wrong process has received no order, so it is safe to try the next elector.
           throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
         },
       );
@@ -255,7 +256,7 @@ async function askElectors<Answer>(
   throw last;
 }
 
-/** An elector of an earlier build does not know the call, which is no refusal. */
+/** UNIMPLEMENTED does not count as a refusal, because it only means that the elector is of an earlier build. */
 function isRefusal({ code, message }: HeraldClientError): boolean {
   return code === 'REJECTED' && !message.includes('UNIMPLEMENTED');
 }

@@ -4,7 +4,7 @@ import type { Operator } from '@herald/client';
 import type { NodeId } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 
-/** A standby leads within milliseconds. If it has died unnoticed, the command does not wait for its lease. */
+/** A standby takes over within milliseconds. If it has crashed unnoticed, the command does not wait for its lease to end. */
 const patienceMs = 3_000;
 const askEveryMs = 50;
 

@@ -1,4 +1,4 @@
-/** Which cluster a command reaches, among several in memory that all have the same election and job. */
+/** Tests which cluster a command reaches. The clusters are in memory, and all have the same election and job. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { createProgram } from '../program.ts';
 const election = parseElectionName('nightly');
 const job: JobInfo = { schedule: '0 3 * * *', timezone: 'UTC', runs: [] };
 const local = '127.0.0.1:7400';
-/** Nothing in these tests may get as far as dialling it. */
+/** No command in these tests may dial this etcd. */
 const otherEtcd = 'http://127.0.0.1:1';
 
 /** The electors of each cluster. They are called e0, e1 and so on, and e0 leads. */
@@ -120,7 +120,7 @@ const allOrders = [
   'lineage raise --yes --alone',
 ];
 
-test('an order reaches the cluster that a flag, a variable or "herald use" names, and its answer says so', async () => {
+test('an order reaches the cluster that a flag, a variable or "herald use" names, and its output names that cluster', async () => {
   await using folder = await temporaryFolder('herald-targets');
   const file = join(folder.path, 'cluster.env');
   await writeFile(file, 'HERALD_JOIN=p:1\n');
@@ -143,7 +143,7 @@ test('an order reaches the cluster that a flag, a variable or "herald use" names
   }
 });
 
-test('if the named member is away, no command tries another cluster', async () => {
+test('if the named member is unreachable, no command tries another cluster', async () => {
   const lines = [...allOrders, 'runs', 'status', 'members', 'links'];
   const check = async (line: string): Promise<void> => {
     const { dialled, herald } = world();
@@ -154,7 +154,7 @@ test('if the named member is away, no command tries another cluster', async () =
   await Promise.all(lines.map(check));
 });
 
-test('the default addresses count as named if the user writes them', async () => {
+test('if --join names the default addresses, no other local port is tried', async () => {
   const { dialled, herald } = world({ here: ['127.0.0.1:7401'] });
   await herald(`members --join 127.0.0.1:7410,${local} --timeout 200ms`);
   assert.deepEqual([...dialled].sort(), [local, '127.0.0.1:7410']);
@@ -193,7 +193,7 @@ test('step-down names the successor', async () => {
   assert.match((await world().herald(`${line} --json`)).stdout, /"successor":"e1"/);
 });
 
-test('P11.6: an order to run whose answer is lost is not given to the next elector', async () => {
+test('P11.6: if the answer to --now is lost, the order is not repeated at the next elector', async () => {
   const { herald, orders, state } = world();
   state.losesAnswers = true;
   const { exit, stderr } = await herald('runs nightly --now --join p:1');

@@ -1,4 +1,4 @@
-/** When certificates end: those in files, and those that members show. */
+/** Checks the expiry of the certificates in local files, and of those that members present. */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { splitAddress } from '@herald/core';
@@ -10,10 +10,10 @@ import { formatSpan } from '../output.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 
-/** As the alert in docs/OPERATIONS.md. */
+/** The same threshold as in the alert `HeraldCertificateEndsSoon`. */
 const soonMs = 14 * 86_400_000;
 
-/** The files that hold certificates, and who renews them. */
+/** The remedy for each file whose certificate expires. */
 const renewals = {
   ca: 'run "herald certs" again, and copy ca.pem to everybody before the old authority ends',
   cert: 'run "herald certs" again, and copy the new folder here; running programs read it automatically',
@@ -26,7 +26,7 @@ export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {
     const path = paths[name];
     if (path === undefined) return [];
     try {
-      // Of several in a file, when the first one ends.
+      // If a file holds several certificates, the earliest expiry counts.
       const ends = certificatesIn(name, readText(path)).map(({ validTo }) => Date.parse(validTo));
       return checkEnd(path, Math.min(...ends), renewals[name], nowMs);
     } catch (error) {
@@ -49,7 +49,7 @@ export function checkEnd(subject: string, endMs: number, remedy: string, nowMs: 
   return finding('certificate', subject, found, leftMs < soonMs ? remedy : undefined);
 }
 
-/** What a member shows to whoever connects; whether it is to be trusted is told by the question for its members. */
+/** Checks only the expiry of the certificate that a member presents. `checkMember` finds out whether it is trusted. */
 export async function checkPeerCertificate(
   address: Address,
   { ca, cert, key }: TlsMaterial,
@@ -69,7 +69,7 @@ export async function checkPeerCertificate(
     if (certificate === undefined) return [];
     return [checkEnd(address, Date.parse(certificate.validTo), renewals.cert, Date.now())];
   } catch {
-    // That it cannot be reached is told by the question for its members.
+    // `checkMember` reports a member that cannot be reached.
     return [];
   } finally {
     socket.destroy();

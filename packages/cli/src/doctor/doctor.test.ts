@@ -1,4 +1,4 @@
-/** What each check makes of what it reads; `real-cluster.slow.test.ts` has the whole command. */
+/** Tests the single checks of `herald doctor`. `real-cluster.slow.test.ts` tests the whole command. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
@@ -23,7 +23,7 @@ const healthy: EtcdFacts = {
   quotaBytes: 2_147_483_648,
 };
 
-test('etcd: each thing that is wrong has its remedy, and nothing is said twice', () => {
+test('each problem of etcd is reported once, with its remedy', () => {
   const [well, ...more] = judgeEtcd(url, healthy);
   assert.equal(well?.found, 'healthy, version 3.6.9, less than 1 MB of 2048 MB in use');
   assert.deepEqual([well.remedy, more], [undefined, []]);
@@ -40,13 +40,13 @@ test('etcd: each thing that is wrong has its remedy, and nothing is said twice',
   }
 });
 
-test('clocks are compared across the moment when 32 bits run over', () => {
+test('clocks are compared correctly when their 32 bits wrap around', () => {
   const first = { remoteMs: 2 ** 31 - 500, localMs: 0, errorMs: 1 };
   const second = { remoteMs: -(2 ** 31) + 600, localMs: 1_000, errorMs: 1 };
   assert.deepEqual(compareClocks(first, second), { rate: 1.1, errorShare: 0.002 });
 });
 
-test('a certificate needs care in its last two weeks', () => {
+test('a certificate is reported from two weeks before it expires', () => {
   const dayMs = 86_400_000;
   const nowMs = Date.parse('2030-01-01');
   const after = (days: number) => checkEnd('cert.pem', nowMs + days * dayMs, 'renew it', nowMs);
@@ -58,7 +58,7 @@ test('a certificate needs care in its last two weeks', () => {
   assert.deepEqual([after(-1).found, after(-1).remedy], ['expired on 2029-12-31', 'renew it']);
 });
 
-test('a port may be free, held by a member, or by somebody else', async () => {
+test('a port is reported as free, as taken by a member, or as taken by another program', async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
@@ -86,13 +86,13 @@ async function serveEtcd(
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** What etcd 3.6 answers where authentication is on. */
+/** The answers of etcd 3.6 if authentication is on. */
 const refusing = (version: string) => ({
   '/v3/maintenance/status': { code: 3, message: 'etcdserver: user name is empty', details: [] },
   '/version': { etcdserver: version },
 });
 
-test('etcd that tells its state to users only is skipped, and not taken for missing', async (t) => {
+test('an etcd that requires authentication is skipped, and is not reported as missing', async (t) => {
   const url = await serveEtcd(t, refusing('3.6.12'));
   const findings = [await checkEtcd([url], {}, t.signal), await checkLocalEtcd(url, t.signal)];
   for (const [found, ...more] of findings) {

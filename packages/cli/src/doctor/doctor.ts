@@ -1,4 +1,4 @@
-/** `herald doctor`: looks for what keeps members from working, from the machine that it is run on. */
+/** `herald doctor` looks for problems that keep members from working, as seen from the machine that it runs on. */
 import { HeraldClientError } from '@herald/client';
 import { counted, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -38,7 +38,7 @@ import type { Finding } from './finding.ts';
 import { checkMember } from './members.ts';
 import { checkLimits, checkPort } from './system.ts';
 
-/** Where electors look for it by default. Nodes need none, and mostly there is none beside them. */
+/** The default etcd of electors. Nodes need no etcd, so most machines have none. */
 const localEtcd = 'http://127.0.0.1:2379';
 
 const doctorOptions = {
@@ -138,7 +138,10 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
   return [...inFiles, ...(await Promise.all(ofPeers)).flat()];
 }
 
-/** Those that were named have to answer; of the default ones, one. Any that does is asked how the cluster is. */
+/**
+ * Every member in `--join` must answer, but one of the default addresses is enough. If any answers, the cluster is checked
+ * too.
+ */
 async function members(patient: Patient): Promise<readonly Finding[]> {
   const { asking, connection, options, signal } = patient;
   if (connection === undefined) return [];
@@ -161,7 +164,7 @@ async function members(patient: Patient): Promise<readonly Finding[]> {
   return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, patient))];
 }
 
-/** What `herald status` would say is wrong. */
+/** Reports the same problems as `herald status`. */
 async function checkCluster(
   join: readonly Address[],
   { asking, options, signal }: Patient,

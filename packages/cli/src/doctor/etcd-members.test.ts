@@ -25,7 +25,7 @@ test('a voting member that --etcd leaves out is named', () => {
   assert.deepEqual(check({ 'http://localhost:2379': '1' }), [`wrong: ${m2}`]);
 });
 
-test('a member counts as named under another name, and while it is down', () => {
+test('a member counts as named if --etcd reaches it under another name, or if it is down', () => {
   assert.deepEqual(check({ 'http://one:2379': '1', 'http://two:2379': '2' }), []);
   assert.deepEqual(check({ 'http://10.0.0.1:2379': '1', 'http://10.0.0.2:2379': undefined }), []);
 });

@@ -3,7 +3,7 @@ import { isLoopback } from '@herald/program';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 
-/** As etcd lists it in JSON. A member that was added but never started has no name and no client URLs. */
+/** A member as etcd lists it in JSON. One that was added but never started has no name and no client URLs. */
 export interface EtcdMember {
   readonly ID: string;
   readonly name?: string;
@@ -17,7 +17,7 @@ export interface MemberView {
   readonly members: readonly EtcdMember[];
 }
 
-/** @param views By URL, for those that answered. */
+/** @param views The answer from each URL that answered. */
 export function checkMembersNamed(
   urls: readonly string[],
   views: ReadonlyMap<string, MemberView>,

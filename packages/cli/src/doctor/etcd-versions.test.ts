@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { etcdFaults, judgeVersion } from './etcd-versions.ts';
 
-test('a release of etcd is judged by the faults that were mended after it in its minor version', () => {
+test('a release of etcd has the faults that later releases of its minor version fixed', () => {
   const faultsOf = (version: string) => {
     const [found = ''] = judgeVersion(version) ?? [];
     return etcdFaults.filter(({ does }) => found.includes(does)).length;

@@ -1,22 +1,22 @@
 /**
- * What releases of etcd are known to do that harms an elector, from etcd's change logs
- * (github.com/etcd-io/etcd, CHANGELOG/CHANGELOG-3.*.md). docs/ETCD.md shows the same table.
+ * The known faults of etcd releases that harm an elector. They come from etcd's change logs (github.com/etcd-io/etcd,
+ * CHANGELOG/CHANGELOG-3.*.md). docs/ETCD.md shows the same table.
  */
 
-/** One fault. Minor versions that `fixedIn` does not name never had it. */
+/** A fault of etcd. A minor version from 3.4 on that has no release in `fixedIn` never had this fault. */
 export interface EtcdFault {
   /** Completes "it can …". */
   readonly does: string;
-  /** The first release of each minor version without it. */
+  /** The release that fixed the fault, for each minor version. */
   readonly fixedIn: readonly string[];
-  /** Issues and pull requests of etcd, or the name that a weakness goes by. */
+  /** The numbers of etcd's issues and pull requests, or a CVE id. */
   readonly source: string;
 }
 
 export const etcdFaults: readonly EtcdFault[] = [
   {
     does: 'revoke renewed leases after its Raft leader was paused',
-    // Rare since then, and not ruled out.
+    // Later releases make this rare, but do not rule it out.
     fixedIn: ['3.4.31', '3.5.13'],
     source: '#12528, #15247',
   },
@@ -63,11 +63,11 @@ export const etcdFaults: readonly EtcdFault[] = [
   },
 ];
 
-/** The oldest that Herald was tried with, and the oldest that etcd's authors still mend: 3.4 ended with 3.4.45. */
+/** The oldest version that Herald was tested with, and the oldest that still gets fixes. 3.4.45 was the last release of 3.4. */
 const triedMin = '3.4';
 const maintainedMin = '3.5';
 
-/** What is wrong with that version of etcd, and what to do; undefined when nothing is known. */
+/** Returns the known problems of this version of etcd and their remedy, or undefined if there are none. */
 export function judgeVersion(
   version: string,
 ): readonly [found: string, remedy: string] | undefined {
@@ -89,14 +89,14 @@ export function judgeVersion(
   ];
 }
 
-/** From the first to before the second of these releases, only root may call `Status` if authentication is on. */
+/** Ranges of releases in which only root may call `Status` if authentication is on. The end of each range is excluded. */
 const statusForRootOnly = [
   ['3.4.42', '3.5.0'],
   ['3.5.28', '3.5.32'],
   ['3.6.0', '3.6.12'],
 ] as const;
 
-/** Whether this version refuses `Status` to the electors' user. They use its answer as a hint of a restore. */
+/** Whether this version refuses `Status` to the electors' user. Electors use the answer of `Status` to detect a restore. */
 export function isStatusForRootOnly(version: string): boolean {
   return statusForRootOnly.some(([from, to]) => !isBefore(version, from) && isBefore(version, to));
 }

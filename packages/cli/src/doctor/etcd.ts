@@ -1,4 +1,4 @@
-/** Whether etcd is well, asked over HTTP: each member serves its health, its version and its measures there. */
+/** Checks etcd over HTTP, where each member serves its health, its version and its metrics. */
 import { once } from 'node:events';
 import { request as requestHttp } from 'node:http';
 import type { IncomingMessage } from 'node:http';
@@ -17,21 +17,24 @@ export interface EtcdTls {
   readonly key?: string | undefined;
 }
 
-/** What one member of etcd says. */
+/** The state that one member of etcd reports. */
 export interface EtcdFacts {
   readonly isHealthy: boolean;
-  /** Why it is not healthy, where it says so. */
+  /** Why the member is unhealthy. Empty if it gives no reason. */
   readonly reason: string;
   readonly version: string;
   readonly clusterId: string;
   /** Alarms that are raised, such as `NOSPACE`. */
   readonly alarms: readonly string[];
   readonly sizeBytes: number;
-  /** Undefined where it does not say. */
+  /** Undefined if the member's metrics do not include the quota. */
   readonly quotaBytes: number | undefined;
 }
 
-/** Share of the quota. At the whole of it etcd refuses every write, and nobody can lead. */
+/**
+ * The share of the quota from which etcd is reported as almost full. A full etcd refuses writes, so no elector can join an
+ * election.
+ */
 const fullAt = 0.8;
 
 type EtcdCheck = (facts: EtcdFacts) => readonly [found: string, remedy: string] | undefined;
@@ -109,7 +112,7 @@ export async function checkEtcd(
   return [...findings.flat(), finding('etcd', urls.join(', '), found, remedy)];
 }
 
-/** Looks where an etcd would be by default. That there is none is nothing wrong. */
+/** Checks the etcd at the default address. If none answers there, the check is skipped instead of failed. */
 export async function checkLocalEtcd(url: string, signal: AbortSignal): Promise<Finding[]> {
   try {
     return judgeEtcd(url, await readFacts(url, {}, signal));
@@ -119,7 +122,7 @@ export async function checkLocalEtcd(url: string, signal: AbortSignal): Promise<
   }
 }
 
-/** Why there is no answer, in place of what Node and OpenSSL say. */
+/** Translates the connection errors of Node and OpenSSL into a cause and a remedy. */
 const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = [
   [
     /alert (?:bad certificate|certificate required|handshake failure)/,
@@ -150,9 +153,12 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
   [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or see to DNS on this machine'],
 ];
 
-/** With authentication, recent releases tell their state to users alone, and nobody gives a password to a check. */
+/**
+ * With authentication on, recent releases report their state only to a user who has logged in. `herald doctor` takes no
+ * password.
+ */
 class UserWanted extends Error {
-  /** Every release shows it to everybody. */
+  /** Every release reports its version without authentication. */
   readonly version: string;
 
   constructor(message: string | undefined, version: string) {
@@ -181,7 +187,7 @@ function explain(url: string, error: unknown): Finding[] {
 }
 
 interface StatusInJson {
-  /** Of an error. */
+  /** Set if etcd answers with an error. */
   readonly message?: string;
   readonly header?: { readonly cluster_id: string; readonly member_id: string };
   readonly version: string;
@@ -232,7 +238,7 @@ async function readFacts(
   };
 }
 
-/** Whatever the status: an etcd without a quorum says so with 503. */
+/** Returns the body for any HTTP status, because an etcd without a quorum reports that with 503. */
 async function askHttp(
   url: string,
   path: string,

@@ -4,7 +4,7 @@ import { visibleText } from '@herald/program';
 export interface Finding {
   readonly check:
     'keys' | 'certificate' | 'member' | 'clock' | 'cluster' | 'etcd' | 'port' | 'system';
-  /** What was looked at: an address, a file, a limit. */
+  /** The address, file or limit that was checked. */
   readonly subject: string;
   readonly state: 'ok' | 'wrong' | 'skipped';
   readonly found: string;
@@ -12,7 +12,7 @@ export interface Finding {
   readonly remedy: string | undefined;
 }
 
-/** @param remedy Left out when all is well. */
+/** @param remedy Omitted if nothing is wrong. */
 export function finding(
   check: Finding['check'],
   subject: string,
@@ -20,11 +20,11 @@ export function finding(
   remedy?: string,
 ): Finding {
   const state = remedy === undefined ? 'ok' : 'wrong';
-  // Other programs choose much of this, such as an etcd its name for what ails it.
+  // These texts are escaped, because parts of them come from other programs, such as etcd's error messages.
   return { check, subject: visibleText(subject), state, found: visibleText(found), remedy };
 }
 
-/** For what could not be looked at. */
+/** The finding of a check that could not be run. */
 export function skipped(check: Finding['check'], found: string): Finding {
   return { check, subject: '-', state: 'skipped', found: visibleText(found), remedy: undefined };
 }

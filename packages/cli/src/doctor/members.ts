@@ -1,4 +1,4 @@
-/** Whether the members that were named can be reached, and whether their clocks tick as ours does. */
+/** Checks that members can be reached, and that their clocks run at the same rate as this machine's. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { counted, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -11,7 +11,7 @@ import type { Finding } from './finding.ts';
 export interface Questions {
   readonly transport: Connection['transport'];
   readonly signal: AbortSignal;
-  /** For each question. */
+  /** The time limit of each call. */
   readonly timeoutMs: number;
 }
 
@@ -29,7 +29,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Reads a member's clock; any election will do. */
+/** The answer to a lookup carries the member's clock, whichever election it asks for. */
 const anyElection = parseElectionName('any');
 
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
@@ -52,20 +52,20 @@ export async function checkMember(address: Address, questions: Questions): Promi
   }
 }
 
-/** Between two readings: long enough to tell a hundredth on a quiet network. */
+/** The time between two readings. It is long enough to detect a difference of 1 % on a quiet network. */
 const clockSpanMs = 1_000;
 const readingsEach = 3;
-/** Leaders keep a tenth of the lease as a margin; no clock that is in order comes near this. */
+/** Leaders keep a tenth of the lease as a margin. A working clock stays far below this limit. */
 const rateErrorMax = 0.02;
 
 interface ClockReading {
   readonly remoteMs: number;
   readonly localMs: number;
-  /** How far the two may be apart at most. */
+  /** The largest possible time between the remote reading and the local one. */
   readonly errorMs: number;
 }
 
-/** Leases and ages rely on clocks of the same rate; nobody relies on the time of day. */
+/** Compares only the rates of the clocks, because leases and ages do not depend on the time of day. */
 async function checkClock(address: Address, questions: Questions): Promise<Finding> {
   const first = await readClock(address, questions);
   await sleep(clockSpanMs, undefined, { signal: questions.signal });
@@ -93,12 +93,12 @@ export function compareClocks(
   second: ClockReading,
 ): { readonly rate: number; readonly errorShare: number } {
   const localMs = second.localMs - first.localMs;
-  // A member's clock comes as 32 bits, which run over.
+  // A member sends its clock as 32 bits, which wrap around.
   const remoteMs = (second.remoteMs - first.remoteMs) | 0;
   return { rate: remoteMs / localMs, errorShare: (first.errorMs + second.errorMs) / localMs };
 }
 
-/** The quickest of a few answers says most. */
+/** Takes several readings and keeps the one with the shortest round trip, because it has the smallest error. */
 async function readClock(
   address: Address,
   { signal, timeoutMs, transport }: Questions,
@@ -111,7 +111,7 @@ async function readClock(
     const request = { election: anyElection, minVersion: undefined };
     const { sentAtMs: remoteMs } = await transport.lookup(address, request, call);
     const roundTripMs = monotonicNowMs() - sentAtMs;
-    // Whole milliseconds, rounded down.
+    // The member rounds its clock down to whole milliseconds, which adds 1 ms of error.
     readings.push({ remoteMs, localMs: sentAtMs + roundTripMs / 2, errorMs: roundTripMs / 2 + 1 });
   }
   return readings.reduce((best, each) => (each.errorMs < best.errorMs ? each : best));

@@ -1,4 +1,4 @@
-/** What this machine lets a member do: open files, processes, memory, ports. */
+/** Checks that this machine has enough open files, processes and memory for a member, and that its ports are free. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { freemem, networkInterfaces } from 'node:os';
@@ -11,7 +11,7 @@ import type { Finding } from './finding.ts';
 interface Limit {
   readonly subject: string;
   readonly least: number;
-  /** Undefined where the system does not say. */
+  /** Returns undefined if the system does not report this limit. */
   readonly read: () => number | undefined;
   readonly format: (value: number) => string;
   readonly remedy: string;
@@ -20,7 +20,7 @@ interface Limit {
 const limits: readonly Limit[] = [
   {
     subject: 'open files',
-    // A member serves some 1,000 connections over HTTP, as many over gRPC, and its own.
+    // A member serves about 1,000 connections over HTTP and as many over gRPC, and also opens its own.
     least: 4_096,
     read: () => userLimit('open_files'),
     format: String,
@@ -28,7 +28,7 @@ const limits: readonly Limit[] = [
   },
   {
     subject: 'processes',
-    // Threads count. A program under "herald run" needs its own.
+    // Threads count as processes, and a program under "herald run" needs some too.
     least: 256,
     read: () => userLimit('max_user_processes'),
     format: String,
@@ -59,7 +59,7 @@ interface ProcessReport {
   readonly userLimits?: Readonly<Record<string, { readonly soft: number | 'unlimited' }>>;
 }
 
-/** Node raises soft limits to the hard ones when it starts, here as in a member. */
+/** Node raises soft limits to the hard ones when it starts, so this command sees the same limits as a member would. */
 function userLimit(name: string): number | undefined {
   const { userLimits } = process.report.getReport() as ProcessReport;
   const soft = userLimits?.[name]?.soft;
@@ -100,7 +100,7 @@ export async function checkPort(
   }
 }
 
-/** Who listens on one address of this machine keeps its port from whoever wants all of them. */
+/** The addresses at which the port's owner may listen. A listener on any one local address blocks the wildcard address. */
 function localAddresses(address: ListenAddress): readonly string[] {
   if (!isWildcard(address)) return [joinAddress(address)];
   return Object.values(networkInterfaces())

@@ -1,4 +1,4 @@
-/** The certificates of a cluster: asks members when theirs expire, and reports those that have or soon will. */
+/** Asks members when their certificates expire, and reports those that have expired or soon will. */
 import { messageOf, pickSome } from '@herald/core';
 import { visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
@@ -9,9 +9,9 @@ import { formatSpan, listNames } from '../output.ts';
 import type { ClusterState, Look } from './cluster-state.ts';
 import type { Problem } from './problems.ts';
 
-/** Each question costs a handshake. Nodes usually share one folder, and the alert covers all of them. */
+/** Only a sample of nodes is asked, because each costs a handshake. Nodes usually share one folder, and the alert covers all. */
 const nodesAskedMax = 32;
-/** `herald top` looks every second. */
+/** The result is reused for this long, because `herald top` refreshes every second. */
 const askedEveryMs = 60_000;
 /** As in the alert `HeraldCertificateEndsSoon`. */
 const soonMs = 14 * 24 * 3_600_000;
@@ -51,7 +51,7 @@ export async function askCertificates(
       const answer = await connection.transport.members(address, limit, question);
       for (const each of answer.certificates ?? []) expiries.push({ holder: nodeId, ...each });
     } catch (error) {
-      // Other checks report members that do not answer, and electors with the cause.
+      // Other checks report members that do not answer. For electors, they also report the cause.
       if (role === 'node' && /certificate.* has expired/.test(messageOf(error))) {
         expiredNodes.push(nodeId);
       }

@@ -1,6 +1,6 @@
 /**
- * What a cluster says of itself at one moment: one member names the others, and each elector answers for itself. Decides
- * whose word counts: the leader's own before that of others, then the newest record.
+ * Collects the state of a cluster. One member lists the others, and then each elector is asked for its own status. If the
+ * answers differ, the leader's own answer counts, or else the newest record.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator, HeraldClientError } from '@herald/client';
@@ -22,25 +22,26 @@ import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 
 /**
- * Of so many elections it is counted who knows, of those whose leader changed last: neighbours compare all that they hold each
- * second, so who has the newest change has the older ones. Each count asks all members, which pass on ten questions a second,
- * and others ask as well.
+ * The members that know the leader are counted only for this many elections, those whose leader changed last. Each count
+ * asks all members, and a member forwards only ten such questions a second for all callers together. A few counts are
+ * enough: neighbours compare all their records each second, so a member with the newest change also has the older ones.
  */
 const countsMax = 4;
 /**
- * A member that has passed on enough questions of others answers for none of those behind it. So where some did not answer, it is
- * counted again when the result is no longer shared, which is for a second, and not at the same time as others do.
+ * A rate-limited member does not forward the question, so the members behind it seem not to answer. The count is then
+ * repeated. Members reuse a result for a second, so the pause is longer than that, and random so that callers do not
+ * collide.
  */
 const countsPerElectionMax = 3;
 const recountMs = 1_050;
 
-/** A machine that is lost for good is no problem for ever. Members remember it for twice as long. */
+/** An unreachable member is reported only for this long, because it may be gone for good. Members list it for twice as long. */
 const lostForMsDefault = 24 * 3_600_000;
 
 export interface ClusterState {
   readonly cluster: string;
   readonly certificates?: CertificatesState | undefined;
-  /** The member that was asked who the others are. */
+  /** The member that supplied the list of members. */
   readonly toldBy: string | undefined;
   readonly elections: readonly ElectionState[];
   readonly electors: readonly ElectorState[];
@@ -52,9 +53,9 @@ export interface ClusterState {
 }
 
 export interface Overflow {
-  /** The elections that are led. */
+  /** The number of elections that have a leader. */
   readonly count: number;
-  /** Those for which the leader's own member has no room. Other members may lack others. */
+  /** The elections for which the leader's own member has no room. Other members may have dropped different ones. */
   readonly dropped: readonly string[];
 }
 
@@ -63,29 +64,29 @@ export interface ElectionState {
   /** `current`: somebody leads; `expired`: the last leader's lease may be over; `vacant`: nobody leads. */
   readonly status: 'current' | 'expired' | 'vacant' | 'unknown';
   readonly leaderId: string | undefined;
-  /** Where its service is reached. */
+  /** The address of the leader's service. */
   readonly address: string | undefined;
   /** Where the leader's elector should answer. Set only if the leader is known from a record alone. */
   readonly electorAddress?: string | undefined;
   readonly epoch: bigint | undefined;
-  /** As the leader says; undefined when it does not answer. */
+  /** How long the leader has led, by its own report. Undefined if it does not report that. */
   readonly ledForMs: number | undefined;
   readonly leaseLeftMs: number;
   /** A candidate that is not Herald's holds the election, and no elector vouches for it. */
   readonly unknownHolder: boolean;
-  /** Its job, and the last run; undefined where no elector has a schedule. */
+  /** The election's job with its last run. Undefined if no elector has a schedule. */
   readonly job: JobInfo | undefined;
   /** Undefined when the members were not counted. */
   readonly news: NewsState | undefined;
-  /** The members were asked, and not all answers were back in time. */
+  /** Whether the count of members timed out. */
   readonly isCountLate: boolean;
 }
 
-/** Who holds the newest change of an election. */
+/** How many members hold the newest change of an election. */
 export interface NewsState {
   readonly members: number;
   readonly informed: number;
-  /** Some of those that answered with an older one. */
+  /** The ids of some of the members that answered with an older change. */
   readonly behind: readonly string[];
   readonly unanswered: number;
 }
@@ -93,9 +94,9 @@ export interface NewsState {
 export interface ElectorState {
   readonly electorId: string;
   readonly address: string;
-  /** Completes "elector-1 …", e.g. `could not be reached: connection refused`; undefined when it answers. */
+  /** Why the elector did not answer, such as `could not be reached: connection refused`. Undefined if it answered. */
   readonly silence: string | undefined;
-  /** Who answers in its place: one of them gives out an address that is not its own. */
+  /** The id of another elector that answered at this address. One of the two advertises an address that is not its own. */
   readonly answeredBy: string | undefined;
   readonly elections: readonly CandidacyState[];
 }
@@ -111,11 +112,11 @@ export interface Look {
   /** Default: all elections. */
   readonly election: string | undefined;
   readonly signal: AbortSignal;
-  /** For each question. */
+  /** The time limit of each call. */
   readonly timeoutMs: number;
   /** Members that have been unreachable for longer are left out. Default: a day. */
   readonly lostForMs?: number;
-  /** The look before: a change that all members held is not counted again. */
+  /** The previous result. If all members held a change then, they are not counted again. */
   readonly before?: ClusterState | undefined;
 }
 
@@ -186,7 +187,7 @@ interface ElectorAnswer {
 async function askElector({ contact }: MemberInfo, look: Look): Promise<ElectorAnswer> {
   const { connection, signal, timeoutMs } = look;
   const { address, nodeId: electorId } = contact;
-  // Over the connections that all questions share, so that it is not disposed of here.
+  // The operator uses the shared connections, so it must not be disposed of here.
   const operator: Operator = createOperator({ elector: address, ...connection });
   try {
     const status = await operator.status({ signal, timeoutMs });
@@ -243,7 +244,7 @@ const nobody = {
   job: undefined,
 };
 
-/** Undefined where none of these electors takes part in it. */
+/** Returns undefined if none of these electors takes part in the election. */
 export function electionState(
   election: string,
   electors: readonly StatusResponse[],
@@ -264,7 +265,7 @@ export function electionState(
       status: 'current',
       leaderId: electorId,
       address: own?.leader.address,
-      // An elector of an earlier version does not say for how long.
+      // An elector of an earlier version reports 0 for `ledForMs`.
       epoch,
       ledForMs: ledForMs === 0 ? undefined : ledForMs,
       leaseLeftMs: leadingForMs,
@@ -278,7 +279,7 @@ export function electionState(
   return { ...nobody, election, job, status, ...claimOf(record), leaseLeftMs: validForMs };
 }
 
-/** Whoever has seen the latest run knows best when the next one is due. */
+/** Picks the report with the latest next due time, because that elector has seen the latest run. */
 function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
   const { job: ofLeader } = statuses.find(({ state }) => state === 'leading') ?? {};
   // A standby that has not learned of the hold would report the job as overdue.
@@ -312,7 +313,7 @@ function newestOf<Status extends Pick<ElectionStatus, 'best'>>(
   }, undefined);
 }
 
-/** What nodes remember, where no elector answers for the election. */
+/** Asks the nodes for the last known leader, if no elector answers for the election. */
 async function askNodes(
   election: string,
   { client, signal, timeoutMs }: Look,
@@ -327,7 +328,7 @@ async function askNodes(
   return { ...nobody, election, status, leaderId, address, electorAddress, epoch, leaseLeftMs };
 }
 
-/** The latest first. */
+/** Sorts the highest epoch first. */
 function byEpoch({ epoch: a = 0n }: WithoutNews, { epoch: b = 0n }: WithoutNews): number {
   return a > b ? -1 : Number(a < b);
 }
@@ -355,7 +356,7 @@ async function countNews(
     }
   } catch (error) {
     signal.throwIfAborted();
-    // Any other error is a refusal: the member that was asked has enough to count for others.
+    // Any other error counts as a refusal by a member that is busy with the counts of other callers.
     const isCountLate = error instanceof HeraldClientError && error.code === 'DEADLINE_EXCEEDED';
     return { ...notCounted, isCountLate };
   }

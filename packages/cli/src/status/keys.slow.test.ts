@@ -1,4 +1,4 @@
-/** `herald status` about real electors with the wrong keys, and with certificates that expire. */
+/** Tests `herald status` against real electors with the wrong keys, and with certificates that expire. */
 import assert from 'node:assert/strict';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -69,7 +69,7 @@ async function untilStatus(
   });
 }
 
-test('P1.13: a stranger that leads is reported while callers fail, and two electors unseat it', async () => {
+test('P1.13: a leader with foreign keys is reported while callers fail, and yields to two electors', async () => {
   await using etcd = await startEtcd();
   await using stranger = await start('stranger', 'other', etcd);
   await eventually('the stranger to lead', () => stranger.election('payments').isLeader());

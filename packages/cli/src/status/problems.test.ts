@@ -1,4 +1,4 @@
-/** Each finding of `herald status` and `herald doctor`: a cluster that has it, beside one that has not. */
+/** Tests each problem that `herald status` and `herald doctor` report, against a healthy cluster and one that has it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
@@ -74,7 +74,7 @@ function withExpiry(inMs: number): ClusterState {
   return { ...well, certificates: { askedAtMs: nowMs, expiries, expiredNodes: [] } };
 }
 
-/** Due every hour, and last run in time. */
+/** An hourly job without recorded runs. */
 const job = (nextDueMs: number): JobInfo => ({
   schedule: '0 * * * *',
   timezone: 'UTC',
@@ -82,7 +82,7 @@ const job = (nextDueMs: number): JobInfo => ({
   runs: [],
 });
 
-/** By the judge that finds it; where there are several, by each thing that it tells apart. */
+/** For each check, one faulty cluster for every case that it distinguishes, and the expected report. */
 const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState, RegExp])[]>> = {
   strangeLeaders: [
     [
@@ -205,13 +205,13 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ],
 };
 
-test('a cluster that is well has no finding', () => {
+test('a healthy cluster has no problems and no notes', () => {
   assert.deepEqual(problemsOf(well, nowMs), []);
   assert.deepEqual(notesOf(well), []);
 });
 
 for (const [name, judge] of Object.entries(judges)) {
-  test(`${name}: found where it is so, and told with a remedy`, () => {
+  test(`${name}: the problem is reported once, with a remedy`, () => {
     for (const [state, expected] of ill[name as keyof typeof judges]) {
       const [first, ...more] = judge(state, nowMs);
       assert.match(`${first?.problem} -> ${first?.remedy}`, expected);
@@ -221,18 +221,18 @@ for (const [name, judge] of Object.entries(judges)) {
   });
 }
 
-test('a certificate that expires within two weeks is a note, and no problem', () => {
+test('a certificate that expires within two weeks is a note, not a problem', () => {
   const dayMs = 24 * 3_600_000;
   assert.deepEqual(problemsOf(withExpiry(5 * dayMs), nowMs), []);
   assert.match(notesOf(withExpiry(5 * dayMs), nowMs).join(), /etcd\.pem expires in 5 days/);
   assert.deepEqual(notesOf(withExpiry(15 * dayMs), nowMs), []);
 });
 
-test('a leader that is known from its record alone is no stranger if it is a member', () => {
+test('a leader that is known only from its record is not reported if it is a member', () => {
   assert.deepEqual(problemsOf(withElection({ electorAddress: 'a:7400' }), nowMs), []);
 });
 
-test('electors that give out one address are told of once', () => {
+test('electors that advertise the same address are reported once', () => {
   const trouble = 'another elector, b, gives out the address of this one, a:7400';
   const state: ClusterState = {
     ...withElectors(elector('a', { state: 'leading', trouble })),
@@ -246,11 +246,11 @@ test('a foreign candidate and an unreachable elector count as standbys', () => {
   assert.deepEqual(problemsOf(state, nowMs), []);
 });
 
-test('elections that were not counted are no problem', () => {
+test('an election whose informed members were not counted is not a problem', () => {
   assert.deepEqual(problemsOf(withElection({ news: undefined }), nowMs), []);
 });
 
-test('a check that sees only a port is worth a note, and no problem', () => {
+test('a health check that tests only the port is a note, not a problem', () => {
   const state = withB({ checksPortOnly: true });
   assert.deepEqual(problemsOf(state, nowMs), []);
   assert.match(notesOf(state).join('\n'), /^b: a service that hangs keeps .*--check http:/);

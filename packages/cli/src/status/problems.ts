@@ -1,6 +1,6 @@
 /**
- * What is wrong in a cluster, and what to do about each: for `herald status`, `top` and `doctor`. Pure: it judges what the
- * cluster said of itself.
+ * Finds the problems of a cluster and their remedies, for `herald status`, `top` and `doctor`. The checks are pure functions
+ * of the state that the cluster reported.
  */
 import { counted, limits } from '@herald/core';
 import { isOverdue } from '../ask/job-result.ts';
@@ -17,7 +17,7 @@ export interface Problem {
 
 type ClusterCheck = (state: ClusterState, nowMs: number) => readonly Problem[];
 
-/** The most urgent first. */
+/** The checks, with the most urgent first. */
 export const judges = {
   alone,
   leaderless,
@@ -41,12 +41,12 @@ export const judges = {
   membersBehind,
 } satisfies Readonly<Record<string, ClusterCheck>>;
 
-/** @param nowMs Time of day, for jobs. */
+/** @param nowMs The wall clock, for overdue jobs and expired certificates. */
 export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): readonly Problem[] {
   return Object.values<ClusterCheck>(judges).flatMap((judge) => judge(state, nowMs));
 }
 
-/** What is not wrong, and worth to know. */
+/** Facts that are worth knowing, but are not problems. */
 export function notesOf(state: ClusterState, nowMs = new Date().getTime()): readonly string[] {
   return [...handOversOf(state), ...laxChecksOf(state), ...expiringCertificates(state, nowMs)];
 }
@@ -86,7 +86,7 @@ function idsOf(standings: readonly ElectorCandidacy[]): string {
 }
 
 function alone({ electors, members, toldBy }: ClusterState): readonly Problem[] {
-  // Of an elector that is alone it is told that nobody would take over.
+  // `withoutSuccessor` reports an elector that is alone.
   if (members.total - members.left > 1 || electors.length > 0) return [];
   return [
     {
@@ -111,7 +111,7 @@ function leaderless(state: ClusterState): readonly Problem[] {
     ];
   }
   const vacant = state.elections.filter(({ status }) => status !== 'current');
-  // One etcd that fails can leave a thousand elections without a leader: those that are alike are told together.
+  // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.
   const alike = new Map<string, { readonly first: ElectionState; readonly names: string[] }>();
   for (const each of vacant) {
     const standings = standingsIn(state, each.election);
@@ -174,7 +174,7 @@ function historyLost(state: ClusterState): readonly Problem[] {
   if (first === undefined) return [];
   return [
     {
-      // Its first sentence says what happened; the others what to do, in the words of that elector.
+      // Only the first sentence of the elector's text says what happened. The rest is advice, which the remedy replaces.
       problem: `${idsOf(refusing)}: ${first.trouble.split('. ', 1).join('')}`,
       remedy:
         'if this is the right etcd, let all electors continue with it: ' +
@@ -222,7 +222,7 @@ function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Probl
 }
 
 function doubles(state: ClusterState): readonly Problem[] {
-  // It is the same one in all elections.
+  // An elector reports the same conflict in all its elections, so keep only one report.
   const byElector = new Map(troubledBy(state, 'double').map((each) => [each.elector, each]));
   return [...byElector.values()].map(({ elector, trouble }) => ({
     problem: `${elector.electorId} at ${elector.address}: ${trouble}`,
@@ -231,7 +231,7 @@ function doubles(state: ClusterState): readonly Problem[] {
 }
 
 function twins(state: ClusterState): readonly Problem[] {
-  // Electors of one election notice it by themselves, after some seconds.
+  // Electors of the same election detect this within seconds, and `doubles` then reports it.
   const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.electorId));
   return (state.twins ?? [])
     .filter(({ id }) => !reported.has(id))
@@ -242,7 +242,7 @@ function twins(state: ClusterState): readonly Problem[] {
 }
 
 function sharedAddresses(state: ClusterState): readonly Problem[] {
-  // Electors notice it by themselves, after some seconds.
+  // Electors detect this within seconds, and `doubles` then reports it.
   const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.address));
   return state.members.sharedAddresses
     .filter(({ address }) => !reported.has(address))
@@ -266,7 +266,7 @@ function silentElectors({ electors, members }: ClusterState): readonly Problem[]
   });
 }
 
-/** Electors tell their trouble as text. Whatever is of nothing else is of etcd. */
+/** Electors report their trouble as text, which these phrases classify. Any other text counts as trouble with etcd. */
 const kinds = [
   ['service', 'health check'],
   ['job', 'herald runs'],
@@ -303,7 +303,7 @@ function troubledJobs(state: ClusterState): readonly Problem[] {
   }));
 }
 
-/** Electors that no member lets in: each says so once for all its elections. */
+/** Reports all electors that the cluster refuses as one problem. */
 function outsiders(state: ClusterState): readonly Problem[] {
   const refused = troubledBy(state, 'cluster');
   const [first] = refused;
@@ -316,7 +316,7 @@ function outsiders(state: ClusterState): readonly Problem[] {
   ];
 }
 
-/** One etcd that fails troubles all electors in all elections: once is enough. */
+/** An outage of etcd affects all electors in all elections, so it is reported only once. */
 function troubledEtcd(state: ClusterState): readonly Problem[] {
   const troubled = troubledBy(state, 'etcd');
   const [first] = troubled;
@@ -329,7 +329,7 @@ function troubledEtcd(state: ClusterState): readonly Problem[] {
   ];
 }
 
-/** A candidate of another make also counts as a standby, and so does an elector that this command cannot reach. */
+/** A candidate that is not Herald's also counts as a standby, and so does an elector that this command cannot reach. */
 function hasSuccessor({ candidates = 0, state }: ElectorCandidacy): boolean {
   return state === 'waiting' || (state === 'leading' && candidates > 1);
 }
@@ -359,7 +359,7 @@ function withoutSuccessor(state: ClusterState): readonly Problem[] {
 }
 
 function unreachableMembers({ electors, members }: ClusterState): readonly Problem[] {
-  // Electors that do not answer are told of already.
+  // `silentElectors` already reports the electors that do not answer.
   const silent = electors.filter(({ silence }) => silence !== undefined);
   const reported = new Set(silent.map(({ electorId }) => electorId));
   const gone = members.unreachable.filter((id) => !reported.has(id));

@@ -1,4 +1,4 @@
-/** `herald status` about electors that were started in ways that people do start them. */
+/** Tests `herald status` against real electors with a copied address, and with many elections. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { createElector } from '@herald/elector';
@@ -27,7 +27,7 @@ const start = (id: string, options: Partial<ElectorOptions> = {}): Promise<Elect
     ...options,
   });
 
-/** Asks one elector, until the answer is this one. */
+/** Repeats `herald status` through one elector, until its exit code and output match. */
 async function untilStatus(asked: Elector, code: number, pattern: RegExp): Promise<void> {
   let last: EndedProgram | undefined;
   const argv = ['status', '--insecure', '--join', asked.address, '--timeout', '10s'];
@@ -41,7 +41,7 @@ async function untilStatus(asked: Elector, code: number, pattern: RegExp): Promi
 }
 
 test('an elector with the --advertise of another one is noticed', async () => {
-  // The other one counts only after it has outlived a lease.
+  // The lease is short, because an elector reports the other one only after that has outlived a lease.
   const copied = { cluster: 'copied', ttlSeconds: 2 };
   await using one = await start('one', copied);
   const { address } = one;
@@ -54,7 +54,7 @@ test('an elector with the --advertise of another one is noticed', async () => {
   );
 });
 
-test('a cluster with more elections than a member counts at once is well', async () => {
+test('a cluster is reported as healthy even with more elections than a member can count at once', async () => {
   const elections = Array.from({ length: 24 }, (_, index) => `e${index}`);
   await using one = await start('one', { cluster: 'many', elections });
   await using two = await start('two', { cluster: 'many', elections, join: [one.address] });

@@ -1,4 +1,4 @@
-/** `herald status`: one screen for a whole cluster, asked through any member. */
+/** `herald status` shows a whole cluster on one screen. It can ask through any member. */
 import { assertNever, counted } from '@herald/core';
 import { durationMs, exitCodes } from '@herald/program';
 import {
@@ -73,7 +73,7 @@ export function statusLine(state: ClusterState): string {
   });
 }
 
-/** @param verdict Whether what is wrong stands at the end, where a prompt follows, or first. */
+/** @param verdict Where the problems are printed. By default they come last, next to the shell's prompt. */
 export function formatStatus(
   state: ClusterState,
   screen: Screen,
@@ -141,7 +141,7 @@ export function leaderText({
   }
 }
 
-/** An elector that stands in more elections has a line for each state in place of one for each election. */
+/** An elector with more elections than this gets one line for each state, instead of one for each election. */
 const electionsListedMax = 16;
 
 function formatElectors(electors: readonly ElectorState[], screen: Screen): string {

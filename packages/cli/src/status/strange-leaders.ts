@@ -1,4 +1,4 @@
-/** Leaders that are not members. Electors vouch for them because etcd shows them, but no caller can confirm them. */
+/** Reports leaders that are not members. Electors vouch for them because etcd shows them, but callers cannot verify them. */
 import { listNames } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problems.ts';
@@ -7,7 +7,7 @@ export function strangeLeaders({ elections, electors }: ClusterState): readonly 
   const members = new Set(electors.map(({ address, electorId }) => `${electorId} at ${address}`));
   const led = new Map<string, string[]>();
   for (const { election, electorAddress, leaderId, status } of elections) {
-    // `herald once` and candidates of another make have no elector, and may lead.
+    // `herald once` and candidates that are not Herald's may lead without being members. They have no elector address.
     if (status !== 'current' || electorAddress === undefined) continue;
     const leader = `${leaderId ?? 'unknown'} at ${electorAddress}`;
     if (!members.has(leader)) led.set(leader, [...(led.get(leader) ?? []), election]);

@@ -1,4 +1,4 @@
-/** `herald top`: what `herald status` shows, each second, until q or Ctrl-C. */
+/** `herald top` shows the output of `herald status` and refreshes it every second, until the user presses q or Ctrl-C. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import { exitCodes } from '@herald/program';
@@ -36,7 +36,7 @@ export const topCommand = (asking: Asking) =>
         const look = { client, connection, election, lostForMs, signal, timeoutMs, before };
         const found = await lookAtCluster(look).catch((error: unknown) => {
           if (signal.aborted) return undefined;
-          // Who watches a cluster wants to see it come back.
+          // After a first success, keep running during an outage, so that the user sees the cluster recover.
           if (error instanceof HeraldClientError && before !== undefined) return error;
           throw error;
         });
@@ -60,11 +60,11 @@ export const topCommand = (asking: Asking) =>
     },
   });
 
-/** Over what stood there, so that nothing flickers; what is too long for the terminal is cut at its end. */
+/** Overwrites the previous screen without clearing it, to avoid flicker. Lines that do not fit at the bottom are left out. */
 function redrawn(text: string, { size }: Screen): string {
   const { columns, rows } = size ?? { columns: Infinity, rows: Infinity };
   const lines = text.trimEnd().split('\n');
-  // The terminal breaks long lines, so that a command in them can be copied. The last row stays free for the cursor.
+  // Long lines wrap instead of being cut, so that a command in them can be copied. The last row stays free for the cursor.
   let left = rows - 1;
   const end = lines.findIndex(
     (line) => (left -= Math.max(1, Math.ceil(widthOf(line) / columns))) < 0,
@@ -73,7 +73,7 @@ function redrawn(text: string, { size }: Screen): string {
   return `\x1b[H${visible.map((line) => `${line}\x1b[K\n`).join('')}\x1b[J`;
 }
 
-/** What changes only when something happens. */
+/** Summarises the cluster in one line. It omits ages and lease times, so that it does not change every second. */
 function summaryOf(state: ClusterState): string {
   const candidacies = state.electors.flatMap(({ elections }) => elections);
   const changing = new Set<string>(
@@ -89,7 +89,7 @@ function summaryOf(state: ClusterState): string {
 const ctrlC = '\u0003';
 const quitting: ReadonlySet<string> = new Set(['q', 'Q', ctrlC]);
 
-/** Its signal aborts at q or Ctrl-C, which a terminal in raw mode no longer turns into a signal. */
+/** Returns a signal that aborts when the user presses q or Ctrl-C. In raw mode, the terminal sends no SIGINT for Ctrl-C. */
 function quitKeys(): Disposable & { readonly signal: AbortSignal } {
   const { stdin } = process;
   const pressed = new AbortController();
