@@ -6,9 +6,9 @@ import type { CertificateExpiry, MemberInfo } from '@herald/wire';
 import type { Connection } from '../ask/asking.ts';
 import { standingOf } from '../ask/members.ts';
 
-/** Each question costs a handshake. Nodes usually share one folder, and the alert covers all of them. */
+/** Only a sample of nodes is asked, because each costs a handshake. Nodes usually share one folder, and the alert covers all. */
 const nodesAskedMax = 32;
-/** `herald top` looks every second. */
+/** The result is reused for this long, because `herald top` refreshes every second. */
 const askedEveryMs = 60_000;
 
 export interface CertificatesState {
@@ -53,7 +53,7 @@ export async function askCertificates(
       const answer = await connection.transport.members(address, limit, question);
       for (const each of answer.certificates ?? []) expiries.push({ holder: nodeId, ...each });
     } catch (error) {
-      // Other checks report members that do not answer, and electors with the cause.
+      // Other checks report members that do not answer. For electors, they also report the cause.
       if (role === 'node' && /certificate.* has expired/.test(messageOf(error))) {
         expiredNodes.push(nodeId);
       }
