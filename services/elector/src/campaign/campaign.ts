@@ -1,7 +1,7 @@
 /**
- * This elector's part in one election: whether it stands, its ticket, and the profile that its key holds. The application changes
- * it through a candidacy, the lease keeper creates its key and gives it back, and it leads when the reconciler has seen that
- * its key is the lowest.
+ * This elector's part in one election: whether it is a candidate, its ticket, and the profile
+ * stored in its key. The application changes it through a candidacy, and the lease keeper creates
+ * and releases its key. It leads once the reconciler has seen that its key is the lowest.
  */
 import type { ElectionName, Leader, Random } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -28,9 +28,9 @@ import { Publisher } from './publisher.ts';
 
 export type CampaignState = 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
 
-/** What all parts of an elector share. */
+/** The options and services that all parts of an elector share. */
 export interface CampaignOptions {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly ttlSeconds: number;
   /** How long a planned change waits for work in progress. */
@@ -39,18 +39,18 @@ export interface CampaignOptions {
   readonly history: History;
   readonly pauseKey: PauseKey;
   readonly gossip: Gossip;
-  /** If there is one, a campaign stands only after a good answer. */
+  /** If set, a campaign becomes a candidate only after the check has passed. */
   readonly health: HealthCheck | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
 }
 
-/** The loop, as its campaigns see it. */
+/** The part of the control loop that campaigns use. */
 export interface LoopHandle {
-  /** Begins a pass that looks at this election. */
+  /** Starts a pass that includes this election. */
   wake(election: ElectionName): void;
-  /** Goes on beside the loop, which reports what fails. */
+  /** Runs the work alongside the loop, which reports any failure. */
   inBackground(work: Promise<void>): void;
 }
 
@@ -70,20 +70,26 @@ export class Campaign {
   #profile: Profile;
   /** The value that its key has to have. */
   #value: string;
-  /** The value that its key had at that revision. Only what etcd holds is published. */
+  /** The value that its key had at that revision. Only values stored in etcd are published. */
   #stored = { value: '', revision: 0n };
-  /** Whom the version of its ticket names. */
+  /** The leader data that belongs to the ticket's current version. */
   #named: Leader;
   readonly #writes = new Turns();
   #isRepairing = false;
-  /** Stays after its end until its key was given back, or etcd did not answer. */
+  /** An ended ticket is kept until its key has been released, or etcd has failed to answer. */
   #ticket: Ticket | undefined;
   #lastTerm: Term | undefined;
-  /** The last key that a ticket had. Its epoch is compared with keys of that lease only: etcd may have been restored since. */
+  /**
+   * The last key that a ticket had. Its epoch is compared only with keys of the same lease, because
+   * etcd may have been restored since.
+   */
   #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
-  /** A ticket whose epoch is on its way to the state folder: it must not lead with one that a crash could make it forget. */
+  /**
+   * A ticket whose epoch is still being written to the state folder. It must not lead yet, because
+   * a crash could lose that epoch.
+   */
   #unsavedTicket: Ticket | undefined;
-  /** Not before this time it stands again. */
+  /** The earliest time at which it may become a candidate again. */
   #standAtMs = 0;
 
   constructor(
@@ -108,13 +114,13 @@ export class Campaign {
     const { history, pauseKey } = this.#options;
     if (this.#isStopped) return 'stopped';
     if (history.refusal !== undefined) return 'refusing';
-    // Not before its key was given back.
+    // It counts as paused only after its key has been released.
     if (pauseKey.isSet && this.#ticket === undefined) return 'paused';
     const phase = this.ticket?.phase;
     return phase === 'leading' || phase === 'waiting' ? phase : 'joining';
   }
 
-  /** Its present ticket: a deadline that has passed ends it here and now. */
+  /** The current ticket. If the lease's deadline has passed, reading this ends the ticket. */
   get ticket(): Ticket | undefined {
     const ticket = this.#ticket;
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
@@ -186,14 +192,14 @@ export class Campaign {
     return this.#changes.next(signal);
   }
 
-  /** Resolves when the key of a ticket that has ended was given back, or etcd did not answer. */
+  /** Resolves when the key of a ticket that has ended has been released, or etcd did not answer. */
   async untilLeft(ticket: Ticket): Promise<void> {
     while (this.#ticket === ticket) await this.#changes.next();
   }
 
   /**
-   * Changes what its key holds: at once if there is one, else with the next one. If etcd does not take it now, this rejects,
-   * and the next renewal writes it.
+   * Changes the value of its key, or of its next key if it has none now. If the write fails, this
+   * rejects, and the next renewal repeats the write.
    *
    * @throws ElectorError
    */
@@ -203,16 +209,19 @@ export class Campaign {
     await this.#writeProfile();
   }
 
-  /** Applies a pause, and its end. */
+  /** Applies a pause or a resume. */
   reconsider(): void {
     if (this.#options.pauseKey.isSet) this.#ticket?.end('paused');
     this.#changes.notify();
     this.#loop.wake(this.election);
   }
 
-  /** @param problem Why its service cannot lead. It stays out of the election until there is none. */
+  /**
+   * @param problem Why the service cannot lead. The campaign stays out of the election until the
+   *   problem is cleared.
+   */
   setHealth(problem: ElectorError | undefined): void {
-    // A hand-over goes on, because a service that stops closes its port before its work has ended.
+    // A hand-over continues, because a stopping service closes its port before its work has ended.
     const isHandingOver = this.term?.isHandingOver === true;
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
@@ -220,7 +229,10 @@ export class Campaign {
     if (problem === undefined && !wasHealthy) this.#loop.wake(this.election);
   }
 
-  /** Steps down if it leads, and leaves the election for good. Resolves when its key was given back, or etcd did not answer. */
+  /**
+   * Steps down if it leads, and leaves the election permanently. Resolves when its key has been
+   * released, or etcd has failed to answer.
+   */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#ticket?.end('closing');
@@ -228,9 +240,9 @@ export class Campaign {
     while (!this.#isStopped) await this.#changes.next();
   }
 
-  // What follows is for the loop and what belongs to it.
+  // The members below are for the control loop and its helpers.
 
-  /** When it wants a key; Infinity: it has one, or must not. */
+  /** When it next needs a key; Infinity if it has one or may not be a candidate. */
   get nextTicketAtMs(): number {
     const mayStand = this.#isHealthy && !this.#closing.signal.aborted;
     const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
@@ -245,8 +257,9 @@ export class Campaign {
   }
 
   /**
-   * Whether a key on its lease is that of its present ticket. A creation that was given up for lost can reach etcd late; and a
-   * key that was of an earlier ticket is never of another one, since its revision is the token.
+   * Whether a key on its lease belongs to the current ticket. A create request that timed out can
+   * still reach etcd later. The key of an earlier ticket is never reused, because its revision is
+   * the fencing token.
    */
   isOfTicket({ createRevision }: EtcdKey): boolean {
     const { ticket } = this;
@@ -254,7 +267,10 @@ export class Campaign {
     return this.#lastKey?.lease !== ticket.lease || createRevision > this.#lastKey.epoch;
   }
 
-  /** The first read that shows its key gives its ticket an epoch. Later ones show what the key holds. */
+  /**
+   * The first read that shows its key gives the ticket its epoch. Later reads update the stored
+   * value.
+   */
   findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
     const { clock } = this.#options;
@@ -269,7 +285,10 @@ export class Campaign {
     this.repairProfile();
   }
 
-  /** Its key is the lowest. So it leads, unless its lease has run out or its epoch is not saved yet. */
+  /**
+   * Called when its key is the lowest. Starts to lead, unless the lease has expired or the epoch is
+   * not saved yet.
+   */
   lead(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
@@ -281,39 +300,47 @@ export class Campaign {
     this.#changes.notify();
   }
 
-  /** Publishes that it leads on, if it does. */
+  /** Publishes a renewal of its record if it leads. */
   publishRenewal(): void {
     const ticket = this.#ticket;
     if (ticket?.isLeader() !== true) return;
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
 
-  /** Adds to its key, and to all later ones, that other members accept this elector. */
+  /** Records in its current and future keys that other members accept this elector. */
   markAccepted(): void {
     this.#isMarkedAccepted = true;
     this.#value = formatProposal(this.#profile, true);
     this.repairProfile();
   }
 
-  /** Writes its profile again if its key holds something else: a write failed, or one that was given up arrived late. */
+  /**
+   * Rewrites the profile if the key holds another value, because a write failed or an abandoned
+   * write arrived late.
+   */
   repairProfile(): void {
     if (this.#isRepairing || !this.#isProfileDue) return;
     this.#isRepairing = true;
     this.#loop.inBackground(this.#writeProfile().finally(() => (this.#isRepairing = false)));
   }
 
-  /** Whether its ticket is over, or it leaves for good, and its key has to be given back first. */
+  /**
+   * Whether its key has to be released, because the ticket has ended or the campaign is closing.
+   */
   get isLeaving(): boolean {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
-  /** @param isReleased False: etcd did not take its key back, which lives until the lease ends. */
+  /**
+   * @param isReleased False if etcd did not delete the key, which then remains until the lease
+   *   ends.
+   */
   leave(isReleased: boolean): void {
     const ticket = this.#ticket;
     if (ticket !== undefined) {
-      // No successor can lead yet, but no caller shall be sent here either.
+      // No successor can lead yet, but callers must no longer be sent here.
       if (!isReleased) this.publisher.retract(ticket.version);
-      // Alone in the election, one that stepped down would lead again at once.
+      // The only candidate would lead again right after stepping down, so it waits longer.
       const isAlone = this.candidates.every(
         ({ createRevision }) => createRevision === ticket.epoch,
       );
@@ -340,10 +367,10 @@ export class Campaign {
   }
 
   /**
-   * Writes its latest profile into its key, if there is one that does not hold it yet. Writes take turns, because etcd may
-   * apply concurrent ones in any order.
+   * Writes the latest profile to its key, unless the key is missing or up to date. Writes are
+   * serialized, because etcd may apply concurrent ones in any order.
    *
-   * @throws ElectorError when etcd does not take it
+   * @throws ElectorError if the write fails
    */
   #writeProfile(): Promise<void> {
     return this.#writes.take(async () => {
@@ -370,13 +397,13 @@ export class Campaign {
     if (revision <= this.#stored.revision) return;
     this.#stored = { value, revision };
     const { kind, leader } = readProposal(value, ticket.lease.id);
-    // What others have written into its key is not signed: the next renewal replaces it.
+    // Never sign a value that another writer has put into the key. The next renewal replaces it.
     if (kind === 'foreign' || leader.id !== this.#profile.id) return;
     this.#named = leader;
     ticket.changed(revision);
   }
 
-  /** If the folder cannot be written, it leads all the same, and the log says so. */
+  /** If the folder cannot be written, the campaign leads anyway, and a warning is logged. */
   async #untilSaved(ticket: Ticket, saving: Promise<void>): Promise<void> {
     this.#unsavedTicket = ticket;
     await saving;
@@ -390,7 +417,10 @@ export class Campaign {
     this.#loop.wake(this.election);
   };
 
-  /** The lab reads these lines. It led no longer than `leaderUntilMs`, however late a paused process logs it. */
+  /**
+   * The lab parses these lines. The leadership ended by `leaderUntilMs` at the latest, even if a
+   * paused process logs it later.
+   */
   #log(text: string, { epoch, lease, lineage }: Ticket, reason?: string): void {
     const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, reason };
     const { election } = this;

@@ -23,7 +23,7 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
-/** A tier and a prefix of their own, so that tests do not meet in etcd. */
+/** Each test gets its own tier and prefix, so that tests do not interfere in etcd. */
 function newGround() {
   const gossip = new MemoryGossip(parseNodeId('tier'));
   const prefix = `test-${++prefixCount}`;
@@ -39,7 +39,7 @@ function newGround() {
     stack.use(contestant);
     return contestant;
   };
-  /** As an elector of long ago would have left it. */
+  /** Writes the mark as an earlier elector would have left it. */
   const mark = async (): Promise<void> => {
     const elsewhere = new MemoryGossip(parseNodeId('elsewhere'));
     const marker = await join('marker', { gossip: elsewhere, health: () => false });
@@ -119,7 +119,7 @@ describe('succession', { concurrency: 4 }, () => {
     assert.ok(vacancy === undefined || vacancy.version.epoch === epoch);
   });
 
-  test('one that steps down alone leaves a vacancy, pauses, and leads again', async () => {
+  test('a lone leader that steps down leaves a vacancy, waits, and leads again', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -131,7 +131,7 @@ describe('succession', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.epoch > epoch);
   });
 
-  test('stepDown of one that does not lead changes nothing', async () => {
+  test('stepDown on an elector that does not lead changes nothing', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -156,7 +156,7 @@ describe('succession', { concurrency: 4 }, () => {
 });
 
 describe('leadership as a scope', { concurrency: 4 }, () => {
-  test('P1.7: one that is closed while it gets its lease leaves no key', async () => {
+  test('P1.7: an elector that is closed while it gets its lease leaves no key', async () => {
     await using ground = newGround();
     let onLease = (): void => undefined;
     const etcdCall = (connection: string): void => {
@@ -214,7 +214,7 @@ describe('leadership as a scope', { concurrency: 4 }, () => {
 });
 
 describe('the application', { concurrency: 4 }, () => {
-  test('a health check that throws or hangs is a no', async () => {
+  test('a health check that throws or hangs counts as failed', async () => {
     await using ground = newGround();
     const throwing = await ground.join('a', {
       health: () => {
@@ -227,7 +227,7 @@ describe('the application', { concurrency: 4 }, () => {
     assert.match(await etcdctl(etcd.endpoint, 'get', '--prefix', ground.path), /^$/);
   });
 
-  test('a change of address and metadata is told with a higher sequence, and survives a new epoch', async () => {
+  test('a change of address and metadata is published with a higher sequence, and survives a new epoch', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -260,7 +260,7 @@ function waitForRenewal({ candidacy }: Contestant, ttlSeconds: number): Promise<
 }
 
 describe('faults', { concurrency: 4 }, () => {
-  test('a key that somebody deletes ends the leadership, and later writes are fenced off', async () => {
+  test("deleting the leader's key ends the leadership, and later writes are fenced off", async () => {
     await using ground = newGround();
     const a = await ground.join('a');
     await waitForLeader([a]);
@@ -279,7 +279,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.epoch > epoch);
   });
 
-  test('etcd that is killed and is back within the lease costs no leadership', async () => {
+  test('the leader stays if etcd is killed and comes back within the lease', async () => {
     await using server = await startEtcd();
     await using ground = newGround();
     const a = await ground.join('a', { endpoint: server.endpoint, ttlSeconds: 30 });
@@ -293,7 +293,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.equal(watch.interruptions('a'), 0);
   });
 
-  test('a deletion that fails is repeated, and the election goes on', async () => {
+  test('a failed deletion is retried, and the election continues', async () => {
     await using ground = newGround();
     await using proxy = await TcpProxy.start(etcd.endpoint);
     const a = await ground.join('a', { endpoint: proxy.endpoint, callTimeoutMs: 300 });
@@ -308,7 +308,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.equal((await etcd.keys(`${ground.path}/`)).length, 1);
   });
 
-  test('closing ends soon when etcd is away', async () => {
+  test('closing finishes quickly when etcd is down', async () => {
     await using server = await startEtcd();
     await using ground = newGround();
     const a = await ground.join('a', { endpoint: server.endpoint });
@@ -320,7 +320,7 @@ describe('faults', { concurrency: 4 }, () => {
     assert.equal(a.candidacy.isLeader(), false);
   });
 
-  test('etcd that does not answer at the start is an error that names it', async () => {
+  test('the start fails with an error that names etcd if etcd does not answer', async () => {
     await using ground = newGround();
     await assert.rejects(
       ground.join('a', { endpoint: 'http://127.0.0.1:1', waitMs: 5_000, callTimeoutMs: 60_000 }),
@@ -329,7 +329,7 @@ describe('faults', { concurrency: 4 }, () => {
   });
 });
 
-describe('candidates of another make', { concurrency: 4 }, () => {
+describe('foreign candidates', { concurrency: 4 }, () => {
   test('etcdctl elect --listen names our leader', async () => {
     await using ground = newGround();
     const a = await ground.join('a');
@@ -373,7 +373,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
     });
     assert.equal(record.leader.address, '10.9.9.9:80');
     assert.equal(record.leader.electorAddress, undefined);
-    // etcdctl's lease lives for 60 s and is renewed every 20 s, the first time long ago perhaps.
+    // etcdctl's lease lasts 60 s and is renewed every 20 s, so its last renewal may be a while ago.
     assert.ok(record.validityMs > 35_000 && record.validityMs <= 60_000, `${record.validityMs} ms`);
     await eventually('etcdctl itself says that it leads', () =>
       foreign.stdout.includes(ground.path),
@@ -385,7 +385,7 @@ describe('candidates of another make', { concurrency: 4 }, () => {
   });
 });
 
-describe('keys that are no candidates', { concurrency: 4 }, () => {
+describe('keys that are not candidates', { concurrency: 4 }, () => {
   const dead = JSON.stringify({
     herald: 1,
     id: 'long-gone',
@@ -406,7 +406,7 @@ describe('keys that are no candidates', { concurrency: 4 }, () => {
         (record) => record.issuer === 'a' && !isOf(record, 'long-gone'),
       ),
     );
-    // One that comes while somebody leads is no more than that.
+    // The same holds for a key that appears while an elector leads.
     await etcdctl(etcd.endpoint, 'put', `${ground.path}/4d5e6f`, dead);
     await eventually(
       'it is deleted',
@@ -415,7 +415,7 @@ describe('keys that are no candidates', { concurrency: 4 }, () => {
     assert.ok(a.candidacy.isLeader());
   });
 
-  test('keys deeper down belong to somebody else, and stay', async () => {
+  test('keys deeper below an election belong to other users, and are left alone', async () => {
     await using ground = newGround();
     const deeper = `${ground.path}/other-cluster/payments/1a2b3c`;
     await etcdctl(etcd.endpoint, 'put', deeper, dead);
@@ -436,21 +436,21 @@ describe('the tier', { concurrency: 4 }, () => {
     leader: { id: parseNodeId('z'), address: '10.0.0.9:1', metadata: {} },
   });
 
-  test('a leader that the tier still names, of an election that is empty, is published as gone', async () => {
+  test('a vacancy is published if the tier still names a leader of an empty election', async () => {
     await using ground = newGround();
     await ground.mark();
     const put = await etcdctl(etcd.endpoint, 'put', 'x', '1', '-w', 'json');
     const { revision } = (JSON.parse(put) as { header: { revision: number } }).header;
     ground.gossip.publish(claimOf(BigInt(revision)));
     await etcdctl(etcd.endpoint, 'put', 'x', '2');
-    // One that is unfit observes, and does not campaign.
+    // An unhealthy elector observes, but does not campaign.
     await ground.join('a', { health: () => false });
     await eventually('the vacancy is published', () =>
       ground.gossip.describe(election).startsWith(`vacancy 0.${revision}.`),
     );
   });
 
-  test('nothing is published of an election that is empty and unknown', async () => {
+  test('nothing is published for an election that is empty and unknown', async () => {
     await using ground = newGround();
     const a = await ground.join('a', { health: () => false });
     await eventually('a has looked', () => a.candidacy.trouble !== '');

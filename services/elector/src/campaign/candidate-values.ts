@@ -1,6 +1,6 @@
 /**
- * Fetches the values of candidates' keys, each once for each change. A read of elections only names keys, because the values
- * of other users below an election can be of any size.
+ * Fetches the values of candidates' keys, once per change. A read of the elections returns only key
+ * names, because other users can store values of any size below an election.
  */
 import { electorLimits } from '../config.ts';
 import { isElectorError } from '../errors.ts';
@@ -8,15 +8,15 @@ import { isTooLarge } from '../etcd/etcd-errors.ts';
 import type { Etcd, EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 
-/** Calls that fetch values at the same time. */
+/** The number of concurrent calls that fetch values. */
 const callsAtOnce = 4;
 
 export class CandidateValues {
   readonly #etcd: Pick<Etcd, 'readValues'>;
   readonly #isCandidate: (key: string) => boolean;
-  /** Outlasts a read that fails, so the next one continues where that one ended. */
+  /** Kept after a failed read, so that the next read continues where that one stopped. */
   #fetched = new Map<string, EtcdKey>();
-  /** The etcd that they came from. Two histories can share revisions. */
+  /** Identifies the etcd that the values came from, because two histories can share revisions. */
   #source = '';
   /** Halved while answers are too large or too late. */
   #keysPerCall: number = electorLimits.rangesPerReadMax;
@@ -27,7 +27,8 @@ export class CandidateValues {
   }
 
   /**
-   * The read with the values that the keys of candidates had at its revision. Calls etcd only for those that are not known.
+   * Adds the values that the candidates' keys had at the read's revision. Only values that are not
+   * cached are fetched.
    *
    * @throws ElectorError
    */

@@ -15,7 +15,7 @@ const profile: Profile = {
   priority: 7,
 };
 
-test('what a candidate of ours says is read as it was written', () => {
+test("a Herald candidate's value is read back as it was written", () => {
   const proposal = readProposal(formatProposal(profile), 5n);
   assert.equal(proposal.kind, 'herald');
   assert.equal(proposal.ttlSeconds, 3);
@@ -26,7 +26,7 @@ test('what a candidate of ours says is read as it was written', () => {
   );
 });
 
-test('the value is JSON that people can read', () => {
+test('the value is human-readable JSON', () => {
   assert.equal(
     formatProposal(profile),
     '{"herald":1,"id":"a","address":"10.0.0.1:9000","electorAddress":"10.0.0.1:7400",' +
@@ -46,25 +46,25 @@ test('a profile that only just fits is still read as ours', () => {
   assert.deepEqual([read(left + 1).kind, read(left + 1).takesOrders], ['herald', false]);
 });
 
-test('where a candidate is no member, nobody looks for its elector', () => {
+test('a candidate that is not a member has no elector address', () => {
   const value = formatProposal({ ...profile, isMember: false });
   assert.ok(value.includes(profile.electorAddress), 'earlier builds expect an address');
   assert.equal(readProposal(value, 1n).leader.electorAddress, undefined);
 });
 
-test('one that says no priority has the lowest', () => {
+test('a candidate without a priority has the lowest', () => {
   const value = JSON.stringify({ ...JSON.parse(formatProposal(profile)), priority: undefined });
   const { kind, priority } = readProposal(value, 5n);
   assert.deepEqual([kind, priority], ['herald', 0]);
   assert.equal(readProposal('10.9.9.9:80', 5n).priority, 0);
 });
 
-test('fields that a later version adds are passed over', () => {
+test('fields that a later version adds are ignored', () => {
   const value = JSON.stringify({ ...JSON.parse(formatProposal(profile)), weight: 7 });
   assert.equal(readProposal(value, 5n).kind, 'herald');
 });
 
-test('a candidate of another make is called by its lease, its text taken for an address', () => {
+test('a foreign candidate is named after its lease, and its value is used as its address', () => {
   const { kind, leader, ttlSeconds } = readProposal('10.9.9.9:80', 0x7587_1234_abcdn);
   assert.equal(kind, 'foreign');
   assert.equal(ttlSeconds, undefined);
@@ -77,7 +77,7 @@ test('text that no record could carry is left out', () => {
   assert.equal(readProposal('\u0007', 1n).leader.address, '');
 });
 
-test('JSON that is nearly ours is another make', () => {
+test('JSON that only resembles ours counts as a foreign candidate', () => {
   const ours = JSON.parse(formatProposal(profile)) as Record<string, unknown>;
   const spoilt = [
     { herald: 2 },
@@ -96,7 +96,7 @@ test('JSON that is nearly ours is another make', () => {
   }
 });
 
-test('whatever stands in a value, a record can be made of it', () => {
+test('any value can be turned into a record', () => {
   const metadata = fc.dictionary(fc.string(), fc.string({ maxLength: 2_000 }), { maxKeys: 40 });
   const anyValue = fc.oneof(
     fc.string(),
@@ -125,7 +125,7 @@ test('whatever stands in a value, a record can be made of it', () => {
   );
 });
 
-test('a profile that others could not read is refused, with what is too long', () => {
+test('a profile that others could not read is refused, and the error names what is too long', () => {
   checkProfile(profile);
   assert.throws(() => checkProfile({ ...profile, address: 'a\nb' }), /address/);
   assert.throws(

@@ -1,9 +1,10 @@
 /**
- * A candidate's key in etcd, `PREFIX/CLUSTER/ELECTION/LEASE`, and its value. As in etcd's own election recipe
- * (`concurrency.Election`, `etcdctl elect`), each candidate has one key under the election's name, named after its lease. So
- * candidates that are not Herald's can take part, and clusters never meet.
+ * A candidate's key in etcd, `PREFIX/CLUSTER/ELECTION/LEASE`, and its value. As in etcd's own
+ * election recipe (`concurrency.Election`, `etcdctl elect`), each candidate has one key under the
+ * election's name, named after its lease. So candidates that are not Herald's can take part, and
+ * the keys of different clusters never mix.
  *
- * Herald's values are JSON that people can read. Other candidates propose any text, and lead all the same.
+ * Herald's values are human-readable JSON. Other candidates can store any text and still lead.
  */
 import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';
@@ -14,7 +15,10 @@ import { formatLeaseId } from '../etcd/etcd.ts';
 import type { KeyHead } from '../etcd/etcd.ts';
 import { readFields, textIn, textsIn, wholeNumberIn } from '../stored-json.ts';
 
-/** Prefix of all clusters: no slash at either end, nothing that a terminal could stumble over. */
+/**
+ * The prefix of all clusters. It has no slash at either end, and no characters that are unsafe to
+ * print.
+ */
 const prefixPattern = /^[A-Za-z0-9._-]+(?:\/[A-Za-z0-9._-]+)*$/;
 const prefixLengthMax = 256;
 
@@ -26,18 +30,18 @@ export function parsePrefix(text: string): string {
   );
 }
 
-/** What all keys of the cluster lie under. */
+/** The prefix of all of the cluster's keys in etcd. */
 export function formatClusterPath(prefix: string, cluster: ClusterName): string {
   assert(prefixPattern.test(prefix), 'the prefix was parsed');
   return `${prefix}/${cluster}`;
 }
 
-/** What all keys of the election start with. Without its last slash `etcdctl elect` takes it. */
+/** The prefix of all keys of the election. `etcdctl elect` takes it without the last slash. */
 export function candidatesPrefix(clusterPath: string, election: ElectionName): string {
   return `${clusterPath}/${election}/`;
 }
 
-/** Of the keys under an election's prefix, those directly below it. Deeper ones belong to other users. */
+/** The keys directly below an election's prefix. Deeper keys belong to other users. */
 export function directlyBelow(prefix: string, keys: readonly KeyHead[]): readonly KeyHead[] {
   return keys.filter(({ key }) => !key.includes('/', prefix.length));
 }
@@ -47,18 +51,21 @@ export function candidateKey(clusterPath: string, election: ElectionName, leaseI
   return `${candidatesPrefix(clusterPath, election)}${formatLeaseId(leaseId)}`;
 }
 
-/** How a candidate of ours presents itself. */
+/** The data that a Herald candidate stores in its key. */
 export interface Profile {
   readonly id: NodeId;
-  /** Where the service it campaigns for is reached. */
+  /** The address of the service that the candidate campaigns for. */
   readonly address: string;
-  /** Where its elector answers. */
+  /** The address of the candidate's elector. */
   readonly electorAddress: Address;
-  /** False: it answers nowhere, and its elector's address is a stand-in for those that expect one. Default: true. */
+  /**
+   * False if the candidate does not listen. `electorAddress` is then a placeholder for readers that
+   * require one. Default: true.
+   */
   readonly isMember?: boolean;
   readonly metadata: Readonly<Record<string, string>>;
   readonly ttlSeconds: number;
-  /** A leader hands over to a candidate with a higher one. */
+  /** A leader hands over to a candidate with a higher priority. */
   readonly priority: number;
 }
 
@@ -69,13 +76,16 @@ export interface Proposal {
   /** How long its lease lives without a renewal; undefined if the candidate is not Herald's. */
   readonly ttlSeconds: number | undefined;
   readonly priority: number;
-  /** Whether its build obeys an operator's orders for a job (`jobs/orders.ts`). */
+  /** Whether its build supports operators' orders for jobs (`jobs/orders.ts`). */
   readonly takesOrders: boolean;
-  /** Other members accept it. It writes this only after it has stood behind a stranger (`strangers.ts`). */
+  /**
+   * Set if other members accept the candidate. It writes this only after it has had a stranger
+   * ahead of it (`strangers.ts`).
+   */
   readonly isAccepted?: true;
 }
 
-/** Raised when a field changes its meaning; fields may be added without. */
+/** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 
 export function formatProposal(profile: Profile, isAccepted = false): string {
@@ -91,7 +101,8 @@ export function formatProposal(profile: Profile, isAccepted = false): string {
     priority,
   };
   const value = JSON.stringify({ ...fields, takesOrders: true, ...(isAccepted && { isAccepted }) });
-  // A profile that only just fits stays valid, and counts as that of an earlier build.
+  // If the flags do not fit, omit them. The profile stays valid, and looks like that of an earlier
+  // build.
   const fits = Buffer.byteLength(value) <= electorLimits.candidateValueBytesMax;
   return fits ? value : JSON.stringify(fields);
 }
@@ -149,7 +160,7 @@ function readOurs(value: string): Proposal | undefined {
       ...(fields['isAccepted'] === true && { isAccepted: true }),
     };
   } catch {
-    // Whatever is wrong with it, it is a candidate all the same, and not one of ours.
+    // A key with an invalid value is still a candidate, but a foreign one.
     return undefined;
   }
 }
@@ -159,7 +170,7 @@ function isTtl(value: unknown): value is number {
   return typeof value === 'number' && value >= ttlSecondsMin && value <= ttlSecondsMax;
 }
 
-/** The one place that knows what a record can carry is its codec. */
+/** Checks by encoding a record, because only the codec knows a record's limits. */
 function checkSpreadable(leader: Leader): void {
   encodeRecord({
     kind: 'leader',

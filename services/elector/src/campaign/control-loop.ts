@@ -1,15 +1,16 @@
 /**
- * The one loop of an elector, for all its elections: read etcd, decide, act. A change that the watch reports, a lease to be
- * renewed, a leader that has fallen silent, a call of the application: all that they do is to begin the next pass. Whatever
- * fails leads back to its start.
+ * The single loop that runs all elections of an elector: read etcd, decide, act. A watch event, a
+ * due renewal, a silent leader or a call from the application only triggers the next pass. After
+ * any failure the loop starts over.
  *
- * One lease carries all keys of an elector, and one read every third of it shows all elections. So an elector asks as little of
- * etcd for a thousand elections as for one, and it loses them together if it loses its lease. A pass is
+ * One lease carries all keys of an elector, and one read every third of the TTL covers all
+ * elections. So a thousand elections need no more calls to etcd than one, but an elector that loses
+ * its lease loses them all. A pass has three steps:
  *
- *   1. release: keys and leases that are over are given back, since successors wait for it;
- *   2. read, and the renewal if it is due; then each election is decided, and acted upon (`reconciler.ts`). Leaderships whose
- *      key is gone end before the lease counts as renewed;
- *   3. stand: keys are created where there is none. The next read shows them, and whether they lead.
+ *   1. release: delete ended keys and revoke ended leases, because successors wait for that;
+ *   2. read, and renew the lease if that is due; then decide and act for each election
+ *      (`reconciler.ts`). Leaderships whose key is gone end before the lease counts as renewed;
+ *   3. stand: create the missing keys. The next read shows them, and whether they lead.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -50,7 +51,7 @@ export class ControlLoop implements LoopHandle {
   readonly #reads = new Changes();
   readonly #closing = new AbortController();
   readonly #background = new Set<Promise<void>>();
-  /** Elections that the next pass has to look at, whatever it reads. */
+  /** Elections that the next pass must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
   #signingKeyId = '';
   /** When the next pass begins, at the latest. */
@@ -59,7 +60,10 @@ export class ControlLoop implements LoopHandle {
   #renewal: Promise<unknown> | undefined;
   #running: Promise<unknown> | undefined;
 
-  /** @param profiles Of one elector: they differ in address and metadata only. */
+  /**
+   * @param profiles The elector's profile in each election. They differ only in address and
+   *   metadata.
+   */
   constructor(profiles: ReadonlyMap<ElectionName, Profile>, options: ControlLoopOptions) {
     const { clock, history, logger, gossip } = options;
     this.#options = options;
@@ -78,7 +82,8 @@ export class ControlLoop implements LoopHandle {
       ([election, profile]) => new Campaign(election, profile, cache, options, this),
     );
     this.campaigns = new Map(this.#all.map((each) => [each.election, each]));
-    // Random, so that mostly one elector vouches. The same in all elections, so that one pass does it for all.
+    // Random, so that usually only one elector vouches. It is the same in all elections, so that
+    // one pass covers them all.
     const patience = pace.vouchAfterShare + pace.vouchSpreadShare * options.random();
     this.#reconcilers = new Map(
       this.#all.map((each) => [
@@ -88,7 +93,7 @@ export class ControlLoop implements LoopHandle {
     );
     this.#keeper = new LeaseKeeper(this.#all, cache, options);
     history.onChange(() => {
-      // No lease and no revision lasts from one history into the next.
+      // Leases and revisions of one history are not valid in the next.
       const isAccepted = history.refusal === undefined;
       this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');
       if (isAccepted) cache.forgetRevisions();
@@ -105,7 +110,10 @@ export class ControlLoop implements LoopHandle {
     });
   }
 
-  /** What is wrong between this elector and etcd, in all elections or in this one, for people; empty when nothing is. */
+  /**
+   * Describes the current problem with etcd, in all elections or in this one; empty if there is
+   * none.
+   */
   troubleIn(election: ElectionName): string {
     const shared = this.#options.history.refusal ?? this.#membership.refusal ?? this.#trouble.text;
     const own = this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election);
@@ -117,7 +125,10 @@ export class ControlLoop implements LoopHandle {
     return this.#strangers.warningIn(campaign);
   }
 
-  /** Resolves when the latest renewal has failed, or was published in every election. The next one cannot begin before. */
+  /**
+   * Resolves when the latest renewal has failed, or has been published in every election. The next
+   * renewal cannot begin earlier.
+   */
   get renewal(): Promise<unknown> | undefined {
     return this.#renewal;
   }
@@ -129,7 +140,10 @@ export class ControlLoop implements LoopHandle {
     this.#running = Promise.all([this.#run(), this.#keepWatching(), probing]);
   }
 
-  /** Steps down everywhere, and stops. Resolves when all keys were given back, or etcd did not answer. */
+  /**
+   * Steps down in all elections and stops. Resolves when all keys have been released, or etcd has
+   * failed to answer.
+   */
   async close(): Promise<void> {
     this.#closing.abort();
     const closed = this.#all.map((campaign) => campaign.close());
@@ -156,7 +170,7 @@ export class ControlLoop implements LoopHandle {
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     for (let isLast = false; !isLast;) {
       isLast = this.#closing.signal.aborted;
-      // Whatever happens during a pass can make the next one due earlier.
+      // Events during a pass can bring the next pass forward.
       this.#passAtMs = Infinity;
       let nextAtMs: number;
       let hasFailed = false;
@@ -171,7 +185,7 @@ export class ControlLoop implements LoopHandle {
         hasFailed = true;
         this.#recordFailure(error);
         const { lease } = this.#keeper;
-        // While a lease is held, its deadline is running.
+        // Retry sooner while a lease is held, because its deadline is approaching.
         const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : Infinity;
         nextAtMs = clock.nowMs() + Math.min(backoff.nextMs(), delayMsMax);
       }
@@ -199,7 +213,7 @@ export class ControlLoop implements LoopHandle {
     if (isCreated) this.#passSoon();
   }
 
-  /** @returns false when etcd did not take what is given back */
+  /** @returns false if etcd did not release the keys or leases */
   async #release(): Promise<boolean> {
     try {
       await this.#keeper.release();
@@ -212,8 +226,8 @@ export class ControlLoop implements LoopHandle {
   }
 
   /**
-   * A renewal counts only together with the read that was sent with it: that the lease lives is not enough. The keys must be
-   * there, and etcd must have a quorum, for which no renewal asks.
+   * A renewal counts only if the read that was sent with it succeeds too. A live lease is not
+   * enough: the keys must still exist, and etcd must have a quorum, which a renewal does not check.
    */
   async #readAndAct(): Promise<void> {
     const { clock } = this.#options;
@@ -226,12 +240,13 @@ export class ControlLoop implements LoopHandle {
       const isDone = reading.status === 'fulfilled' && renewal.status === 'fulfilled';
       this.#measure(isDone ? 'ok' : 'failed', clock.nowMs() - startMs);
     }
-    // A lease that is lost must not come to lead with what was read just before.
+    // Handle a lost lease first, so that the read cannot start a leadership on it.
     if (renewal.status === 'rejected') this.#recordFailure(renewal.reason);
     if (reading.status === 'rejected') throw reading.reason;
 
     const { due, read } = reading.value;
-    // There is no `await` in between: nothing can ask who leads before both are done.
+    // No `await` separates the decisions from the renewal, so no caller can see one without the
+    // other.
     for (const reconciler of due) reconciler.decide(read);
     for (const { election } of due) this.#reviewStrangers(election);
     const renewed = renewal.status === 'fulfilled' ? renewal.value : undefined;
@@ -252,14 +267,14 @@ export class ControlLoop implements LoopHandle {
     if (renewal.status === 'rejected') throw renewal.reason;
   }
 
-  /** @returns what was read, and the elections that have something to decide */
+  /** @returns the read, and the elections that need a decision */
   async #read(): Promise<{ readonly read: ElectionsRead; readonly due: readonly Reconciler[] }> {
     const { clock, gossip } = this.#options;
     const due = new Set(this.#due);
     this.#due.clear();
     try {
       const read = await this.#reader.read();
-      // What made this pass due is seen to.
+      // This read covers all changes that triggered the pass.
       if (this.#reader.cache.isUpToDate) this.#passAtMs = Infinity;
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
@@ -281,7 +296,7 @@ export class ControlLoop implements LoopHandle {
     const campaign = this.campaigns.get(election);
     if (campaign === undefined) return;
     this.#strangers.review(campaign);
-    // A later pass gives back the key that it keeps for a while.
+    // A yielding elector keeps its key for a while, so a later pass has to release it.
     if (this.#isYielding(campaign) && campaign.ticket !== undefined) this.#due.add(election);
   }
 
@@ -316,7 +331,7 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /** When there is something to do if nothing happens. */
+  /** When the next pass is due if no event triggers it earlier. */
   #nextPassMs(): number {
     const { clock, ttlSeconds } = this.#options;
     const nowMs = clock.nowMs();
@@ -333,10 +348,13 @@ export class ControlLoop implements LoopHandle {
     );
   }
 
-  /** @param hasFailed Then a silent leader begins no pass: it stays silent until a read succeeds, and the back-off would be lost. */
+  /**
+   * @param hasFailed After a failed pass, a silent leader triggers no pass. It stays silent until a
+   *   read succeeds, so it would defeat the back-off.
+   */
   async #untilDue(hasFailed: boolean): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      // A leader whose records arrive costs no pass, however often this looks.
+      // While a leader's records keep arriving, waking up here triggers no pass.
       let dueAtMs = this.#passAtMs;
       for (const each of hasFailed ? [] : this.#reconcilers.values()) {
         dueAtMs = Math.min(dueAtMs, each.silentAtMs);
@@ -380,14 +398,15 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /** Some failures end the lease at once; with the others its deadline goes on running. */
+  /** Some failures end the lease at once. After the others, it lasts until its deadline. */
   #recordFailure(error: unknown): void {
     if (isElectorError(error, 'CLOSED')) return;
     this.#trouble.report(error);
     if (isElectorError(error, 'LEASE_LOST')) this.#keeper.lease?.end('lease-lost');
     if (isElectorError(error, 'HISTORY_LOST')) {
       this.#keeper.lease?.end('history-lost');
-      // Another endpoint may belong to the right cluster: one wrong entry in the list must not decide.
+      // Try another endpoint, which may belong to the right cluster. One wrong entry in the list
+      // must not stop the elector.
       this.#options.etcd.distrust();
     }
   }

@@ -28,14 +28,14 @@ const candidateOf = (id: string): string =>
     priority: 0,
   });
 
-/** A candidate: who, and its create revision; the modification's, if it is another one. */
+/** A candidate's id, its create revision, and its mod revision if that differs. */
 type Line = readonly (readonly [id: string, created: bigint, modified?: bigint])[];
 
 interface Case {
   readonly revision: bigint;
   readonly line?: Line;
   readonly lineage?: number;
-  /** What the tier says before the read, and now unless `now` says otherwise. */
+  /** The tier's record before the read. It is also the current one, unless `now` is given. */
   readonly before?: HeldRecord | undefined;
   readonly now?: HeldRecord | undefined;
   readonly own?: bigint;
@@ -110,7 +110,7 @@ function held(
   return { sealed: encodeRecord(record), appliedAtMs: 0, ageAtApplyMs: 0, hops: 0 };
 }
 
-describe('the own candidacy', () => {
+describe("the elector's own candidacy", () => {
   test('P1.4: leads when its key is the lowest, and only then', () => {
     const line: Line = [
       ['me', 5n],
@@ -120,14 +120,14 @@ describe('the own candidacy', () => {
     assert.equal(does({ revision: 9n, line: [['b', 4n], ...line], own: 5n }), 'vouch 4');
   });
 
-  test('ends when its key is gone, is another one, or is of an older lineage', () => {
+  test('ends when its key is deleted or replaced, or belongs to an older lineage', () => {
     assert.equal(does({ revision: 9n, own: 5n }), 'resign key-lost');
     assert.equal(does({ revision: 9n, line: [['me', 6n]], own: 5n }), 'resign key-lost');
     assert.equal(
       does({ revision: 9n, line: [['me', 5n]], own: 5n, lineage: 1 }),
       'resign lineage-raised',
     );
-    // One that is not created yet is not missed.
+    // A key that is not created yet does not count as lost.
     assert.equal(does({ revision: 9n, own: 0n }), '');
   });
 
@@ -150,12 +150,12 @@ describe('the own candidacy', () => {
   });
 });
 
-describe('what the tier is told', () => {
-  test('nothing of an election that nobody knows and nobody stands in', () => {
+describe('what is published to the tier', () => {
+  test('nothing, for an unknown election without candidates', () => {
     assert.equal(does({ revision: 9n }), '');
   });
 
-  test('who leads, when it knows nothing, something older, or has not heard of it for a while', () => {
+  test("the leader, if the tier's record is missing, older, or has not been renewed for a while", () => {
     const line: Line = [
       ['a', 5n],
       ['b', 7n],
@@ -168,7 +168,7 @@ describe('what the tier is told', () => {
     assert.equal(does({ revision: 9n, line, before: { ...before, ageAtApplyMs: 600 } }), 'vouch 5');
   });
 
-  test('that nobody leads: as of the last deletion, if that was seen', () => {
+  test('a vacancy, with the revision of the last deletion if that was seen', () => {
     const before = held('leader', { epoch: 5n });
     assert.equal(does({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
     assert.equal(does({ revision: 9n, before }), 'vacancy 0.5.9.0');
@@ -187,7 +187,7 @@ describe('what the tier is told', () => {
     assert.equal(does({ revision: 9n, line, now: held('leader', { epoch: 7n }) }), '');
   });
 
-  test('P2.4: that etcd was behind what the tier knew before the read is lost history', () => {
+  test('P2.4: an etcd that is behind what the tier knew before the read has lost its history', () => {
     const lost = (each: Case) => assert.equal(does(each), 'refuse');
     const line: Line = [['a', 5n]];
     lost({ revision: 9n, before: held('leader', { epoch: 12n }) });
@@ -204,7 +204,7 @@ describe('what the tier is told', () => {
     assert.equal(does({ revision: 9n, line: [['a', 5n]], lineage: 1, before }), 'vouch 5');
   });
 
-  test('P7.7: that the holder is unknown, where it is not Herald’s and not to be named', () => {
+  test('P7.7: an unknown holder, if the leader is foreign and must not be named', () => {
     const line: Line = [['foreign', 5n, 6n]];
     const signing = { signingKeyId: 'k' };
     assert.equal(does({ revision: 9n, line }), 'vouch 5');
@@ -217,7 +217,7 @@ describe('what the tier is told', () => {
     assert.equal(does({ revision: 9n, line: successor, self: signing, before }), 'unknown 0.7.7.0');
   });
 
-  test('P7.5: a vacancy again under a new key, by whoever said it', () => {
+  test('P7.5: a vacancy again, by its issuer, after the signing key was rotated', () => {
     const rotated = { signingKeyId: 'new' };
     const own = held('vacancy', { epoch: 7n, sequence: 9n }, self.id);
     assert.equal(does({ revision: 9n, before: own }), '');
@@ -227,7 +227,7 @@ describe('what the tier is told', () => {
   });
 });
 
-describe('P4.3: vouching for a leader that is not heard of', () => {
+describe('P4.3: vouching for a silent leader', () => {
   const vouched = (id: string, termAgeMs: number, remainingMs: number): number => {
     const [leader] = viewOf({ revision: 9n, line: [[id, 5n]] }).candidates;
     assert.ok(leader !== undefined);
@@ -245,7 +245,7 @@ describe('P4.3: vouching for a leader that is not heard of', () => {
     }
   });
 
-  test('a candidate that is not Herald’s is believed', () => {
+  test('a foreign candidate is vouched for as long as its lease lasts', () => {
     assert.equal(vouched('foreign', 0, 2_000), 2_000);
   });
 });
@@ -266,16 +266,16 @@ describe('how soon an elector reads the election after a change', () => {
     assert.equal(ask(view(three), [1n, 2n], 3n), true);
   });
 
-  test('at once when nobody is left that it knows of', () => {
+  test('at once when no known candidate is left', () => {
     assert.equal(ask(view([['a', 1n]]), [1n]), true);
     assert.equal(ask(view([]), []), true);
   });
 
-  test('P1: at once when its own key was taken away by somebody else', () => {
+  test('P1: at once when another client has deleted its own key', () => {
     assert.equal(ask(view(three), [3n], 3n), true);
   });
 
-  test('at once when the next is of another make: it does not tell the tier itself', () => {
+  test('at once when the next leader is foreign, because that one publishes nothing itself', () => {
     assert.equal(
       ask(
         view([
@@ -341,7 +341,7 @@ function historyOf(steps: readonly { kind: 'join' | 'leave' | 'change'; at: numb
   return moments;
 }
 
-test('P2: observers that read one history in any order never disagree, go back or cry wolf', () => {
+test('P2: observers that read one history in any order never disagree, go back or report a false loss', () => {
   const step = fc.record({
     kind: fc.constantFrom('join' as const, 'leave' as const, 'change' as const),
     at: fc.nat(10),
@@ -351,7 +351,7 @@ test('P2: observers that read one history in any order never disagree, go back o
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
       const history = historyOf(steps);
       let gossip: HeldRecord | undefined;
-      /** Does what is decided after a read that was begun when the tier said `before`. */
+      /** Carries out the decision for a read that began when the tier held `before`. */
       const act = (moment: Moment, before: HeldRecord | undefined): void => {
         for (const each of stepsOf({ ...moment, before, now: gossip })) {
           assert.ok(each.do === 'vouch' || each.do === 'publish', `${each.do} is none of these`);
@@ -365,7 +365,7 @@ test('P2: observers that read one history in any order never disagree, go back o
         }
       };
       let begun = 0;
-      /** Reads under way: what the tier said when they began, and what they will show. */
+      /** Reads in progress: the tier's record when they began, and what they will show. */
       const underWay: { before: HeldRecord | undefined; index: number; dueAt: number }[] = [];
       schedule.forEach(({ skip, delay }, time) => {
         // A read shows a state at or after its begin; the tier only has what some read showed before.
@@ -375,7 +375,7 @@ test('P2: observers that read one history in any order never disagree, go back o
           act(history[read.index]!, read.before);
         }
       });
-      // One last read by everybody: the tier says what etcd says.
+      // After one last read by every observer, the tier agrees with etcd.
       const last = history.at(-1)!;
       act(last, gossip);
       assert.equal(does({ ...last, before: gossip }), '');

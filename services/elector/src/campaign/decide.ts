@@ -16,9 +16,10 @@
  * | a key without a lease                        |                                  | (wait until it is deleted)     |
  * | less than the tier knows by now              |                                  | (wait for the next read)       |
  *
- * It is normal that the tier is *ahead* of a read, because another elector read later. But what the tier held before the read
- * began came from a committed state of the same etcd, so the read must show that or something newer. If it does not, etcd was
- * wiped, or restored from a backup. A stale read does not get here, because `history/` discards a read whose lineage or
+ * The tier can be *ahead* of a read, because another elector may have read later. But the record
+ * that the tier held before the read began came from a committed state of the same etcd, so the
+ * read must show that or something newer. If it does not, etcd was wiped, or restored from a
+ * backup. A stale read does not get here, because `history/` discards a read whose lineage or
  * revision is behind the tier's.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
@@ -36,15 +37,15 @@ import type { CandidateKey, ElectionKeys } from './election-cache.ts';
 
 /** An election as a linearizable read of etcd showed it. */
 export interface ElectionView extends ElectionKeys {
-  /** Of etcd's histories, the one that was read. */
+  /** The lineage of the etcd history that was read. */
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
-  /** What the tier held before the read began. */
+  /** The record that the tier held before the read began. */
   readonly gossipBefore: HeldRecord | undefined;
 }
 
-/** The own key, while its lease is held. */
+/** This elector's key, while its lease is held. */
 export interface OwnKey {
   readonly lineage: number;
   /** Create revision; 0 before it is created. */
@@ -66,10 +67,13 @@ export interface Situation {
   readonly self: ThisElector;
   readonly view: ElectionView;
   readonly own: OwnKey | undefined;
-  /** What the tier holds now, on its clock. */
+  /** The record that the tier holds now. `nowMs` is on the tier's clock. */
   readonly gossip: HeldRecord | undefined;
   readonly nowMs: number;
-  /** Share of a record's validity after which its leader counts as silent if it has not renewed it. */
+  /**
+   * The fraction of a record's validity after which a leader that has not renewed it counts as
+   * silent.
+   */
   readonly patience: number;
 }
 
@@ -77,11 +81,11 @@ export type Step =
   | { readonly do: 'refuse'; readonly detail: string; readonly lineage: number }
   | { readonly do: 'resign'; readonly why: 'key-lost' | 'lineage-raised' }
   | { readonly do: 'lead' }
-  /** Ask etcd whether the leader lives, and publish its record if it does. */
+  /** Ask etcd whether the leader's lease is alive, and publish its record if it is. */
   | { readonly do: 'vouch'; readonly leader: CandidateKey }
   | { readonly do: 'publish'; readonly record: LeaderRecord };
 
-/** What to do, in this order; nothing: wait. */
+/** Returns the steps to take, in order. An empty list means wait. */
 export function decide(situation: Situation): readonly Step[] {
   const { view, own } = situation;
   const before = view.gossipBefore?.sealed.record.version;
@@ -89,7 +93,8 @@ export function decide(situation: Situation): readonly Step[] {
   if (detail !== undefined) {
     return [{ do: 'refuse', detail, lineage: Math.max(view.lineage, before?.lineage ?? 0) }];
   }
-  // Electors that know no strays take them for leaders: nobody may lead past one before it is deleted.
+  // Electors that do not recognize strays treat them as leaders, so no candidate may lead until the
+  // strays are deleted.
   if (view.strays.length > 0) return judgeOwnKey(view, own).filter((step) => step.do === 'resign');
   const correction = correctGossip(situation);
   return [...judgeOwnKey(view, own), ...(correction === undefined ? [] : [correction])];
@@ -103,7 +108,7 @@ function judgeOwnKey(view: ElectionView, own: OwnKey | undefined): readonly Step
   return position === 0 ? [{ do: 'lead' }] : [];
 }
 
-/** What has to be published so that the tier knows what etcd shows; undefined: nothing. */
+/** The step that brings the tier up to date with etcd; undefined if none is needed. */
 function correctGossip(situation: Situation): Step | undefined {
   const { self, view, gossip } = situation;
   const { deletedAt } = view;
@@ -123,7 +128,8 @@ function correctGossip(situation: Situation): Step | undefined {
   } else if (leader !== undefined) {
     if (silentInMs(situation) <= 0) return { do: 'vouch', leader };
   } else if (known !== undefined && (known.kind === 'leader' || known.unknownHolder === true)) {
-    // All revisions after that record and up to this read are true. That of the last deletion is the same for all.
+    // Any revision after that record and up to this read would be correct. Prefer that of the last
+    // deletion, because it is the same on all electors.
     const sequence = deletedAt > known.version.sequence ? deletedAt : view.revision;
     const version = { ...known.version, sequence, renewal: 0 };
     return { do: 'publish', record: { kind: 'vacancy', election, version, issuer } };
@@ -132,8 +138,9 @@ function correctGossip(situation: Situation): Step | undefined {
 }
 
 /**
- * A leader's renewals are signed with the key that is in force, but a vacancy is published once and may last. Its issuer
- * publishes it again when its key was replaced, so that the old key can be taken out of use.
+ * A leader's renewals are signed with the current key, but a vacancy is published only once and may
+ * last long. So its issuer publishes it again after a key rotation, which allows the old key to be
+ * retired.
  */
 function signAgain({ self, gossip }: Situation): Step | undefined {
   const record = gossip?.sealed.record;
@@ -143,8 +150,8 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
 }
 
 /**
- * When the leader that etcd showed has to be vouched for, in milliseconds: when no record of it has arrived for a while.
- * Infinity: not by this elector.
+ * The milliseconds until this elector has to vouch for the leader, because no record of it has
+ * arrived for a while. Infinity if this elector must not vouch.
  */
 export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
@@ -161,14 +168,16 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
 }
 
 /**
- * For how long this elector may vouch for a leader that publishes no record itself, in milliseconds; 0: not at all.
+ * For how long this elector may vouch for a leader that publishes no record itself, in
+ * milliseconds; 0 if it may not.
  *
- * An elector publishes its own leadership, so it is vouched for only if it certainly renews its lease. A lease that lives is
- * no proof, since etcd gives all leases their full time again after a restart, and whenever it changes its own leader: the
- * TTL and its election timeout, which is less than another TTL. A lease that outlives that in one raft term was renewed.
+ * An elector publishes its own leadership, so it is vouched for only if it certainly renews its
+ * lease. A live lease does not prove that, because etcd resets all leases after a restart and
+ * whenever its own leader changes. A reset lease lasts for the TTL plus etcd's election timeout,
+ * which is less than two TTLs. So a lease that lasts longer within one raft term was renewed.
  * Candidates that are not Herald's publish nothing, and their lease is proof enough.
  *
- * @param termAgeMs For how long etcd has been in the raft term that `life` is of, as far as is known.
+ * @param termAgeMs How long etcd is known to have been in the raft term of this answer.
  */
 export function vouchedForMs(
   { kind }: Proposal,
@@ -181,11 +190,12 @@ export function vouchedForMs(
 }
 
 /**
- * Whether this elector reads the election at once after a change, or a moment later. The successor reads at once. All others
- * let it publish first: their reads could only repeat what is spreading at that very moment, and would compete with it.
+ * Whether this elector reads the election immediately after a change, or a moment later. The
+ * successor reads immediately. The others let it publish first, because their reads would only
+ * repeat its update and compete with it.
  *
  * @param before The candidates before the change that the watch reported.
- * @param after And after it.
+ * @param after The candidates after the change.
  */
 export function isUrgent(
   before: readonly CandidateKey[],
@@ -193,9 +203,9 @@ export function isUrgent(
   own: OwnKey | undefined,
 ): boolean {
   const next = after[0];
-  // No other candidate is known that would publish it.
+  // No other known candidate would publish the vacancy.
   if (next === undefined) return true;
-  // Own leadership must end before a successor's begins.
+  // This elector's leadership must end before a successor's begins.
   if (own !== undefined && !after.some((key) => key.createRevision === own.epoch)) return true;
   if (next.createRevision === own?.epoch) return next.createRevision !== before[0]?.createRevision;
   // A candidate that is not Herald's publishes nothing.
@@ -211,7 +221,10 @@ export function hasSuccessor(
   return version.epoch > epoch;
 }
 
-/** The first renewal of a change that is news for the tier: 0, or one more than it knows. */
+/**
+ * Returns the version with its next renewal number: 0 for a new change, or else one more than the
+ * tier holds.
+ */
 export function renewalOf(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;
   const renewal = known !== undefined && isSameChange(known, version) ? known.renewal + 1 : 0;
@@ -222,7 +235,10 @@ export function versionOf({ lineage }: Pick<ElectionView, 'lineage'>, key: EtcdK
   return { lineage, epoch: key.createRevision, sequence: key.modRevision, renewal: 0 };
 }
 
-/** By id and address, so that a key counts that this elector left behind when it was killed. */
+/**
+ * Compares id and address, so that it also matches a key that this elector left behind when it was
+ * killed.
+ */
 function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector): boolean {
   return proposal.leader.id === id && proposal.leader.electorAddress === electorAddress;
 }
@@ -232,7 +248,7 @@ function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: Thi
   return proposal.kind === 'herald' || allowForeign || signingKeyId === '';
 }
 
-/** Why etcd, as read, cannot be what `version` came from; undefined when it can. */
+/** Explains why `version` cannot have come from the etcd that was read; undefined if it can. */
 export function contradiction(
   view: Pick<ElectionView, 'candidates' | 'lineage' | 'revision'>,
   version: Version,

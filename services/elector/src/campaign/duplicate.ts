@@ -1,4 +1,6 @@
-/** Notices a second elector with the id or the address of this one, for operators. Nothing else depends on it. */
+/**
+ * Detects a second elector with the same id or address. The result is only reported to operators.
+ */
 import type { Leader } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Profile } from './candidate.ts';
@@ -22,9 +24,10 @@ export class DuplicateDetector {
   }
 
   /**
-   * A key that this elector left behind when it was killed ends with its lease, so it does not count.
+   * A key that this elector left behind when it was killed expires with its lease, so it does not
+   * count.
    *
-   * @param grantedTtlMs etcd may have granted more than was asked for, to both.
+   * @param grantedTtlMs etcd may have granted both electors a longer TTL than they asked for.
    */
   find(nowMs: number, grantedTtlMs = 0): Leader | undefined {
     if (this.#suspect === undefined) return undefined;

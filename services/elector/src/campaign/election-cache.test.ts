@@ -14,7 +14,7 @@ const newLines = () =>
     ]),
   );
 
-/** An etcd of its own: keys, and the revision. */
+/** A minimal fake etcd, with keys and a revision. */
 class Store {
   revision = 1n;
   readonly keys = new Map<string, EtcdKey>();
@@ -45,7 +45,7 @@ class Store {
     };
   }
 
-  /** The keys of an election, as they have to be known. */
+  /** The keys that the cache must hold for an election. */
   line(election: string): string {
     return [...this.keys.values()]
       .filter(({ key }) => key.startsWith(`p/${election}/`) && key.split('/').length === 3)
@@ -69,8 +69,8 @@ function look(lines: ElectionCache, store: Store): readonly string[] {
   return [...changed].toSorted();
 }
 
-describe('the lines of all elections', () => {
-  test('a proven line is what etcd has, whatever the watch has told, missed or told late', () => {
+describe('the cached candidates of all elections', () => {
+  test('a proven cache equals etcd, even if the watch missed events or reported them late', () => {
     const name = fc.constantFrom('p/a/1', 'p/a/2', 'p/a/3', 'p/b/1', 'p/b/x/1', 'p/.paused/e');
     const step = fc.record({
       key: name,
@@ -100,7 +100,7 @@ describe('the lines of all elections', () => {
     );
   });
 
-  test('a read that begins before a deletion that was told does not bring the key back', () => {
+  test('a read that began before a reported deletion does not bring the key back', () => {
     const [lines, store] = [newLines(), new Store()];
     store.put('p/a/1');
     store.put('p/a/2');
@@ -114,7 +114,7 @@ describe('the lines of all elections', () => {
     assert.equal(lines.of(a).deletedAt, store.revision);
   });
 
-  test('it says which elections have changed, once', () => {
+  test('each changed election is reported once', () => {
     const [lines, store] = [newLines(), new Store()];
     store.put('p/a/1');
     assert.deepEqual(look(lines, store), ['a']);
@@ -126,7 +126,7 @@ describe('the lines of all elections', () => {
     assert.deepEqual(look(lines, store), ['a'], 'a deletion that nobody told of');
   });
 
-  test('another cluster, mark, raft term or an earlier revision is read as a whole', () => {
+  test('another cluster, mark or raft term, or an earlier revision, causes a full read', () => {
     const store = new Store();
     store.put('p/a/1');
     const others: readonly Partial<KeysRead>[] = [
@@ -155,7 +155,7 @@ describe('the lines of all elections', () => {
     assert.deepEqual([cache.of(a).deletedAt, cache.isUpToDate], [0n, true]);
   });
 
-  test('a key without a lease is no candidate, and one below another prefix is not ours', () => {
+  test('a key without a lease is not a candidate, and a key below another prefix is ignored', () => {
     const [lines, store] = [newLines(), new Store()];
     store.put('p/a/dead', 0n);
     store.put('p/a/cluster/election/1');

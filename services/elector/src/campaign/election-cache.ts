@@ -1,13 +1,13 @@
 /**
  * The candidates of each election, as etcd showed them last. Pure.
  *
- * A read asks for the keys that were changed since the last one, and for the number of all keys. After that, all that
- * is there is known, and perhaps keys that are gone. So if as many are known as there are, the cache is proven. If not,
- * a deletion was missed, and everything is read.
+ * A read asks for the keys that changed since the last read, and for the total number of keys. The
+ * cache then holds every existing key, and possibly some deleted ones. So if the two counts match,
+ * the cache is proven correct. Otherwise a deletion was missed, and all keys are read again.
  *
- * Two facts of etcd carry this: the count of a range ignores `min_mod_revision` (`apply.go`, `pruneKVs`), and the ranges of
- * one transaction show one revision. Progress notifications of a watch would be cheaper, but they can overtake events
- * (etcd-io/etcd#15220).
+ * This relies on two properties of etcd: the count of a range ignores `min_mod_revision`
+ * (`apply.go`, `pruneKVs`), and the ranges of one transaction show one revision. Progress
+ * notifications of a watch would be cheaper, but they can overtake events (etcd-io/etcd#15220).
  */
 import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -25,15 +25,18 @@ export interface ElectionKeys {
   /** The leader first: the lowest create revision leads. */
   readonly candidates: readonly CandidateKey[];
   /**
-   * Keys of candidates that hang on no lease, as mirrors and backups by get and put leave them. No elector owns them, and they
-   * would stay for ever.
+   * Candidate keys without a lease, as left by mirrors and by backups made with get and put. No
+   * elector owns them, and they would never expire.
    */
   readonly strays: readonly EtcdKey[];
-  /** Revision of the last deletion that is known; 0: of none. */
+  /** The revision of the last known deletion; 0 if none is known. */
   readonly deletedAt: bigint;
 }
 
-/** What the next read has to agree with. Otherwise it is of another history, or of less. */
+/**
+ * The next read must be consistent with these values. Otherwise it comes from another history, or
+ * from an earlier revision.
+ */
 interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
   readonly markRevision: bigint | undefined;
 }
@@ -42,29 +45,29 @@ export class ElectionCache {
   readonly #elections: ReadonlyMap<string, ElectionName>;
   /** All keys in the ranges that are read, with the revision of their last change. */
   readonly #known = new Map<string, bigint>();
-  /** Those directly below an election. */
+  /** The keys directly below each election. */
   readonly #keys = new Map<ElectionName, Map<string, CandidateKey>>();
   /** Deletions that were reported, and that no read has shown yet. */
   readonly #deletions = new Map<string, bigint>();
   readonly #deletedAt = new Map<ElectionName, bigint>();
-  /** Made from the others when it is asked for. */
+  /** Derived from the other maps on demand. */
   readonly #byElection = new Map<ElectionName, ElectionKeys>();
   readonly #changed = new Set<ElectionName>();
   /** Revision of the last change that was reported. */
   #reportedRevision = 0n;
   #proof: Proof | undefined;
 
-  /** @param elections By what the keys of their candidates start with. */
+  /** @param elections The elections, indexed by the prefix of their candidates' keys. */
   constructor(elections: ReadonlyMap<string, ElectionName>) {
     this.#elections = elections;
   }
 
-  /** Keys that were changed before this revision need not be read again; 0: all have to be read. */
+  /** Keys that last changed before this revision need not be read again. 0 means read all keys. */
   get since(): bigint {
     return this.#proof === undefined ? 0n : this.#proof.revision + 1n;
   }
 
-  /** Of the read that proved the cache; 0 while it is not proven. */
+  /** The revision of the read that proved the cache; 0 while it is not proven. */
   get revision(): bigint {
     return this.#proof?.revision ?? 0n;
   }
@@ -74,12 +77,17 @@ export class ElectionCache {
     return this.#proof !== undefined && this.#proof.revision >= this.#reportedRevision;
   }
 
-  /** Lets the next read ask for everything: after a failure it may be another etcd that answers. */
+  /**
+   * Forces the next read to fetch all keys, because a different etcd may answer after a failure.
+   */
   invalidate(): void {
     this.#proof = undefined;
   }
 
-  /** For another history of etcd, in which these revisions are yet to come. The next read asks for everything. */
+  /**
+   * Resets the cache for a new history of etcd, which will use the same revisions again. The next
+   * read fetches all keys.
+   */
   forgetRevisions(): void {
     this.invalidate();
     this.#keepOnly(new Set());
@@ -90,7 +98,7 @@ export class ElectionCache {
   }
 
   /**
-   * Takes a read that asked for what was changed from `since` on, with the values of the candidates' keys.
+   * Applies a read of the changes from `since` on, with the values of the candidates' keys.
    *
    * @returns the elections whose keys have changed since the last call; undefined when everything has to be read
    */
@@ -109,7 +117,8 @@ export class ElectionCache {
     if (isWhole) this.#keepOnly(new Set(keys.map(({ key }) => key)));
     for (const [key, deletedAt] of this.#deletions) {
       if (deletedAt > revision) continue;
-      // It is certain. A key that was created again since then is among the changes.
+      // This read covers the deletion. If the key was created again, it is among the read's
+      // changes.
       if ((this.#known.get(key) ?? deletedAt) < deletedAt) this.#remove(key);
       this.#deletions.delete(key);
     }
@@ -125,9 +134,9 @@ export class ElectionCache {
   }
 
   /**
-   * Takes a change that the watch reports, or a deletion of our own that etcd has confirmed.
+   * Applies a change from the watch, or a deletion by this elector that etcd has confirmed.
    *
-   * @returns whether it is news
+   * @returns whether the change is new
    */
   applyChange({ key, revision, isDeleted }: KeyChange): boolean {
     const election = this.electionOf(key);
@@ -143,12 +152,14 @@ export class ElectionCache {
     return true;
   }
 
-  /** Only keys directly below an election are its own. Deeper ones belong to other users, whose prefix lies there. */
+  /**
+   * Only keys directly below an election belong to it. Deeper keys belong to other users of etcd.
+   */
   electionOf(key: string): ElectionName | undefined {
     return this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1));
   }
 
-  /** As it was read last, less the candidates whose deletion was reported since. */
+  /** The keys from the last read, without the candidates whose deletion has been reported since. */
   of(election: ElectionName): ElectionKeys {
     const keys = this.#byElection.get(election) ?? this.#collect(election);
     this.#byElection.set(election, keys);
@@ -175,7 +186,7 @@ export class ElectionCache {
     return (
       proof?.clusterId === clusterId &&
       proof.markRevision === markRevision &&
-      // An etcd that was restored begins its terms anew.
+      // A restored etcd starts its raft terms again.
       proof.raftTerm === raftTerm &&
       proof.revision <= revision
     );
@@ -215,8 +226,8 @@ export class ElectionCache {
 }
 
 /**
- * Only a transaction that no recipe makes gives two candidates of an election one create revision. Then the key's name
- * decides, so that all electors see the same leader.
+ * Two candidates share a create revision only if one transaction created both, which no election
+ * recipe does. The key's name then breaks the tie, so that all electors see the same leader.
  */
 function byCreation(a: EtcdKey, b: EtcdKey): number {
   if (a.createRevision !== b.createRevision) return a.createRevision < b.createRevision ? -1 : 1;

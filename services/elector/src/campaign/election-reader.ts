@@ -1,7 +1,8 @@
 /**
- * Reads and watches the elections of an elector in etcd: one read and one watch for all of them. A watch only reports *that*
- * something has changed. What holds is then read, linearizably and in one piece. So a watch that breaks, is compacted away or
- * falls silent costs one more read, and nothing else. Elections that etcd refuses are left out of both (`read-plan.ts`).
+ * Reads and watches the elections of an elector in etcd: one read and one watch for all of them. A
+ * watch only reports *that* something has changed. The state is then fetched in one linearizable
+ * read. So a watch that breaks, is compacted away or falls silent costs one more read, and nothing
+ * else. Elections that etcd refuses are left out of both (`read-plan.ts`).
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
@@ -24,24 +25,27 @@ import type { ReadPlan } from './read-plan.ts';
 
 /** All elections as one linearizable read of etcd showed them. Their keys are in the cache. */
 export interface ElectionsRead {
-  /** Of etcd's histories, the one that was read. */
+  /** The lineage of the etcd history that was read. */
   readonly lineage: number;
   /** etcd's revision at the read. */
   readonly revision: bigint;
   /** Elections whose keys have changed since the last read. */
   readonly changed: ReadonlySet<ElectionName>;
-  /** What the gossip tier knew before the read began. */
+  /** The records that the gossip tier held before the read began. */
   readonly gossipBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
 }
 
-/** What the watch reports of an election: its candidates before and after. */
+/** An election's candidates before and after a change that the watch reported. */
 export interface ElectionChange {
   readonly election: ElectionName;
   readonly before: readonly CandidateKey[];
   readonly after: readonly CandidateKey[];
 }
 
-/** What was left of a lease. As a leader's deadline, it counts from the request: the answer may have been late. */
+/**
+ * The remaining time of a lease. Like a leader's deadline, it counts from the request, because the
+ * answer may have been delayed.
+ */
 export interface DatedLife extends LeaseLife {
   readonly askedAtMs: number;
   readonly termAgeMs: number;
@@ -53,14 +57,17 @@ export class ElectionReader {
   readonly #options: CampaignOptions;
   readonly #values: CandidateValues;
   readonly #onSetAside: (election: ElectionName) => void;
-  /** What is read and watched. */
+  /** The key ranges that are read and watched. */
   #plan: ReadPlan;
-  /** Found by a probe. The next read takes it, since a read must not change its plan halfway. */
+  /**
+   * A plan that a probe has found. It takes effect with the next read, because a read must not
+   * change its plan halfway.
+   */
   #nextPlan: ReadPlan | undefined;
   readonly #planChanges = new Changes();
   /** Ends the watch of the present plan. */
   #watching: AbortController | undefined;
-  /** After a search that found nothing to read, the next one waits until then. */
+  /** After a search that found no readable election, the next search waits until this time. */
   #searchAtMs = 0;
   readonly #searchBackoff: Backoff;
   /** Elections whose keys have changed since the last read that was returned. */
@@ -92,7 +99,8 @@ export class ElectionReader {
   }
 
   /**
-   * Shows all that was committed before this call, in the elections that are not set aside.
+   * Returns everything that was committed before this call, in the elections that are not set
+   * aside.
    *
    * @throws ElectorError
    */
@@ -114,7 +122,10 @@ export class ElectionReader {
     }
   }
 
-  /** Reports what happens after the last read, until `signal` aborts or other ranges have to be watched. */
+  /**
+   * Yields the changes after the last read, until `signal` aborts or other ranges have to be
+   * watched.
+   */
   async *watch(signal: AbortSignal): AsyncGenerator<readonly ElectionChange[], void, undefined> {
     if (signal.aborted) return;
     const watching = new AbortController();
@@ -157,15 +168,15 @@ export class ElectionReader {
         this.#nextPlan = plan;
         onFound();
       } catch (error) {
-        // If it concerns the other elections too, their read reports it.
+        // If the failure affects the other elections too, their read reports it.
         logger.debug({ err: error }, 'elections that are set aside were not probed');
       }
     }
   }
 
   /**
-   * What is left of a lease, and for how long etcd has been in that raft term, as far as is known. Calls for the same lease
-   * at the same time share the answer.
+   * Returns the remaining time of a lease, and how long etcd is known to have been in its raft
+   * term. Concurrent calls for the same lease share one request.
    *
    * @throws ElectorError
    */
@@ -185,8 +196,9 @@ export class ElectionReader {
   }
 
   /**
-   * A stale read can show a leader whose successor the gossip tier knows, and so can an etcd that was restored. So such a read
-   * is repeated once it is known how far etcd has come.
+   * A read can show a leader whose successor the gossip tier already knows, either because the read
+   * is stale or because etcd was restored. To tell these apart, the read is repeated after etcd's
+   * current revision has been confirmed.
    */
   async #read(): Promise<ElectionsRead> {
     let read = await this.#readOnce();
@@ -220,7 +232,7 @@ export class ElectionReader {
           () => this.#fetch(this.#plan.calls, since, this.#limits),
           this.#limits,
         );
-        // The lineage was raised meanwhile, so what was read is over.
+        // The lineage was raised during the read, so the result is obsolete.
         if (read === undefined) continue;
         const changed = cache.applyRead(read, since);
         if (changed === undefined) continue;

@@ -9,7 +9,7 @@ import type { ElectionView } from './decide.ts';
 export class ElectorSeeds {
   readonly #gossip: Pick<Gossip, 'introduce'>;
   readonly #byElection = new Map<ElectionName, ReadonlySet<Address>>();
-  /** In how many elections each address stands. */
+  /** The number of elections in which each address is a candidate. */
   readonly #counts = new Map<Address, number>();
 
   constructor(gossip: Pick<Gossip, 'introduce'>) {

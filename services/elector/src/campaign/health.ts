@@ -1,7 +1,8 @@
 /**
- * Checks whether the service of an elector is fit to lead. A clear no counts at once. A timeout can be the fault of this
- * process, so only several in a row count. A service that was unfit has to give several good answers, so that one which comes
- * and goes does not take the leadership with it each time.
+ * Checks whether an elector's service is healthy enough to lead. An explicit failure counts at
+ * once. A timeout can be the fault of this process, so only several in a row count. An unhealthy
+ * service has to pass several checks, so that a flapping service does not move the leadership each
+ * time.
  */
 import { isInstance } from '@herald/core';
 import type { Clock } from '../clock.ts';
@@ -10,29 +11,30 @@ import { describeTrouble, ElectorError } from '../errors.ts';
 import type { TroubleLog } from '../trouble.ts';
 import { isAborted, untilAborted } from '../wait.ts';
 
-/** The service that is asked about. */
+/** The service to check. */
 export interface CheckedService {
   readonly election: string;
-  /** Where others reach it while it leads. */
+  /** The address at which others reach the service while it leads. */
   readonly address: string;
 }
 
 /**
- * Whether the service can lead. False, or an error, ends its leadership and its candidacy until it passes again.
+ * Returns whether the service can lead. If the check returns false or throws, the elector ends its
+ * leadership and stays out of the election until the check passes again.
  *
- * @param service With a signal that aborts after 1 s, when the answer is no longer awaited.
+ * @param service Its signal aborts after 1 s, when the elector stops waiting for the answer.
  */
 export type HealthCheck = (
   service: CheckedService & { readonly signal: AbortSignal },
 ) => boolean | Promise<boolean>;
 
-/** Thrown by a check that found out nothing. It counts as an answer that did not come in time. */
+/** Thrown by a check that was inconclusive. It counts as a timeout. */
 export class NoAnswer extends Error {}
 
 /**
- * Asks until `signal` aborts, and notes what is wrong.
+ * Runs the check repeatedly until `signal` aborts, and records failures.
  *
- * @returns after each answer why the service is unfit; undefined while it is fit
+ * @returns after each check, why the service is unhealthy; undefined while it is healthy
  */
 export async function* healthOf(
   check: HealthCheck | undefined,
@@ -46,7 +48,7 @@ export async function* healthOf(
   let [answers, answersNeeded, silences] = [0, 1, 0];
   while (check !== undefined && !signal.aborted) {
     const next = clock.sleep(intervalMs, signal);
-    // Not disposed of: what the check has left open is aborted, too.
+    // The timeout is not disposed of, so that it also aborts anything that the check has left open.
     const late = clock.timeout(timeoutMs, signal);
     const found = await ask(check, service(), late.signal);
     if (isAborted(signal)) return;

@@ -1,6 +1,6 @@
 /**
- * What an elector holds in etcd: one lease, and on it a key for each election that it stands in. Asks for them, renews the
- * lease, and gives back what is over, since successors wait for that.
+ * Manages an elector's lease in etcd, and its key in each election. Creates them, renews the lease,
+ * and releases ended keys and leases, because successors wait for that.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -17,13 +17,16 @@ import { Lease } from './lease.ts';
 import type { Renewal } from './lease.ts';
 import { halves } from './read-plan.ts';
 
-/** The revision at which an edit was done; undefined if its condition failed; or etcd's refusal of this very edit. */
+/**
+ * The revision at which an edit was applied, undefined if its condition failed, or the error with
+ * which etcd refused this edit.
+ */
 type Outcome = bigint | undefined | ElectorError;
 
 /** The names of other users' keys can be as long as a request. */
 const loggedKeyLengthMax = 400;
 
-/** Knows of every lease that this process holds: a last will does. */
+/** Is notified of every lease that this process holds. `LastWill` implements it. */
 export interface LeaseObserver {
   /** @param untilMs When a leader with this lease has to end, on the clock. */
   keep(leaseId: bigint, untilMs: number, route: LeaseRoute): void;
@@ -42,18 +45,24 @@ export class LeaseKeeper {
   #lease: Lease | undefined;
   /** Leases that are over, and that etcd has not revoked yet. */
   readonly #lapsed = new Set<bigint>();
-  /** Since when keys that are over could not be deleted. */
+  /** Since when the deletion of ended keys has been failing. */
   #stuckSinceMs: number | undefined;
-  /** Pause before the next deletion, because a key was not as the cache showed it; 0 if all were. */
+  /** The delay before the next deletion if a key differed from the cache; otherwise 0. */
   #deleteInMs = 0;
   readonly #deleteBackoff: Backoff;
-  /** Campaigns whose key was there already, and when they may try again unless a read shows that it is theirs. */
+  /**
+   * When each campaign may try again to create its key. If the key already existed, the campaign
+   * waits, because a read may show that the key is its own.
+   */
   readonly #retryAtMs = new Map<Campaign, number>();
   /** Why etcd refuses to create the key of an election. */
   readonly #refusals = new Map<ElectionName, string>();
   /** Keys on the lease in elections that cannot be read. They are deleted by name. */
   readonly #withdrawn = new Map<ElectionName, string>();
-  /** Strays that etcd refuses to delete. Nobody leads past them (P1.12), but other elections go on. */
+  /**
+   * Strays that etcd refuses to delete. Nobody leads past them (P1.12), but other elections
+   * continue.
+   */
   readonly #undeletable = new WeakMap<EtcdKey, { trouble: string; retryAtMs: number }>();
   #hasWarnedOfTtl = false;
 
@@ -69,12 +78,12 @@ export class LeaseKeeper {
     return this.#lease;
   }
 
-  /** Whether giving back what was over has failed, and has not succeeded since. */
+  /** Whether releasing an ended key or lease has failed, and has not succeeded since. */
   get isStuck(): boolean {
     return this.#lapsed.size > 0 || this.#stuckSinceMs !== undefined;
   }
 
-  /** After how long `release` has to be called again; undefined: there is nothing to give back. */
+  /** The delay until `release` has to be called again; undefined if there is nothing to release. */
   get releaseInMs(): number | undefined {
     if (this.#withdrawn.size === 0 && this.#overdueKeys().length === 0) return undefined;
     return this.#stuckSinceMs === undefined ? this.#deleteInMs : pace.retryMsMax(this.#ttlMs);
@@ -104,13 +113,13 @@ export class LeaseKeeper {
   }
 
   /**
-   * Gives back keys and leases that are over.
+   * Deletes ended keys, and revokes ended leases.
    *
-   * @throws ElectorError when etcd does not take them
+   * @throws ElectorError if a call to etcd fails
    */
   async release(): Promise<void> {
     const { clock, etcd } = this.#options;
-    // To give back the last key, or all of them, is to give back the lease.
+    // If no ticket is left, revoking the lease deletes all remaining keys at once.
     if (this.#lease?.tickets.size === 0) {
       this.#lapsed.add(this.#lease.id);
       this.#lease.end('closing');
@@ -136,7 +145,10 @@ export class LeaseKeeper {
     }
   }
 
-  /** A key that is over and lives on keeps everybody from leading: after the TTL the lease is given up. */
+  /**
+   * An ended key that stays in etcd blocks all other candidates. So if deletions fail for a whole
+   * TTL, the lease is given up.
+   */
   giveUpIfStuck(): void {
     const { clock } = this.#options;
     const sinceMs = this.#stuckSinceMs ?? Infinity;
@@ -148,7 +160,10 @@ export class LeaseKeeper {
     return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };
   }
 
-  /** Lets a renewal count. @returns false when it came too late */
+  /**
+   * Applies a renewal to the lease.
+   * @returns false if the renewal came too late
+   */
   extend(lease: Lease, renewal: Renewal): boolean {
     if (!lease.renewed(renewal)) return false;
     this.#tellObserver(lease);
@@ -158,8 +173,8 @@ export class LeaseKeeper {
   /**
    * Creates a key for each campaign that wants one.
    *
-   * @param wanting Asked again when the lease is there: a campaign that was closed or paused meanwhile takes no key, since
-   *   it would not be given back.
+   * @param wanting Called again after the lease is granted. A campaign that was closed or paused
+   *   meanwhile must not get a key, because that key would never be released.
    * @returns whether there was anything to create
    * @throws ElectorError
    */
@@ -167,7 +182,7 @@ export class LeaseKeeper {
     const { mark } = this.#options.history;
     if (wanting().length === 0 || mark === undefined) return false;
     const lease = this.#lease ?? (await this.#grant());
-    // The next pass gives back one that is over, as a new one is if its grant was answered late.
+    // Even a new lease can have expired, if the grant was answered late. The next pass revokes it.
     if (!lease.isHeld()) return false;
     const campaigns = wanting();
     const edits = campaigns.map((each): KeyEdit => ({
@@ -200,7 +215,10 @@ export class LeaseKeeper {
     campaign.ticket?.end('set-aside');
   }
 
-  /** If etcd refuses the edits together, bisection finds those that cause it, and the others are done. */
+  /**
+   * If etcd refuses the batch, bisection finds the edits that cause this, and the others are
+   * applied.
+   */
   async #edit(
     edits: readonly KeyEdit[],
     mark: Pick<EtcdKey, 'key' | 'modRevision'>,
@@ -242,7 +260,7 @@ export class LeaseKeeper {
     );
   }
 
-  /** Strays, and keys on the lease that are of no present ticket. */
+  /** Strays, and keys on the lease that belong to no current ticket. */
   #overdueKeys(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     const isDue = (key: EtcdKey): boolean =>

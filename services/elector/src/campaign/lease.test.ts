@@ -32,7 +32,7 @@ test('the margin is a tenth of the lease, but 100 ms at least and 1 s at most', 
   assert.deepEqual([500, 2_000, 60_000].map(pace.marginMs), [100, 200, 1_000]);
 });
 
-test('P1.1: it leads from its verification to its deadline, and says so by the clock', (t) => {
+test('P1.1: a ticket leads from its verification to its deadline, according to the clock', (t) => {
   const { place, clock, ends } = hold(t);
   place.enter(0, key);
   assert.equal(place.isLeader(), false);
@@ -40,13 +40,13 @@ test('P1.1: it leads from its verification to its deadline, and says so by the c
   clock.atMs = 2_699;
   assert.ok(place.isLeader());
   clock.atMs = 2_700;
-  // No timer has fired: the question itself ends it, with its signal.
+  // No timer has fired. The call itself ends the ticket, and aborts its signal.
   assert.equal(place.isLeader(), false);
   assert.ok(place.signal.aborted);
   assert.deepEqual(ends, ['leading: own deadline passed without a renewal']);
 });
 
-test('P1.1: once it was false it is never true again, whatever arrives late', (t) => {
+test('P1.1: once isLeader() is false it stays false, even if a renewal arrives late', (t) => {
   const { lease, place, clock, ends } = hold(t);
   place.enter(0, key);
   place.lead();
@@ -56,7 +56,7 @@ test('P1.1: once it was false it is never true again, whatever arrives late', (t
   assert.deepEqual([place.isLeader(), place.lead(), ends.length], [false, false, 1]);
 });
 
-test('P1.1: it does not begin to lead after the deadline', (t) => {
+test('P1.1: a ticket does not begin to lead after the deadline', (t) => {
   const { place, clock, ends } = hold(t);
   place.enter(0, key);
   clock.atMs = 2_700;
@@ -64,7 +64,7 @@ test('P1.1: it does not begin to lead after the deadline', (t) => {
   assert.deepEqual(ends, ['waiting: own deadline passed without a renewal']);
 });
 
-test('P4.3: its validity is what is left of the lease', (t) => {
+test('P4.3: the validity is the time left on the lease', (t) => {
   const { lease, clock } = hold(t);
   clock.atMs = 1_200;
   assert.equal(lease.validityMs(), 1_800);
@@ -72,14 +72,14 @@ test('P4.3: its validity is what is left of the lease', (t) => {
   assert.equal(lease.validityMs(), 2_800);
 });
 
-test('a renewal that was sent earlier does not take back a later one', (t) => {
+test('a renewal that was sent earlier does not shorten a later one', (t) => {
   const { lease } = hold(t);
   assert.ok(lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 }));
   assert.ok(lease.renewed({ sentAtMs: 500, ttlMs: 3_000 }));
   assert.deepEqual([lease.untilMs, lease.renewAtMs], [3_700, 2_000]);
 });
 
-test('the first end counts', () => {
+test('only the first end of a ticket counts', () => {
   const { place, lease, ends } = hold(undefined);
   place.end('stepped-down', 'asked');
   lease.end('lease-lost');
@@ -87,7 +87,7 @@ test('the first end counts', () => {
   assert.match((place.signal.reason as Error).message, /stepped down: asked/);
 });
 
-test('one place ends alone, and all end with the lease', (t) => {
+test('a ticket can end alone, and all tickets end with the lease', (t) => {
   const { lease, place, newPlace, ends } = hold(t);
   const [other, another] = [newPlace(), newPlace()];
   other.end('unhealthy');
@@ -98,7 +98,7 @@ test('one place ends alone, and all end with the lease', (t) => {
   assert.deepEqual(ends, ['entering: unhealthy', lost, lost]);
 });
 
-test('the signal aborts by itself when nobody asks', async (t) => {
+test('the signal aborts at the deadline even if isLeader() is not called', async (t) => {
   const { place, clock } = hold(t, 120);
   clock.atMs = 120;
   await new Promise((resolve) => {

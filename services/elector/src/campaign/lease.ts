@@ -1,12 +1,13 @@
 /**
- * The lease of an elector, and its tickets: one for each election, a key in etcd that hangs on the lease. A ticket lives until the
- * lease's deadline, or until it ends by itself. One that ended is over for good.
+ * The lease of an elector, and its tickets: one per election, each with a key in etcd that is
+ * attached to the lease. A ticket lasts until the lease's deadline, unless it is ended earlier. An
+ * ended ticket never comes back.
  *
  *     entering ──key is there──▶ waiting ──lowest key──▶ leading
  *         └─────────────────────────┴───────────────────────┴──▶ ended
  *
- * Whether a ticket leads is decided at the moment of the question, by the clock. No timer has to fire first: one that is late,
- * because the process was paused, changes nothing about the answer.
+ * `isLeader()` reads the clock on every call. So its answer is correct even if a timer fires late
+ * because the process was paused.
  */
 import { assert } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -36,7 +37,7 @@ export type Ending = keyof typeof endings;
 
 export type Phase = 'entering' | 'waiting' | 'leading' | 'ended';
 
-/** What etcd granted anew, and when it was asked. */
+/** The TTL that etcd granted in a renewal, and when the request was sent. */
 export interface Renewal {
   readonly sentAtMs: number;
   readonly ttlMs: number;
@@ -44,7 +45,7 @@ export interface Renewal {
 
 export class Lease {
   readonly id: bigint;
-  /** As granted. */
+  /** The TTL that etcd granted. */
   readonly ttlMs: number;
   readonly clock: Clock;
   readonly #tickets = new Set<Ticket>();
@@ -62,14 +63,14 @@ export class Lease {
     this.#armTimer();
   }
 
-  /** Those that have not ended. */
+  /** The tickets that have not ended. */
   get tickets(): ReadonlySet<Ticket> {
     return this.#tickets;
   }
 
   /**
-   * Until when it may be relied upon, on the clock's time: the end of the lease, less a margin. The end is counted
-   * from when the renewal was sent; etcd counts from later, so that a successor begins after that.
+   * The deadline on this clock: the end of the lease minus a margin. The end is counted from when
+   * the renewal was sent. etcd starts counting later, so a successor begins after this deadline.
    */
   get untilMs(): number {
     return this.#untilMs;
@@ -80,7 +81,7 @@ export class Lease {
     return this.#endsAtMs - this.ttlMs + pace.renewIntervalMs(this.ttlMs);
   }
 
-  /** Whether it may be relied upon at this moment; if not, it is over. */
+  /** Whether the lease is still valid. If the deadline has passed, this call ends the lease. */
   isHeld(): boolean {
     if (this.#hasEnded) return false;
     if (this.clock.nowMs() < this.#untilMs) return true;
@@ -93,19 +94,25 @@ export class Lease {
     return this.isHeld() ? Math.max(0, this.#untilMs - this.clock.nowMs()) : 0;
   }
 
-  /** How long it can still live in etcd, in milliseconds: for so long others may name its holder as the leader. */
+  /**
+   * How long the lease can still last in etcd, in milliseconds. Others may name its holder as the
+   * leader for that long.
+   */
   validityMs(): number {
     return Math.max(0, this.#endsAtMs - this.clock.nowMs());
   }
 
-  /** @returns false when it came too late: `isLeader()` may have been false in between */
+  /**
+   * @returns false if the renewal came too late, because `isLeader()` may already have returned
+   *   false
+   */
   renewed(renewal: Renewal): boolean {
     if (!this.isHeld()) return false;
     this.#extend(renewal);
     return true;
   }
 
-  /** Ends it, and with it all tickets, before this returns. */
+  /** Ends the lease and all its tickets synchronously. */
   end(ending: Ending): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -113,7 +120,7 @@ export class Lease {
     for (const ticket of [...this.#tickets]) ticket.end(ending);
   }
 
-  /** For tickets. */
+  /** Called by the constructor of `Ticket`. */
   add(ticket: Ticket): void {
     assert(!this.#hasEnded, 'a ticket needs a lease that is held');
     this.#tickets.add(ticket);
@@ -137,7 +144,7 @@ export class Lease {
   }
 }
 
-/** Called once, before the end returns. */
+/** Called once, synchronously from `Ticket.end`. */
 export type OnEnd = (ticket: Ticket, reason: string, before: Phase) => void;
 
 /** One attempt to lead an election. */
@@ -174,17 +181,20 @@ export class Ticket {
     return this.#version.lineage;
   }
 
-  /** Of the record that names it as the leader, without renewals. */
+  /** The version of the record that names this ticket's elector as the leader, without renewals. */
   get version(): Version {
     return this.#version;
   }
 
-  /** Aborts at the end, with an `ElectorError` that says why. */
+  /** Aborts when the ticket ends, with an `ElectorError` that gives the reason. */
   get signal(): AbortSignal {
     return this.#ended.signal;
   }
 
-  /** Whether it leads at this moment, also while it hands over (`term.ts`). Once it was false after true, it is false for ever. */
+  /**
+   * Whether it leads at this moment, including during a hand-over (`term.ts`). Once this has
+   * changed from true to false, it stays false.
+   */
   isLeader(): boolean {
     return this.#phase === 'leading' && this.lease.isHeld();
   }
@@ -194,7 +204,7 @@ export class Ticket {
     return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
   }
 
-  /** The key is there, in that lineage. */
+  /** Records that the key exists, in that lineage. */
   enter(
     lineage: number,
     {
@@ -207,7 +217,10 @@ export class Ticket {
     this.#version = { lineage, epoch, sequence, renewal: 0 };
   }
 
-  /** A linearizable read showed that the key is the lowest. False when the lease had run out by then. */
+  /**
+   * Called when a linearizable read shows that the key is the lowest. Returns false if the lease
+   * has expired by then.
+   */
   lead(): boolean {
     if (this.#phase !== 'waiting' || !this.lease.isHeld()) return false;
     this.#phase = 'leading';
@@ -220,7 +233,7 @@ export class Ticket {
     if (sequence > this.#version.sequence) this.#version = { ...this.#version, sequence };
   }
 
-  /** Ends it, and with it its leadership, before this returns. Only the first end counts. */
+  /** Ends the ticket and its leadership synchronously. Later calls have no effect. */
   end(ending: Ending, detail = ''): void {
     if (this.#phase === 'ended') return;
     const before = this.#phase;

@@ -1,4 +1,4 @@
-/** An elector that has not the keys of the cluster that it is to join. */
+/** An elector that lacks the keys of the cluster that it is configured to join. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
@@ -26,7 +26,7 @@ test('P1: a refusal counts for some seconds after the start, and no newcomer end
   assert.equal(other.refusal, undefined);
 });
 
-test('P1: an elector that every member refuses does not stand until one lets it in, and then for good', async () => {
+test('P1: an elector that every member refuses is not a candidate until one admits it, and then stays one', async () => {
   await using etcd = await startEtcd();
   const gossip = new MemoryGossip(parseNodeId('tier'));
   gossip.refusal = '10.0.0.1:7400: wrong cluster';

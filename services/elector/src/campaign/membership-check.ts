@@ -1,13 +1,15 @@
 /**
- * Whether this elector belongs to the cluster that it was configured to join. With other keys, or another cluster's name, it
- * would lead beside that cluster's own leader, and what must happen once would happen twice.
+ * Whether this elector belongs to the cluster that it was configured to join. With other keys, or
+ * another cluster's name, it would lead beside that cluster's own leader, so the leader's work
+ * would be done twice.
  */
 import type { Logger } from '@herald/program/log';
 import type { Gossip } from '../gossip.ts';
 
 /**
- * For so long after the start a refusal ends a leadership, since on a busy machine it can arrive after the first key. A later
- * refusal does not: then the newcomer that refuses, or is refused, has the wrong keys.
+ * For this long after the start, a refusal ends a leadership, because on a busy machine the refusal
+ * can arrive after the first key was created. A later refusal is ignored, because then it is the
+ * newcomer that has the wrong keys.
  */
 const provingMs = 10_000;
 

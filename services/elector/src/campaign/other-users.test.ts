@@ -55,7 +55,7 @@ test('a value that is not UTF-8 is neither an address nor a proposal of Herald',
   assert.equal(readProposal(raw('h\xff:80'), 1n).leader.address, '');
 });
 
-test('a deletion whose condition fails is repeated after a pause, and not taken for done', async (t) => {
+test('a deletion whose condition fails is repeated after a pause, and not treated as done', async (t) => {
   await using a = await join('missed');
   await eventually('a leads', () => a.candidacy.isLeader());
   const timesMs: number[] = [];

@@ -18,7 +18,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  /** Starts electors of one line, each when the one before it stands in it. */
+  /** Starts electors in one election, each after the previous one has become a candidate. */
   const newLine = (prefix: string) => {
     const gossip = new MemoryGossip(parseNodeId('tier'));
     const start = (name: string, more: Partial<ContestantOptions> = {}): Promise<Contestant> =>
@@ -33,7 +33,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     return { candidates, join, start, gossip };
   };
 
-  test('P1: gives up the lead at once, and stands behind the others when it is resumed', async () => {
+  test('P1: gives up the leadership at once, and is the last standby after it is resumed', async () => {
     const { candidates, join } = newLine('leader');
     await using a = await join('a');
     await using b = await join('b');
@@ -53,7 +53,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('leaves the line if it waits in it, and its leader leads on', async () => {
+  test('leaves the election if it is on standby, and the leader stays', async () => {
     const { candidates, join } = newLine('waiting');
     await using a = await join('a');
     await using b = await join('b');
@@ -69,7 +69,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     assert.equal(a.candidacy.epoch, epoch);
   });
 
-  test('stays so when it is started again, though nobody else is there to lead', async () => {
+  test('stays paused after a restart, even if no other elector can lead', async () => {
     const { candidates, join, start, gossip } = newLine('restart');
     {
       await using a = await join('a');
@@ -79,7 +79,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     }
     await using a = await start('a');
     assert.equal(a.candidacy.state, 'paused');
-    // Its id begins alike, and it is another one.
+    // An id with the same prefix belongs to a different elector.
     await using other = await join('a-2');
     await eventually('a has looked at the election', () => a.candidacy.line[0] === 'a-2');
     assert.equal(a.candidacy.state, 'paused');
@@ -90,7 +90,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await eventually('a waits', () => a.candidacy.state === 'waiting');
   });
 
-  test('takes no place that it was about to take', async () => {
+  test('does not create a key that it was about to create', async () => {
     const { candidates, start } = newLine('joining');
     await using a = await start('a');
     await a.runtime.pause();
@@ -98,7 +98,7 @@ describe('an elector that is paused', { concurrency: 4 }, () => {
     await eventually('its key is gone', async () => (await candidates()) === 0);
   });
 
-  test('is not paused if this etcd is not the one that was looked at', async () => {
+  test('is not paused if etcd is not the one whose history was accepted', async () => {
     const { join } = newLine('exchanged');
     await using a = await join('a');
     await etcdctl(etcd.endpoint, 'put', `exchanged/${cluster}/.lineage`, 'another');

@@ -1,6 +1,7 @@
 /**
- * Whether this elector is paused: kept out of all its elections, for maintenance. That it is, is a key in etcd, so that
- * a restart does not end the pause. Only the elector itself reads and writes it.
+ * Whether this elector is paused, which keeps it out of all elections for maintenance. The pause is
+ * stored as a key in etcd, so that it survives a restart. Only the elector itself reads and writes
+ * the key.
  */
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -10,7 +11,7 @@ import type { History } from '../history/index.ts';
 import { Turns } from '../wait.ts';
 
 export interface PauseKeyOptions {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly id: NodeId;
   readonly etcd: Pick<Etcd, 'create' | 'get' | 'remove'>;
@@ -30,7 +31,7 @@ export class PauseKey {
     this.#key = `${options.clusterPath}/.paused/${options.id}`;
   }
 
-  /** As it was last read or written. */
+  /** The state that was last read or written. */
   get isSet(): boolean {
     return this.#isSet;
   }
@@ -41,10 +42,10 @@ export class PauseKey {
   }
 
   /**
-   * Can be repeated. Of concurrent calls the last one counts, here and in etcd.
+   * Safe to repeat. If calls overlap, the last one wins, both here and in etcd.
    *
    * @param by The operator, for the log.
-   * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it
+   * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails
    */
   write(isSet: boolean, by?: string): Promise<void> {
     return this.#writes.take(() => this.#write(isSet, by));

@@ -1,4 +1,4 @@
-/** Who a leader hands over to because it is preferred: by itself, and with a real etcd. */
+/** Hand-overs by priority: the decision alone, and with a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { parseAddress, parseNodeId } from '@herald/core';
@@ -29,7 +29,7 @@ function keyOf(id: string, priority: number, createRevision: bigint): CandidateK
   return { ...key, createRevision, modRevision: createRevision, proposal };
 }
 
-test('a leader prefers the highest priority of all that never left the line for the whole delay', () => {
+test('a leader prefers the highest priority among candidates that were on standby for the whole delay', () => {
   const delayMs = 1_000;
   const ids = ['a', 'b', 'c'];
   const change = fc.constantFrom('stays', 'stays', 'stays', 'leaves', 'is started again');
@@ -47,7 +47,7 @@ test('a leader prefers the highest priority of all that never left the line for 
       const inLine = new Map<string, { readonly key: CandidateKey; readonly sinceMs: number }>();
       for (const { afterMs, changes } of steps) {
         nowMs += afterMs;
-        // Keys of those that were killed are still there at the next look.
+        // The keys of killed electors are still there at the next check.
         const dead: CandidateKey[] = [];
         for (const [index, id] of ids.entries()) {
           const before = inLine.get(id);
@@ -76,7 +76,7 @@ test('a leader prefers the highest priority of all that never left the line for 
   );
 });
 
-test('nothing is kept of candidates that are not preferred', () => {
+test('no state is kept for candidates that are not preferred', () => {
   const line = [keyOf('leader', 5, 1n), keyOf('a', 5, 2n), keyOf('b', 0, 3n)];
   const look = prefer(line, { priority: 5, delayMs: 0 }, new Map(), 0);
   assert.deepEqual(look, { standing: new Map(), favourite: undefined });
@@ -107,7 +107,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     return { join, gossip };
   };
 
-  test('P1: hands over to the one that is preferred, once, and past everybody else', async () => {
+  test('P1: hands over once to the preferred candidate, past all others', async () => {
     const { join, gossip } = newLine('home', 200);
     await using a = await join('a', 0);
     await eventually('a leads', () => a.candidacy.isLeader());
@@ -130,7 +130,7 @@ describe('a leader of low priority', { concurrency: 3 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('leads on while one that is not of Herald stands between, and tries again', async () => {
+  test('keeps leading while a foreign candidate is ahead of the preferred one, and tries again', async () => {
     const lines: string[] = [];
     const destination = { write: (line: string) => lines.push(line) };
     const logger = createLogger({ name: 'test', level: 'debug', destination });

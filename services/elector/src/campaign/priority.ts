@@ -1,7 +1,8 @@
 /**
- * Moves the leadership to the candidate with the highest priority. In etcd the oldest candidate leads, so a leader hands over
- * when a preferred candidate is on standby. That one must have been there for a while without interruption, so leadership
- * moves this way at most once in that time, and never to a candidate that is crash-looping.
+ * Moves the leadership to the candidate with the highest priority. In etcd the oldest candidate
+ * leads, so a leader hands over when a preferred candidate is on standby. That candidate must have
+ * been on standby for a while without interruption, so leadership moves this way at most once in
+ * that time, and never to a candidate that is crash-looping.
  */
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -14,16 +15,18 @@ import type { CandidateKey } from './election-cache.ts';
 export type StandbySince = ReadonlyMap<bigint, number>;
 
 export interface Preference {
-  /** Of all that are preferred to the leader; to be handed in with the next look at the line. */
+  /**
+   * Since when each preferred candidate has been on standby. Pass it to the next call of `prefer`.
+   */
   readonly standing: StandbySince;
-  /** Who shall lead; undefined: the leader leads on. */
+  /** The candidate that should lead; undefined if the leader should stay. */
   readonly favourite: NodeId | undefined;
 }
 
 /**
- * Looks at the line behind a leader.
+ * Picks the standby that should replace the leader, if there is one.
  *
- * @param before What the last look has returned; empty at the first look of a leadership.
+ * @param before The `standing` from the previous call; empty at the start of a leadership.
  */
 export function prefer(
   line: readonly CandidateKey[],
@@ -31,7 +34,8 @@ export function prefer(
   before: StandbySince,
   nowMs: number,
 ): Preference {
-  // One that was killed and started again can have two keys. The last one is the living one's.
+  // An elector that was killed and restarted can have two keys. The last one belongs to the running
+  // process.
   const living = new Map(line.map((each) => [each.proposal.leader.id, each]));
   const preferred = [...living.values()]
     .filter(({ proposal }) => proposal.priority > priority)
@@ -50,7 +54,7 @@ export interface LeadingCandidacy {
   /** Each leadership, by the signal that aborts at its end. */
   readonly terms: AsyncIterable<{ readonly open: { readonly signal: AbortSignal } }>;
   readonly line: () => readonly CandidateKey[];
-  /** Rejects with an `ElectorError` where that is not possible now. */
+  /** Rejects with an `ElectorError` if the hand-over is not possible now. */
   readonly handOver: (to: NodeId) => Promise<unknown>;
 }
 
@@ -68,7 +72,7 @@ export async function handOverToPreferred(
       standing = look.standing;
       const { favourite } = look;
       if (favourite !== undefined) {
-        // A candidate that is not Herald's may stand between: the next look tries again.
+        // A foreign candidate may be ahead of the favourite. The next round tries again.
         await handOver(favourite).catch((error: unknown) => {
           const level = isElectorError(error) ? 'debug' : 'error';
           logger[level]({ favourite, reason: describeTrouble(error) }, 'not handed over yet');

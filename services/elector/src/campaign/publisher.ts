@@ -1,6 +1,7 @@
 /**
- * Publishes the records of one election to the gossip tier. Several electors issue the same version on purpose: news then
- * enters at several places, and records of equal version have equal content.
+ * Publishes the records of one election to the gossip tier. Several electors issue the same version
+ * on purpose, so that an update enters the tier at several places. Records of equal version have
+ * equal content.
  */
 import { formatVersion, isSameChange } from '@herald/core';
 import type { ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
@@ -29,9 +30,10 @@ export class Publisher {
   }
 
   /**
-   * Publishes that a leader leads: as a new version, or as one renewal more than the tier holds.
+   * Publishes a leader's record, either as a new version or as the next renewal of the version that
+   * the tier holds.
    *
-   * @param validityMs How long its lease can still live.
+   * @param validityMs How long the leader's lease can still last.
    */
   renew(version: Version, leader: Leader, validityMs: number): void {
     const [election, issuer] = [this.#election, this.#issuer.id];
@@ -39,7 +41,7 @@ export class Publisher {
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
-  /** Lets the record of a leader expire that leads no more, although etcd still shows its key. */
+  /** Expires the record of a former leader whose key is still in etcd. */
   retract(version: Version): void {
     const record = this.#options.gossip.leader(this.#election)?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
@@ -62,7 +64,7 @@ export class Publisher {
       monotonicMs,
       ...(record.kind === 'leader' && { leaderId: record.leader.id }),
     };
-    // A leader renews every few seconds for years: only news is worth a line by default.
+    // A leader renews every few seconds for years, so only changes are logged at the default level.
     const isRenewal = known !== undefined && isSameChange(known, version);
     const text = kind === 'leader' ? 'leader record published' : 'nobody leads';
     logger[isRenewal ? 'debug' : 'info'](fields, text);

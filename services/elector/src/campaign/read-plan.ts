@@ -1,7 +1,8 @@
 /**
- * Which ranges of keys an elector reads, and in how many calls. Normally one call covers all elections. If etcd refuses it
- * because of what it covers (a missing permission, an answer that is too large), bisection finds the elections that cause this.
- * They are set aside, so the others go on. No other failure sets an election aside.
+ * Which ranges of keys an elector reads, and in how many calls. Normally one call covers all
+ * elections. If etcd refuses it because of what it covers (a missing permission, an answer that is
+ * too large), bisection finds the elections that cause this. They are set aside, so the others
+ * continue. No other failure sets an election aside.
  */
 import type { ElectionName } from '@herald/core';
 import { electorLimits } from '../config.ts';
@@ -20,7 +21,10 @@ export interface ReadPlan {
 /** Elections that are neighbours in the order of keys, so one range covers them. Never empty. */
 type Span = readonly { readonly election: ElectionName; readonly prefix: string }[];
 
-/** One call for each election's prefix, or for the whole cluster where that is less to ask for. */
+/**
+ * A single call, with one range per election. If there are too many elections, one range covers the
+ * whole cluster.
+ */
 export function fullPlan(clusterPath: string, elections: readonly ElectionName[]): ReadPlan {
   const ranges = isFew(elections)
     ? elections.map((each) => candidatesPrefix(clusterPath, each))
@@ -62,7 +66,7 @@ export async function findPlan(
     return (await Promise.all(parts.map(bisect))).flat();
   };
 
-  // If even a read of no election is refused, none of them is to blame.
+  // If etcd refuses even an empty read, no election is the cause, so this throws.
   await read([]);
   const full = fullPlan(clusterPath, elections);
   if ((await refusalOf(full.calls.flat())) === undefined) return full;

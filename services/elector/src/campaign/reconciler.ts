@@ -1,6 +1,6 @@
 /**
- * Brings one election in line with what a read of etcd shows: this elector leads or resigns, and the gossip tier learns who
- * leads. `decide.ts` decides, and this does it.
+ * Brings one election in line with what a read of etcd shows: this elector leads or resigns, and
+ * the gossip tier learns who leads. `decide.ts` decides, and this class carries out the steps.
  */
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
@@ -25,9 +25,12 @@ export class Reconciler {
   readonly #patience: number;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
-  /** Not before this time it vouches for a silent leader. */
+  /** The earliest time at which this elector may vouch for a silent leader. */
   #vouchAtMs = 0;
-  /** When the leader counts as silent, for as long as the tier holds that record. The loop asks often, for all elections. */
+  /**
+   * When the leader counts as silent. Cached for as long as the tier holds that record, because the
+   * loop asks often, for all elections.
+   */
   #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
   /** @param patience Share of a record's validity after which this elector vouches. */
@@ -46,7 +49,10 @@ export class Reconciler {
     this.#patience = patience;
   }
 
-  /** Decides what to do after a read, and ends at once what must not go on. The rest waits for `act`. */
+  /**
+   * Decides what to do after a read. Refusals and resignations take effect at once, and the other
+   * steps wait for `act`.
+   */
   decide({ lineage, revision, gossipBefore }: ElectionsRead): void {
     const { clock, history } = this.#options;
     const campaign = this.#campaign;
@@ -79,7 +85,6 @@ export class Reconciler {
     this.#steps = [];
   }
 
-  /** Does what was decided last. */
   act(): void {
     const steps = this.#steps;
     this.#steps = [];
@@ -97,7 +102,10 @@ export class Reconciler {
     return Math.max(this.#vouchAtMs, this.#silence.atMs);
   }
 
-  /** A successor that the gossip tier knows ends the leadership here and now: etcd has given it to another elector. */
+  /**
+   * Ends the leadership at once if the gossip tier knows a successor, because etcd has then elected
+   * another candidate.
+   */
   endIfSucceeded(): void {
     if (this.#isSucceeded()) this.#campaign.ticket?.end('succeeded');
   }
@@ -128,7 +136,10 @@ export class Reconciler {
     }
   }
 
-  /** Publishes that another elector leads which does not publish it itself, if that is certain. */
+  /**
+   * Publishes the record of a leader that does not publish it itself, if its lease proves that it
+   * leads.
+   */
   async #vouch(leader: CandidateKey): Promise<void> {
     const life = await this.#reader.lifeOf(leader.leaseId);
     // Its own record may have arrived meanwhile.
@@ -157,7 +168,7 @@ export class Reconciler {
   }
 }
 
-/** Whether a leader that was not there before publishes its own record: candidates that are not Herald's do not. */
+/** Whether a new leader publishes its own record. Foreign candidates do not. */
 function publishesItself(
   before: CandidateKey | undefined,
   leader: CandidateKey | undefined,

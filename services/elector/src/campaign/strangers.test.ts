@@ -27,7 +27,7 @@ function untilOut(world: World, machine: Machine): Promise<void> {
   return world.until(`${machine.id} is out`, () => !stands(machine), findableMs + world.ttlMs);
 }
 
-test('P1.13: a stranger yields to the first candidate and its successors, and leads only if nobody else stands', async () => {
+test('P1.13: a stranger yields to the first candidate and its successors, and leads only if it is the only candidate', async () => {
   const world = new World();
   const [a, s] = [await join(world, 'a'), await join(world, 's')];
   refuse(a, s);
@@ -85,7 +85,7 @@ test('P1.13: electors that have met a member yield to nobody', async () => {
   assert.deepEqual(candidacyOf(a).version?.sequence, candidacyOf(a).epoch, 'it wrote nothing');
 });
 
-test('P1.13: of strangers that all refuse each other, one leads when the first has gone', async () => {
+test('P1.13: if all strangers refuse each other, one of them leads when the first has gone', async () => {
   const world = new World();
   const [a, s, t] = [await join(world, 'a'), await join(world, 's'), await join(world, 't')];
   refuse(a, s);
@@ -99,7 +99,7 @@ test('P1.13: of strangers that all refuse each other, one leads when the first h
   assert.deepEqual(states.sort(), ['joining', 'leading']);
 });
 
-test('P1.13: an elector yields only in the elections in which the stranger stands', async () => {
+test('P1.13: an elector yields only in the elections in which the stranger is a candidate', async () => {
   const world = new World({ elections: [election, 'reports'] });
   const [s, a] = [await join(world, 's', { elections: [election] }), await join(world, 'a')];
   refuse(s, a);

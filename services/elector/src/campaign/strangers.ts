@@ -63,7 +63,9 @@ export class Strangers {
     return stranger === undefined ? '' : `the cluster refuses the candidate ${stranger.text}`;
   }
 
-  /** To be called after a read has shown the own key, and before the elector leads with it. */
+  /**
+   * Call this after a read has shown the elector's own key, and before the elector leads with it.
+   */
   review(campaign: Campaign): void {
     const { clock, gossip, logger } = this.#options;
     const { election, ticket } = campaign;
@@ -110,7 +112,7 @@ export class Strangers {
   }
 }
 
-/** Candidates that answer nowhere, such as `herald once`, neither refuse nor accept an elector. */
+/** Candidates that do not listen, such as `herald once`, neither refuse nor accept an elector. */
 function otherElectorsIn({ candidates, profile }: Campaign): readonly CandidateKey[] {
   return candidates.filter(({ proposal }) => {
     const { electorAddress } = proposal.leader;
