@@ -1,4 +1,4 @@
-/** The process: what it is told, how it ends, and what others see of it. */
+/** `herald elector` as a process: its input, how it ends, and what others see of it. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
@@ -23,7 +23,7 @@ describe('bad input', () => {
     return elector;
   };
 
-  test('bad options are all told with their fields, exit code 2', async () => {
+  test('all bad options are reported with their fields, exit code 2', async () => {
     const elector = await run(...required, '--insecure', '--ttl', '0', '--electoin', 'x');
     assert.equal(elector.exit, 2);
     assert.match(elector.stderr, /--ttl: must be at least 1s, got 0/);
@@ -31,7 +31,7 @@ describe('bad input', () => {
     assert.deepEqual(elector.lines, [], 'nothing was started');
   });
 
-  test('etcd that does not answer is told with its address, exit code 3', async () => {
+  test('an etcd that does not answer is reported with its address, exit code 3', async () => {
     const elector = await run(
       ...[...required, '--insecure', '--listen', '127.0.0.1:0'],
       ...['--etcd', 'http://127.0.0.1:1', '--etcd-wait', '5s'],
@@ -46,7 +46,7 @@ describe('bad input', () => {
     assert.ok(logged !== undefined && !('err' in logged), 'one line, without a stack');
   });
 
-  test('a port in use is told with the flag, exit code 3', async () => {
+  test('a port in use is reported with the flag, exit code 3', async () => {
     const holder = createServer().listen(0, '127.0.0.1');
     await once(holder, 'listening');
     const { port } = holder.address() as AddressInfo;
@@ -56,7 +56,7 @@ describe('bad input', () => {
     await once(holder.close(), 'close');
   });
 
-  test('keys that go together are asked for together, and wrong ones are told, exit code 2', async () => {
+  test('keys that belong together are required together, and wrong ones are reported, exit code 2', async () => {
     const signing = ['--signing-key', '/nowhere/signing.key'];
     const half = await run(...required, ...signing);
     assert.equal(half.exit, 2);
@@ -95,8 +95,8 @@ describe('the process', { concurrency: 3 }, () => {
     ...['--listen', '127.0.0.1:0', '--etcd', etcd.endpoint, '--ttl', '3s', ...more],
   ];
 
-  test('a killed leader is succeeded when its lease ends; one that is told to stop at once', async () => {
-    // Only the first one's lease is to end while the test waits.
+  test('a killed leader is replaced when its lease ends, and one that is told to stop is replaced at once', async () => {
+    // Only the first elector's lease should expire during the test.
     const patient = ['--ttl', '60s'];
     await using a = startHerald(args('a', 'kill', '--ttl', '5s'));
     await a.logged('leadership started');
@@ -126,7 +126,7 @@ describe('the process', { concurrency: 3 }, () => {
     assert.ok(handOverMs > 0 && handOverMs < 30_000, 'long before its lease can have ended');
     assert.ok(BigInt(String(second['epoch'])) > BigInt(String(first['epoch'])));
     const published = await eventually('it is published, by whoever was first', () =>
-      // The one that goes sees its successor in etcd before it is gone, and may be the quicker one.
+      // The departing leader sees its successor in etcd before it exits, and may publish it first.
       [...leader.lines, ...other.lines].find(({ msg, epoch }) => {
         return msg === 'leader record published' && epoch === second['epoch'];
       }),
@@ -144,7 +144,7 @@ describe('the process', { concurrency: 3 }, () => {
       return new Set(started.map(({ election }) => election)).size === 4;
     });
     for (const { pid } of [a, b]) {
-      // A busy machine may have it open a connection anew, so it counts what it settles on.
+      // On a busy machine it may reconnect, so count the connections once they have settled.
       const samples: number[] = [];
       await eventually('two are seen, ten times in a row', async () => {
         samples.push(await etcd.connectionsFrom(pid));
@@ -173,7 +173,7 @@ describe('the process', { concurrency: 3 }, () => {
     assert.ok(BigInt(String(started['epoch'])) > BigInt(String(ended['epoch'])));
   });
 
-  test('it ends in good order within a bound when etcd is away, and on its own terms', async () => {
+  test('it exits gracefully within a bounded time when etcd is down', async () => {
     await using server = await startEtcd();
     await using a = startHerald(
       [...args('a', 'away'), '--etcd', server.endpoint].filter(
@@ -190,7 +190,7 @@ describe('the process', { concurrency: 3 }, () => {
     assert.equal(await a.ended(), 0, 'what takes longer than it may ends with 1');
   });
 
-  test('operators are told where the check of a service sees no more than its port', async () => {
+  test('operators are told if the health check tests only the port', async () => {
     const checkedBy = async (...check: readonly string[]): Promise<readonly unknown[]> => {
       await using a = new ProgramHere(herald, [
         ...['elector', '--insecure', '--id', 'a', '--cluster', 'checks', '--etcd', etcd.endpoint],
@@ -208,7 +208,7 @@ describe('the process', { concurrency: 3 }, () => {
     assert.deepEqual(await checkedBy('--check', 'http://127.0.0.1:1/'), [false, false]);
   });
 
-  test('variables say what flags would; HTTP shows readiness and metrics', async () => {
+  test('environment variables work like flags, and HTTP shows readiness and metrics', async () => {
     await using a = new ProgramHere(herald, ['elector'], {
       HERALD_INSECURE: 'true',
       HERALD_ID: 'a',

@@ -1,4 +1,7 @@
-/** `herald elector`: an elector as a process, beside the service that shall lead. */
+/**
+ * `herald elector`: runs an elector as a separate process, beside the service that it campaigns
+ * for.
+ */
 import { InvalidValueError, joinAddress } from '@herald/core';
 import {
   listenOf,
@@ -61,7 +64,7 @@ export const electorCommand = defineCommand({
     });
     if (stopDelayMs > 0)
       for (const each of elector.elections) void delayHandOvers(each, stopDelayMs);
-    // Without a last will, nobody else would give the lease back.
+    // Without a last will, no other process would revoke the lease.
     context.onSecondSignal(() => {
       elector.hurry();
       return elector.close();
@@ -76,11 +79,11 @@ interface ServeElectorOptions
     Pick<GivenOptions, 'health' | 'lastWill' | 'stopTimeoutMs'>,
     Pick<ElectorExtras, 'checksPortOnly'> {
   readonly elections: readonly ElectionOptions[];
-  /** Whether another port will do where the default one is taken. Default: false. */
+  /** Whether to use another port if the default port is in use. Default: false. */
   readonly takesAnyPort?: boolean;
 }
 
-/** Starts an elector with its HTTP server and DNS, as the options of the command ask for. */
+/** Starts an elector with its HTTP server and DNS, as configured by the command's options. */
 export async function serveElector(
   context: CommandContext<typeof campaignOptions>,
   { checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
@@ -146,7 +149,7 @@ function withoutDefaultPort(
   return advertise?.replace(new RegExp(`:${defaults.port}$`), '');
 }
 
-/** In the terms of the command line. */
+/** Rewords an error so that it names flags instead of library options. */
 function asProcessError(error: unknown, options: CampaignCommandOptions): unknown {
   if (isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_REFUSED')) {
     const fix = error.code === 'ETCD_REFUSED' ? '' : ': start etcd, or correct --etcd';
@@ -163,7 +166,8 @@ function asProcessError(error: unknown, options: CampaignCommandOptions): unknow
 function describeReadiness(elector: Elector): Readiness {
   const { refusal } = elector.history;
   if (refusal !== undefined) return { ready: false, reason: refusal };
-  // Whatever is wrong with its service is expected: that is what a pause is for.
+  // A paused elector is ready even if its service is down, because a pause is meant for
+  // maintenance.
   if (elector.isPaused) return { ready: true, reason: 'paused, until "herald resume"' };
   const troubled = elector.elections.filter(({ trouble }) => trouble !== '');
   const reason = troubled.map(({ election, trouble }) => `${election}: ${trouble}`).join('; ');

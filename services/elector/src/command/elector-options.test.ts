@@ -16,7 +16,7 @@ function problemsOf(argv: readonly string[], env: Readonly<Record<string, string
   return outcome.problems.map(({ field, message }) => `${field}: ${message}`).join('\n');
 }
 
-test('what is not said has a default', () => {
+test('options that are not given have defaults', () => {
   const outcome = parse(required);
   assert.ok(outcome.kind === 'options');
   const { options } = outcome;
@@ -106,7 +106,7 @@ test('several values in one flag are taken as in the variable', () => {
   assert.equal(byFlags.options.elections.length, 2);
 });
 
-test('an address for listening is refused where others are elsewhere, by the flag that gives it', () => {
+test('a wildcard address is refused if others are on other machines, and the error names the flag', () => {
   const elsewhere = ['--insecure', '--join', '10.0.0.1:7400', '--advertise', '10.0.0.7:7400'];
   const election = ['--election', 'payments=0.0.0.0:8080'];
   const wanted = /: must be the host:port by which others reach it; .*got "0\.0\.0\.0:8080"$/;
@@ -119,13 +119,13 @@ test('an address for listening is refused where others are elsewhere, by the fla
   assert.equal(outcome.problems[0]?.field, '--address');
 });
 
-test('a wildcard is address enough where all are on this machine, or one is given', () => {
+test('a wildcard address is accepted if all are on this machine, or another address is given', () => {
   assert.equal(parse([...required, '--join', '127.0.0.1:7401']).kind, 'options');
   const elsewhere = ['--join', '10.0.0.1:7400', '--advertise', '10.0.0.7:7400'];
   assert.equal(parse([...required, ...elsewhere]).kind, 'options');
 });
 
-test('a variable that is wrong is told by its name', () => {
+test('an invalid environment variable is reported by its name', () => {
   assert.match(
     problemsOf(required, { HERALD_TTL: '0s' }),
     /HERALD_TTL: must be at least 1s, got 0s/,

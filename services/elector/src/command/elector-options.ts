@@ -46,7 +46,7 @@ const electionsOption = defineOptions({
 
 const { etcd, ...moreOfEtcd } = etcdOptions;
 
-/** What every process takes that stands for election. */
+/** The options of every command that runs an elector. */
 export const campaignOptions = defineOptions({
   ...memberOptions,
   etcd,
@@ -175,10 +175,13 @@ type ServingOption =
 /** Options that have another name or form in `createElector`. */
 type ConvertedOption = 'etcd' | 'etcdWaitMs' | 'listen' | 'metadata' | 'ttlMs';
 
-/** All others. A new flag lands here, so it does not compile until it is passed on or listed above. */
+/**
+ * All other options. A new flag lands here, so the code does not compile until the flag is passed
+ * on or listed above.
+ */
 type PassedOption = Exclude<keyof CampaignCommandOptions, ServingOption | ConvertedOption>;
 
-/** The options of the command as those of `createElector`. */
+/** Converts the command's options to those of `createElector`. */
 export function toElectorOptions(
   options: CampaignCommandOptions,
   elections: readonly ElectionOptions[],
@@ -206,7 +209,7 @@ export function toElectorOptions(
   };
 }
 
-/** What the command line calls the fields of `ElectorOptions` that have another name there. */
+/** The flags for those fields of `ElectorOptions` that have another name on the command line. */
 const flags: readonly (readonly [RegExp, string])[] = [
   [/^elections\..*\.metadata/, '--metadata'],
   [/^elections/, '--election'],

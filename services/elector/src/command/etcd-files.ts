@@ -1,4 +1,7 @@
-/** Certificates and password for etcd: which files hold them, and what is in those now. */
+/**
+ * Finds the files with the certificates and the password for etcd, and reads their current
+ * contents.
+ */
 import { describeError, keyPathsOf, ProcessError } from '@herald/program';
 import { KeyFiles, partyPathsIn } from '@herald/wire';
 import type { EtcdPaths } from '@herald/wire';
@@ -13,7 +16,8 @@ export function etcdPathsOf(options: EtcdCommandOptions): EtcdPaths {
 }
 
 /**
- * For a command that connects to etcd and to no member: it takes only its name from its certificate.
+ * Opens the key files for a command that connects only to etcd. Such a command uses its certificate
+ * only for its name.
  *
  * @throws ProcessError `BAD_CONFIGURATION` that names file and fix.
  */
@@ -39,7 +43,8 @@ export function etcdAccess(
     },
     ...(username && {
       user: () => {
-        // When its password is changed in etcd, an elector has to sign in anew before its lease ends.
+        // Reload now, because after a password change in etcd the elector has to sign in again
+        // before its lease ends.
         keys.reload();
         return { username, password: keys.etcd.password ?? '' };
       },

@@ -1,4 +1,4 @@
-/** How etcd is reached, on the command line, and the rules between these options. */
+/** The command-line options for the connection to etcd, and the rules between them. */
 import {
   defineOptions,
   etcdTlsOptions,
@@ -51,11 +51,14 @@ export const etcdOptions = defineOptions({
   },
 });
 
-/** With `--keys` and `--insecure`. */
+/** The etcd options together with `--keys` and `--insecure`. */
 export type EtcdCommandOptions = ParsedOptions<typeof etcdOptions> &
   KeyOptions & { readonly insecure: boolean };
 
-/** What is shown to etcd comes in pairs, and nothing secret goes over the network in plain text. */
+/**
+ * Checks that credentials for etcd come in pairs, and that no secret crosses the network in plain
+ * text.
+ */
 export function etcdProblems(options: EtcdCommandOptions): readonly OptionProblem[] {
   const { etcd, etcdPasswordFile, etcdUsername, insecure } = options;
   const { etcdCa, etcdCert, etcdKey } = keyPathsOf(options);

@@ -1,4 +1,4 @@
-/** Asks etcd itself about jobs: for `herald runs`, where no elector runs. */
+/** Reads and changes jobs directly in etcd, for `herald runs` when no elector is running. */
 import type { ClusterName, ElectionName } from '@herald/core';
 import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError } from '@herald/program';
@@ -13,7 +13,7 @@ import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
 import { operatorName } from './operator-name.ts';
 
-/** What `herald runs` can ask. */
+/** The operations that `herald runs` uses. */
 export interface JobsInEtcd {
   jobs(): Promise<readonly ListedJob[]>;
   job(election: ElectionName): Promise<JobInfo>;

@@ -1,4 +1,4 @@
-/** When a job is due, on the command line. */
+/** The command-line options that set when a job is due. */
 import { defineOptions, parsedBy, text } from '@herald/program';
 import type { OptionProblem } from '@herald/program';
 import { describeTrouble } from '../errors.ts';
@@ -24,7 +24,7 @@ export const jobOptions = defineOptions({
   },
 });
 
-/** What is wrong with the two together. */
+/** Validates the schedule together with its time zone. */
 export function checkJob(schedule: string, timezone: string): readonly OptionProblem[] {
   try {
     new Schedule(schedule, timezone);

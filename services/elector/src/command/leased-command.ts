@@ -5,9 +5,12 @@ import { electorLimits } from '../config.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
-/** For etcd and the member, after the waits of a planned change. */
+/** The time allowed for closing etcd and the member, after the waits of a planned change. */
 const closingMs = 9_000;
-/** Signals that mean something to the command. SIGTERM and SIGINT end this process, and so the command. */
+/**
+ * Signals that are forwarded to the command. SIGTERM and SIGINT instead end this process, which
+ * ends the command.
+ */
 const passedOn = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 export const leasedOptions = defineOptions({
@@ -47,7 +50,8 @@ export function shutdownTimeoutMsOf({
 
 /** @param stopping Aborts at the first SIGTERM or SIGINT. */
 export function passSignalsOn(runner: Runner, stopping: AbortSignal): void {
-  // A second signal ends this process at once. Its guardian would give the command until the deadline.
+  // A second signal ends this process at once. Kill the command too, or the guardian would let it
+  // run until the deadline.
   process.once('exit', () => {
     if (stopping.aborted) runner.kill();
   });

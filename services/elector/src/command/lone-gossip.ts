@@ -1,6 +1,7 @@
 /**
- * The gossip tier of a process that is no member: it keeps the records that this process publishes, and sends them nowhere.
- * Other electors vouch for it while it leads, as they do for every silent leader.
+ * The gossip tier of a process that is not a member. It keeps the records that this process
+ * publishes, and sends them nowhere. Other electors vouch for it while it leads, as they do for
+ * every silent leader.
  */
 import { isNewer, timestamp } from '@herald/core';
 import type { ClusterName, ElectionName, HeldRecord, LeaderRecord, NodeId } from '@herald/core';
@@ -37,7 +38,7 @@ export class LoneGossip implements Gossip {
     return this.#held.get(election);
   }
 
-  /** It has no server that could be asked. */
+  /** Never called in practice, because this process has no server. */
   answer(): LeaderAnswer {
     return {
       status: 'unknown',

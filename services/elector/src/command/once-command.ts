@@ -1,4 +1,4 @@
-/** `herald once`: a job in a crontab that stays as it is on each machine, and is run by one of them. */
+/** `herald once`: every machine has the same crontab line, and only one of them runs the job. */
 import { assert, parseAddress, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { memberOptions } from '@herald/gossip-node/command';
@@ -113,7 +113,7 @@ export const onceCommand = defineCommand({
     const { stopTimeoutMs, timezone, waitMs } = options;
     const schedule = new Schedule(options.schedule, timezone);
     const election = parseElectionName(name);
-    // Before it claims the run, which a machine that has the command can then do.
+    // Check this before claiming the run, so that a machine that has the command can still do it.
     const problem = launcherProblem() ?? programProblem(command[0] ?? '', process.env);
     if (problem !== undefined) {
       note(`herald once: ${problem.message}\n`);
@@ -186,7 +186,7 @@ export const onceCommand = defineCommand({
         waitMs,
         finishTimeoutMs: options.finishTimeoutMs,
         work: (run) => {
-          // Only this machine warns, so that a due time causes one mail.
+          // Only the machine that runs the job warns, so that cron sends one mail per due time.
           for (const { option, text } of schedule.warnings()) {
             note(`herald once: --${option}: ${text}\n`);
           }
@@ -235,18 +235,21 @@ function settingsOf(
   );
   return {
     ...settings,
-    // It is nowhere to be reached.
+    // This process does not listen, so it has no address.
     elections: new Map([[election, { address: '', metadata: {} }]]),
     etcd: { ...settings.etcd, access: etcdAccess(options, keys) },
   };
 }
 
-/** Any candidate that is an elector will do, and so many of etcd's largest values fit into one answer. */
+/**
+ * One elector among the candidates is enough. This many of etcd's largest values fit into one
+ * answer.
+ */
 const candidatesAskedMax = 32;
 
 interface FirstLook {
   readonly held: HeldJob;
-  /** Of the candidates in this election. */
+  /** The proposals of this election's candidates. */
   readonly proposals: readonly Proposal[];
 }
 

@@ -1,4 +1,6 @@
-/** Who gives an order, where no elector is asked that could check a certificate. */
+/**
+ * Names the operator who gives an order directly to etcd, where no elector can check a certificate.
+ */
 import { hostname, userInfo } from 'node:os';
 import { limits } from '@herald/core';
 import { printableText } from '@herald/wire';
@@ -12,7 +14,7 @@ function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    // A container can run with a number that has no name.
+    // A container can run with a user id that has no name.
     return String(process.getuid?.() ?? 'unknown');
   }
 }

@@ -178,7 +178,7 @@ export const runCommand = defineCommand({
     ...standbyProblems(options),
   ],
   run: async (context) => {
-    // A job that is due while this waits for etcd is not too late.
+    // Taken first, so that a run that becomes due during the wait for etcd is not skipped.
     const since = new Date();
     const { logger, operands: command, options, signal } = context;
     const { election, restart, retry, schedule, standby, stopTimeoutMs, timezone } = options;
@@ -190,7 +190,8 @@ export const runCommand = defineCommand({
     }
     const lack = launcherProblem();
     if (lack !== undefined) throw new ProcessError('FAILED', lack.message);
-    // No refusal: it may be installed, or its disk mounted, before this machine leads.
+    // Only log this, because the program may be installed, or its disk mounted, before this machine
+    // leads.
     const problem = programProblem(command[0] ?? '', process.env);
     if (problem !== undefined)
       logger.error({ reason: problem.message }, 'the command cannot be started');
@@ -208,7 +209,7 @@ export const runCommand = defineCommand({
     if (options.noWait && (await isBehind(elector.election(election), signal))) {
       return exitCodes.notItsTurn;
     }
-    // On a terminal it would look as if nothing happened.
+    // Without this note, the command would seem to do nothing on a terminal.
     if (process.stderr.isTTY) {
       const when =
         schedule === undefined ? 'while it leads' : `on the leader when due (${schedule})`;
@@ -225,7 +226,7 @@ export const runCommand = defineCommand({
   },
 });
 
-/** Whether another elector leads, as soon as this one is a candidate. */
+/** Waits until this elector is a candidate, and returns whether another one leads. */
 async function isBehind(candidacy: Candidacy, signal: AbortSignal): Promise<boolean> {
   while (!signal.aborted && candidacy.place === 0)
     await processClock.sleep(pace.successorPollMs, signal);

@@ -1,4 +1,4 @@
-/** An elector beside a real service that dies, hangs, says that it is unwell, and comes back. */
+/** An elector beside a real service that dies, hangs, reports a failure, and comes back. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -21,7 +21,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  /** Its lease outlives the test: whoever follows it does so because it stepped down. */
+  /** Its lease outlives the test, so a successor can lead only because it stepped down. */
   const elector = (id: string, election: string, port: number, ...more: string[]): ProgramHere =>
     new ProgramHere(heraldWith(electorCommand), [
       ...['elector', '--insecure', '--id', id, '--cluster', 'test', '--ttl', '60s'],
@@ -51,7 +51,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     await eventually('a is on standby', async () => (await inLine('death')).join() === 'b,a');
   });
 
-  test('an elector does not stand before its service is there', async () => {
+  test('an elector is not a candidate until its service is up', async () => {
     await using service = new Service();
     await service.start();
     await service.stop();
@@ -83,7 +83,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     assert.match(String(ended['reason']), /unhealthy: the health check took longer than 1000 ms/);
   });
 
-  test('an error over HTTP is a no', async () => {
+  test('an HTTP error fails the check', async () => {
     let statusCode = 204;
     await using service = new Service((_, response) => response.writeHead(statusCode).end());
     await service.start();
@@ -94,7 +94,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     assert.match(String(ended['reason']), /answered 503/);
   });
 
-  test("gRPC's health protocol is understood, whatever web proxy stands in the environment", async () => {
+  test("gRPC's health protocol works, even if a web proxy is set in the environment", async () => {
     const server = new Server();
     const health = new HealthImplementation({ payments: 'SERVING' });
     health.addToServer(server);
@@ -106,7 +106,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     });
     const { http_proxy: proxyBefore = '' } = process.env;
     try {
-      process.env['http_proxy'] = `http://127.0.0.1:${port}`; // which is none
+      process.env['http_proxy'] = `http://127.0.0.1:${port}`; // not a real proxy
       const check = ['--check', `grpc://127.0.0.1:${port}/payments`];
       await using a = elector('a', 'grpc', port, ...check);
       await a.logged('leadership started');

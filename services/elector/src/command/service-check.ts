@@ -1,4 +1,4 @@
-/** `--check`: asks the service beside an elector whether it is there, over TCP, HTTP or gRPC. */
+/** `--check`: checks the health of the service beside an elector, over TCP, HTTP or gRPC. */
 import { get } from 'node:http';
 import { connect, isIP } from 'node:net';
 import type { LookupFunction } from 'node:net';
@@ -12,7 +12,9 @@ import { NoAnswer } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
 import type { ElectionOptions } from '../options.ts';
 
-/** `tcp`: a connection to the address of each election. A URL: that service, for all elections. */
+/**
+ * `tcp` connects to the address of each election. A URL checks that one service for all elections.
+ */
 export type ServiceCheck = 'off' | 'tcp' | URL;
 
 /** @throws Error whose message completes "--check: …" */
@@ -24,7 +26,7 @@ export function parseServiceCheck(given: string): ServiceCheck {
   throw new Error('must be tcp, http://HOST:PORT/PATH, grpc://HOST:PORT or off');
 }
 
-/** An election without an address leads to the elector itself, which need not be asked. */
+/** An election without an address points to the elector itself, so `tcp` does not check it. */
 export function createHealthCheck(
   check: ServiceCheck,
   elections: readonly ElectionOptions[],
@@ -43,7 +45,10 @@ export function createHealthCheck(
   return async ({ signal }) => isServing(check, await connectTo(check, signal), signal);
 }
 
-/** What is known of a name counts where it cannot be looked up: the service is asked, and not the name server. */
+/**
+ * If a lookup fails, the last known addresses are used, because the check tests the service and not
+ * the name server.
+ */
 const addressing = {
   autoSelectFamily: true,
   lookup: ((host, { all }, found) => {
@@ -75,7 +80,10 @@ function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<string
   });
 }
 
-/** Any answer but an error. Each time over a new connection, since an old one does not show that new callers are accepted. */
+/**
+ * Any status below 400 passes. Each check opens a new connection, because an old one does not show
+ * that new callers are accepted.
+ */
 function isGoodOverHttp(url: URL, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const request = get(url, { ...addressing, agent: false, signal }, ({ statusCode = 0 }) => {
@@ -89,11 +97,15 @@ function isGoodOverHttp(url: URL, signal: AbortSignal): Promise<boolean> {
   });
 }
 
-/** gRPC's own health protocol. The path names the service; without one the server as a whole is meant. */
+/**
+ * Uses gRPC's standard health protocol. The path names the service. Without a path, the whole
+ * server is checked.
+ */
 async function isServing(url: URL, address: string, signal: AbortSignal): Promise<boolean> {
   const options = {
     ...channelOptions.query,
-    // A channel that has failed would wait before it dials again: each time a new one.
+    // Use a new connection each time, because a failed channel would back off before it dials
+    // again.
     'grpc.use_local_subchannel_pool': 1,
     'grpc.default_authority': url.host,
   };

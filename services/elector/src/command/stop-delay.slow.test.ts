@@ -55,7 +55,7 @@ describe('P12: --stop-delay', { concurrency: 2 }, () => {
     assert.deepEqual(await leader.keys(), []);
   });
 
-  test('meanwhile /leader is 503, and a service that has stopped is no trouble', async () => {
+  test('meanwhile /leader is 503, and a service that has stopped is not reported as a problem', async () => {
     const service = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(service.unref(), 'listening');
     const { port } = service.address() as AddressInfo;
@@ -75,7 +75,7 @@ describe('P12: --stop-delay', { concurrency: 2 }, () => {
     assert.equal((await leader.keys()).length, 1);
   });
 
-  test('a second signal ends it, and the lease is given back', async () => {
+  test('a second signal ends it, and the lease is revoked', async () => {
     await using leader = await startLeader('second', '5m');
     await leader.stop();
     await eventually('it ends', () => !leader.program.signal('SIGTERM'), { pollMs: 600 });

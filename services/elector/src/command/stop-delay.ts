@@ -1,14 +1,20 @@
-/** `herald elector` cannot see the work of its service, so a fixed wait stands for it in a planned change (P12). */
+/**
+ * `herald elector` cannot see the work of its service, so a fixed wait replaces waiting for that
+ * work in a planned change (P12).
+ */
 import { aborted } from '@herald/program';
 import type { Candidacy } from '../candidacy.ts';
 import { processClock } from '../clock.ts';
 
-/** The limit of a hand-over must not end before the wait, whose timer starts a moment later. */
+/** The hand-over's limit must outlast the wait, whose timer starts a moment later. */
 const marginMs = 250;
 
 export const stopTimeoutMsFor = (delayMs: number): number => delayMs + marginMs;
 
-/** Keeps each leadership for `delayMs` after nothing new may begin, unless it is lost. Resolves when the elector has closed. */
+/**
+ * Keeps each leadership for `delayMs` after it has stopped admitting new work, unless it is lost.
+ * Resolves when the elector has closed.
+ */
 export async function delayHandOvers(candidacy: Candidacy, delayMs: number): Promise<void> {
   for await (const term of candidacy.terms()) {
     const work = term.begin('delay');
