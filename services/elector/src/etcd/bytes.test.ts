@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { anyCharacter, fc } from '@herald/testbed/properties';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 
-test('any bytes survive the way through a string', () => {
+test('any bytes survive a round trip through a string', () => {
   fc.assert(
     fc.property(fc.uint8Array(), fc.string({ unit: anyCharacter }), (some, text) => {
       const bytes = Buffer.concat([Buffer.from(text), some]);

@@ -1,6 +1,7 @@
 /**
- * The wire to one endpoint of etcd: its requests and answers, and no decision. `grpc-channel.ts` is the real one, and the
- * simulator has one that leads to a model of etcd.
+ * The transport to one etcd endpoint. It only carries requests and answers, and makes no decisions.
+ * `grpc-channel.ts` is the real implementation, and the simulator has one that talks to a model of
+ * etcd.
  */
 import type {
   IAuthenticateRequest,
@@ -21,11 +22,13 @@ import type {
   IWatchResponse,
 } from 'etcd3';
 
-/** PEM texts. */
+/** Certificates for the connection to etcd, as PEM text. */
 export interface EtcdTls {
-  /** Authorities that may have signed etcd's certificate; those of the system when absent. */
+  /** The CAs that may have signed etcd's certificate. Default: the system's CAs. */
   readonly ca?: string | undefined;
-  /** What etcd is shown when it asks for a certificate, with its key; both or none. */
+  /**
+   * The client certificate, for an etcd that requires one. Give both `cert` and `key`, or neither.
+   */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
@@ -58,14 +61,14 @@ export interface EtcdChannel {
     requests: readonly IWatchCreateRequest[],
     signal: AbortSignal,
   ): AsyncIterable<IWatchResponse>;
-  /** Breaks its watches. Calls under way end by their own deadlines. */
+  /** Breaks its watches. Calls in progress end at their own deadlines. */
   close(): void;
 }
 
 /**
  * Makes a channel, which connects when it is first used.
  *
- * @param token Asked for each call; undefined where there is no user.
+ * @param token Called for each request; undefined if no user is configured.
  */
 export type OpenChannel = (
   endpoint: string,

@@ -1,4 +1,7 @@
-/** One connection to etcd, and what is learnt of its other end once: a token, whether it is a proxy, and its raft log. */
+/**
+ * One connection to etcd, and what it caches about the other end: a token, whether that is a proxy,
+ * and its raft log.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Clock } from '../clock.ts';
@@ -16,15 +19,21 @@ import type {
 import { isPermissionDenied, refusalKindOf } from './etcd-errors.ts';
 import type { EtcdUser, SignIn } from './sign-in.ts';
 
-/** Who this elector is for etcd. What was replaced counts from the next connection, or the next token, on. */
+/**
+ * This elector's credentials for etcd. Rotated values apply from the next connection or the next
+ * token.
+ */
 export interface EtcdAccess {
-  /** Asked for each connection. */
+  /** Called for each new connection. */
   readonly tls?: () => EtcdTls;
-  /** Asked for each token. */
+  /** Called for each sign-in. */
   readonly user?: () => EtcdUser;
 }
 
-/** How far the log of etcd's raft had come, and the data. One member reports it, which may lag behind the others. */
+/**
+ * The index of etcd's raft log and the revision of its data, as reported by one member, which may
+ * lag behind the others.
+ */
 export interface RaftLog {
   readonly index: bigint;
   readonly revision: bigint;
@@ -33,7 +42,7 @@ export interface RaftLog {
 export interface ConnectionOptions {
   readonly endpoint: string;
   readonly tls: EtcdTls | undefined;
-  /** Where etcd may want a user. */
+  /** Undefined if no user is configured. */
   readonly signIn: SignIn | undefined;
   readonly clock: Clock;
   readonly openChannel: OpenChannel;
@@ -76,11 +85,12 @@ export class EtcdConnection {
   }
 
   /**
-   * Has to be awaited before each call: gets a token, where etcd wants a user and there is none yet.
+   * Await this before each call. It fetches a token if a user is configured and there is no token
+   * yet.
    *
-   * @param timeoutMs For how long this call waits. The token is fetched all the same, for the next one: etcd takes its
-   *   time for a password, and more than a renewal has where the machine is busy.
-   * @returns the token, which is empty where etcd wants none
+   * @param timeoutMs How long this call waits. The fetch continues afterwards for the next call,
+   *   because on a busy machine etcd takes longer to check a password than a renewal can wait.
+   * @returns the token, which is empty if etcd needs none
    */
   async signIn(timeoutMs: number): Promise<string> {
     if (this.#signIn === undefined) return '';
@@ -95,7 +105,7 @@ export class EtcdConnection {
     throw new ElectorError('ETCD_TIMEOUT', `etcd at ${this.endpoint}: no token in time`);
   }
 
-  /** What calls show etcd; empty where it wants none. */
+  /** The token that calls send to etcd; empty if etcd needs none. */
   get token(): string {
     return this.#signIn?.token ?? '';
   }
@@ -113,7 +123,7 @@ export class EtcdConnection {
     this.#isProxy ??= await this.call('memberList', {}, untilMs).then(
       ({ header }) => (header as object | null) === null,
       (error: unknown) => {
-        // Some releases of etcd let only root ask. A proxy lets everybody.
+        // Some etcd releases allow this call only for root. A proxy allows it for every user.
         if (refusalKindOf(error) === 'user') return false;
         throw error;
       },
@@ -122,8 +132,9 @@ export class EtcdConnection {
   }
 
   /**
-   * Asked for once: an etcd that was restored is another process, and so another connection. A member that has just started
-   * may not answer yet, or not know all; it is asked again with the next call.
+   * Fetched once per connection, because a restored etcd is a new process and therefore has a new
+   * connection. A member that has just started may not answer yet, or may lag. It is then asked
+   * again with the next call.
    *
    * @returns undefined if the other end does not report it
    */
@@ -156,7 +167,9 @@ export class EtcdConnection {
   }
 }
 
-/** Undefined where there is no raft, as behind what speaks etcd's protocol and is none. */
+/**
+ * Undefined if the server has no raft log, as with other servers that implement etcd's protocol.
+ */
 export function toRaftLog({ header, raftIndex }: IStatusResponse): RaftLog | undefined {
   const index = BigInt(raftIndex);
   return index === 0n ? undefined : { index, revision: BigInt(header.revision) };

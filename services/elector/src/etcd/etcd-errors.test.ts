@@ -32,7 +32,7 @@ const texts = {
   ],
 } as const;
 
-test('what a member refuses for itself sends an elector to the next; what all refuse does not', () => {
+test('a refusal by one member moves an elector to the next, but a refusal that all would give does not', () => {
   for (const [code, messages] of Object.entries(texts)) {
     for (const message of messages) {
       const error = fromEtcd(new Error(message), 'reading', 'http://etcd:2379');

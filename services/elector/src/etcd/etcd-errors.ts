@@ -1,9 +1,10 @@
 /**
- * What an error of etcd means for a campaign: whether another member may do better, whether etcd wants to know who
- * asks, or whether no member will do it.
+ * Classifies etcd's errors: another member may succeed, etcd requires a sign-in, or every member
+ * will refuse the request.
  *
- * The text decides, since the gRPC code does not: a learner's refusal is UNAVAILABLE up to etcd 3.5 and
- * FAILED_PRECONDITION from 3.6 on, and `etcd grpc-proxy` passes most refusals on as UNKNOWN.
+ * Errors are matched by their text, because the gRPC code is not reliable: a learner's refusal is
+ * UNAVAILABLE up to etcd 3.5 and FAILED_PRECONDITION from 3.6 on, and `etcd grpc-proxy` passes most
+ * refusals on as UNKNOWN.
  */
 import { ClientClosedError } from 'etcd3';
 import { messageOf } from '@herald/core';
@@ -17,7 +18,7 @@ import type { ElectorErrorCode } from '../errors.ts';
  * `lease/lessor.go` below `server/`.
  */
 const refusals = {
-  /** This member cannot serve, or not now. The next one may. */
+  /** This member cannot serve, at least for now. The next one may. */
   member: [
     'rpc not supported for learner',
     'not capable', // it has not learned the cluster's version yet
@@ -32,9 +33,9 @@ const refusals = {
     'server stopped',
     'unhealthy cluster',
     'corrupt cluster',
-    'Received HTTP status code', // grpc-js: what answers there is no etcd, or a proxy without one
+    'Received HTTP status code', // grpc-js: the server is not etcd, or is a proxy without an etcd
   ],
-  /** The token is no longer good. Nothing was done. */
+  /** The token is no longer valid. Nothing was done. */
   token: ['invalid auth token', 'revision of auth store is old', 'revision in header is old'],
   /** This user may not do this. Nothing was done. */
   user: [
@@ -46,11 +47,11 @@ const refusals = {
   open: ['authentication is not enabled'],
   /** etcd does not know the lease. */
   lease: ['requested lease not found'],
-  /** No member will do it. */
+  /** Every member will refuse the request. */
   request: [
     'database space exceeded',
     'request is too large',
-    'message larger than max', // grpc-js of an answer, etcd's gRPC of a request
+    'message larger than max', // from grpc-js for an answer, from etcd for a request
   ],
 } as const;
 
@@ -65,22 +66,28 @@ const codeByRefusal: Readonly<Record<RefusalKind, ElectorErrorCode>> = {
   request: 'ETCD_REFUSED',
 };
 
-/** For all other texts. Only these codes blame the request; with any other one, another endpoint may do better. */
+/**
+ * For all other texts, only these codes mean a bad request. With any other code, another endpoint
+ * may succeed.
+ */
 const requestIsToBlame = /\b\d{1,2} (?:INVALID_ARGUMENT|NOT_FOUND|ALREADY_EXISTS|OUT_OF_RANGE): /;
 
-/** What etcd refused, if `error` is a refusal that is known. */
+/** The kind of refusal, if `error` is a known one. */
 export function refusalKindOf(error: unknown): RefusalKind | undefined {
   const message = messageOf(error);
   const kinds = Object.keys(refusals) as RefusalKind[];
   return kinds.find((kind) => refusals[kind].some((text) => message.includes(text)));
 }
 
-/** etcd knows the user, who lacks the right. Unlike other refusals, this one does not pass by itself. */
+/**
+ * The user is authenticated but lacks the permission. Unlike other refusals, this one does not go
+ * away by itself.
+ */
 export function isPermissionDenied(error: unknown): boolean {
   return messageOf(error).includes('permission denied');
 }
 
-/** The request or its answer is larger than etcd or this client takes. */
+/** The request or its answer is larger than etcd or this client accepts. */
 export function isTooLarge(error: unknown): boolean {
   return /request is too large|message larger than max/.test(messageOf(error));
 }
@@ -102,10 +109,10 @@ export function fromEtcd(thrown: unknown, what: string, endpoint: string): Elect
   return new ElectorError(codeOf(thrown), message, { cause: thrown });
 }
 
-/** Whether the connection is to blame, or may be: another one, to another endpoint, may do better. */
+/** Whether the connection may be the cause, so that another endpoint may succeed. */
 export function isConnectionTrouble(error: ElectorError): boolean {
   if (error.code === 'ETCD_UNREACHABLE' || error.code === 'ETCD_TIMEOUT') return true;
-  // A watch that was ended for such a reason.
+  // A watch can also be cancelled because the member cannot serve.
   return refusalKindOf(error) === 'member';
 }
 
@@ -144,7 +151,7 @@ const remedies: readonly (readonly [RegExp, RegExp, string])[] = [
   ],
 ];
 
-/** Why etcd did not do what was asked, for people. */
+/** A readable reason why the call failed, with a remedy if one is known. */
 export function reasonOf(thrown: unknown, endpoint: string): string {
   const message = messageOf(thrown);
   const remedy = remedies.find(([scheme, text]) => scheme.test(endpoint) && text.test(message));

@@ -1,4 +1,4 @@
-/** The thin layer over etcd3, against a real etcd: what it promises to the campaign. */
+/** The thin layer over etcd3, against a real etcd: what it guarantees to the campaign. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { seededRandom } from '@herald/core';
@@ -18,7 +18,7 @@ after(async () => {
   await etcd[Symbol.asyncDispose]();
 });
 
-/** Calls may take long on a busy machine; what is to end by its deadline says so. */
+/** Calls may take long on a busy machine. Tests of deadlines set a shorter timeout. */
 const patientCallMs = 10_000;
 
 function optionsOf(endpoints: readonly string[] = [etcd.endpoint], callTimeoutMs = patientCallMs) {
@@ -27,7 +27,7 @@ function optionsOf(endpoints: readonly string[] = [etcd.endpoint], callTimeoutMs
 
 const open = (...of: Parameters<typeof optionsOf>): Etcd => new Etcd(optionsOf(...of));
 
-/** No election's mark: what is not there was never changed. */
+/** A mark that does not exist, so its condition always holds. */
 const noMark = { key: 'no-mark', modRevision: 0n };
 
 async function keysUnder(client: Etcd, prefix: string): Promise<readonly EtcdKey[]> {
@@ -37,7 +37,7 @@ async function keysUnder(client: Etcd, prefix: string): Promise<readonly EtcdKey
 }
 
 describe('keys', () => {
-  test('creating a key again finds the first, so that a lost answer does no harm', async () => {
+  test('creating a key again returns the existing one, so a lost answer does no harm', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const request = { key: 'k1/a', value: 'one', leaseId };
@@ -50,7 +50,7 @@ describe('keys', () => {
     assert.equal(await client.revoke(leaseId), undefined);
   });
 
-  test('a key is not created in an etcd whose mark is another one', async () => {
+  test('a key is not created if the mark has changed', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     assert.ok(await client.putMark('k4-mark', 0n, 'one'));
@@ -61,7 +61,7 @@ describe('keys', () => {
     );
   });
 
-  test('P1.5: a key is changed only while it is the one that is meant', async () => {
+  test('P1.5: a key is changed only while it has the expected create revision', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const created = await client.create({ key: 'k2/a', value: 'one', leaseId }, noMark);
@@ -75,7 +75,7 @@ describe('keys', () => {
     assert.equal((await keysUnder(client, 'k2/'))[0]?.value, 'somebody else');
   });
 
-  test('a read brings what was changed since a revision, and counts everything', async () => {
+  test('a read returns the keys changed since a revision, and counts all keys', async () => {
     using client = open();
     for (const name of ['c', 'a', 'b']) await etcdctl(etcd.endpoint, 'put', `k3/${name}`, name);
     await etcdctl(etcd.endpoint, 'put', 'k30', 'not below k3/');
@@ -95,14 +95,14 @@ describe('keys', () => {
     assert.deepEqual([later.values, later.count], [['changed'], 3]);
   });
 
-  test('each of many edits counts for itself, under the condition of the mark', async () => {
+  test('each of many edits succeeds or fails on its own, and all depend on the mark', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);
     const create = (name: string, value = name) => ({
       do: 'create' as const,
       key: { key: `k6/${name}`, value, leaseId },
     });
-    // More than a transaction takes.
+    // More edits than fit into one transaction.
     const names = Array.from({ length: 250 }, (_, index) => String(index));
     await client.edit(
       names.map((name) => create(name)),
@@ -146,7 +146,7 @@ describe('keys', () => {
 });
 
 describe('leases', () => {
-  test('a lease is granted, renewed, asked about and revoked', async () => {
+  test('a lease is granted, renewed, queried and revoked', async () => {
     using client = open();
     const shortest = await client.grant(1);
     assert.equal(shortest.ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
@@ -170,7 +170,7 @@ describe('leases', () => {
 });
 
 describe('watch', () => {
-  test('one stream tells what was put and deleted under all prefixes', async () => {
+  test('one stream reports puts and deletions under all prefixes', async () => {
     using client = open();
     await etcdctl(etcd.endpoint, 'put', 'w1/a', '1');
     await etcdctl(etcd.endpoint, 'put', 'w4/b', '1');
@@ -206,7 +206,7 @@ describe('watch', () => {
     );
   });
 
-  test('it ends without an error when it is told to', async () => {
+  test('it ends without an error when its signal aborts', async () => {
     using client = open();
     const stop = new AbortController();
     const next = client
@@ -219,7 +219,7 @@ describe('watch', () => {
 });
 
 describe('connections', () => {
-  test('P6.1: one for leases, and one for all the rest', async () => {
+  test('P6.1: leases use one connection, and all other calls share another', async () => {
     const before = await etcd.connectionsFrom(process.pid);
     const count = (expected: number) =>
       eventually(`${expected} connections`, async () => {
@@ -250,7 +250,7 @@ describe('connections', () => {
     assert.equal((await client.readHistory('s2/a')).markKey, undefined);
   });
 
-  test('calls that wait less than a dial takes do not end every dial', async () => {
+  test('calls whose timeout is shorter than a dial do not abort every dial', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint, { openingMs: 600 });
     using client = open([proxy.endpoint], 200);
     let timeouts = 0;
@@ -267,7 +267,7 @@ describe('connections', () => {
     assert.ok(timeouts > 1, 'the first dial is given up with the call that waits for it');
   });
 
-  test('a refused connection is told at once, with the endpoint', async () => {
+  test('a refused connection is reported at once, with the endpoint', async () => {
     using client = open(['http://127.0.0.1:1']);
     await assert.rejects(client.readHistory('s3/a'), (error) => {
       assert.ok(isElectorError(error, 'ETCD_UNREACHABLE'));
@@ -279,7 +279,7 @@ describe('connections', () => {
     });
   });
 
-  test('electors do not all lean on the first endpoint', () => {
+  test('electors do not all start at the first endpoint', () => {
     const endpoints = ['http://a:1', 'http://b:1', 'http://c:1'];
     const first = (seed: number) =>
       new EtcdSession({ ...optionsOf(endpoints), random: seededRandom(seed) }).connect().endpoint;

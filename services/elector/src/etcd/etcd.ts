@@ -1,10 +1,9 @@
 /**
- * All that an elector asks of etcd: its elections and their mark, read in one piece; keys that are written only if they
- * are still the ones that are meant; leases. Revisions are bigints, bytes are strings (`bytes.ts`), and nothing of
- * etcd3 shows.
+ * The elector's etcd client: atomic reads of the elections and the mark, conditional writes, and
+ * leases. Revisions are bigints, bytes are strings (`bytes.ts`), and no type of etcd3 is exposed.
  *
- * Leases have a connection of their own, so that a large read or a flood of watch events never stands between a
- * leader and its renewal.
+ * Leases have a connection of their own, so that a large read or a flood of watch events never
+ * delays a leader's renewal.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../config.ts';
@@ -24,36 +23,39 @@ export interface EtcdKey {
   readonly value: string;
   readonly createRevision: bigint;
   readonly modRevision: bigint;
-  /** 0 when the key hangs on no lease. */
+  /** 0 if the key has no lease. */
   readonly leaseId: bigint;
 }
 
-/** A key without what it holds. */
+/** A key without its value and lease. */
 export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 
 /** What one read shows of etcd itself. */
 export interface HistoryRead {
   readonly clusterId: string;
   readonly revision: bigint;
-  /** The key of the mark (`history/judge.ts`) as it stands. */
+  /** The current key of the mark (`history/judge.ts`). */
   readonly markKey: EtcdKey | undefined;
-  /** As it was when the connection was new; undefined if etcd did not report it. */
+  /** The raft log when the connection was opened; undefined if etcd did not report it. */
   readonly raftLog?: RaftLog | undefined;
-  /** Whether etcd does not report it to this user. */
+  /** Whether etcd refuses to report the raft log to this user. */
   readonly isStatusRefused?: boolean;
 }
 
-/** What lies under some prefixes, and the etcd that it is in, as they were at one revision. */
+/** The keys under some prefixes and the state of etcd, all at one revision. */
 export interface KeysRead<Key extends KeyHead = KeyHead> extends HistoryRead {
-  /** Counts etcd's own leaders: with each, all leases are given their full time again. */
+  /** Grows when etcd's own leader changes, which resets all leases to their full time. */
   readonly raftTerm: string;
-  /** Those that were asked for, in no order. */
+  /** The requested keys, in no particular order. */
   readonly keys: readonly Key[];
-  /** Of all keys under the prefixes. */
+  /** The number of all keys under the prefixes, including unchanged ones. */
   readonly count: number;
 }
 
-/** How another key has to stand for a write to be done; revision 0: it is not there. */
+/**
+ * The revision that a key must have for a write to be applied. Revision 0 means that the key must
+ * not exist.
+ */
 export type Condition =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
 
@@ -61,10 +63,13 @@ export type Condition =
 export type KeyEdit =
   | { readonly do: 'create'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'leaseId'> }
   | { readonly do: 'delete'; readonly key: Pick<EtcdKey, 'key' | 'modRevision'> }
-  /** Deletes it however it stands. */
+  /** Deletes the key unconditionally. */
   | { readonly do: 'clear'; readonly key: Pick<EtcdKey, 'key'> };
 
-/** etcd takes 128 operations in a transaction (`--max-txn-ops`), and counts those inside of others, too. */
+/**
+ * etcd allows 128 operations in a transaction (`--max-txn-ops`), including those of nested
+ * transactions.
+ */
 const editsPerTransactionMax = 100;
 
 export interface GrantedLease {
@@ -81,7 +86,7 @@ export interface LeaseLife {
   readonly ttlMs: number;
 }
 
-/** An endpoint that has just answered, and the token that was shown there. */
+/** An endpoint that has just answered, and the token that was used there. */
 export interface LeaseRoute {
   readonly endpoint: string;
   readonly token: string;
@@ -102,15 +107,19 @@ export class Etcd implements Disposable {
     this.#leases = open('lease');
   }
 
-  /** Linearizable: shows all that was committed before the call. Any cluster may answer: who reads it judges. */
+  /**
+   * A linearizable read, so it shows everything that was committed before the call. Any cluster may
+   * answer, and the caller must judge the result.
+   */
   async readHistory(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
     return this.#read(`reading ${markKey}`, markKey, [], limits);
   }
 
   /**
-   * The same, with the names of the keys in the ranges that were changed at `since` or later. At most 100 ranges.
+   * Like `readHistory`, but also returns the names of the keys in the ranges that were changed at
+   * `since` or later. At most 100 ranges.
    *
-   * @param revision At which the ranges are read; 0: the present one.
+   * @param revision The revision at which the ranges are read; 0 for the current one.
    */
   async readKeys(
     markKey: string,
@@ -127,8 +136,9 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * The keys of candidates that a read has named, as they were at its revision. At most 100. A value that is too long for a
-   * proposal is cut, and is still too long then.
+   * Fetches the values of at most 100 candidate keys, at the revision of the read that listed them.
+   * A value that is too long for a proposal is truncated to one byte over the limit, so it still
+   * counts as too long.
    */
   async readValues(
     heads: readonly KeyHead[],
@@ -178,7 +188,7 @@ export class Etcd implements Disposable {
     }
   }
 
-  /** As it is now. */
+  /** Unlike `EtcdConnection.raftLog`, this is not cached. */
   async readRaftLog(): Promise<RaftLog | undefined> {
     const what = "asking how far etcd's log has come";
     const limits = { anyCluster: true };
@@ -192,8 +202,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Puts a key that lives as long as the lease (0: for good), unless it is there, and returns it as it stands: so a
-   * call whose answer was lost can be repeated.
+   * Creates a key on the lease (0 for no lease) unless it exists, and returns the current key. So
+   * the call can be repeated if its answer was lost.
    *
    * @throws ElectorError `FENCED` when the mark was changed since that revision
    */
@@ -216,8 +226,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Creates keys that are not there, and deletes keys that were not changed since. Each counts for itself: what is
-   * otherwise by now stays as it is, and the next read shows it.
+   * Creates keys that do not exist, and deletes keys that are unchanged. Each edit succeeds or
+   * fails on its own. If its condition fails, the key stays as it is, and the next read shows it.
    *
    * @returns for each edit the revision at which it was done; undefined if its condition failed
    * @throws ElectorError `FENCED` when the mark was changed since that revision; `LEASE_LOST`
@@ -255,7 +265,7 @@ export class Etcd implements Disposable {
    * Changes the value of a key that is still the one with `createRevision`; it stays on its lease.
    *
    * @returns the revision of the change
-   * @throws ElectorError `FENCED` when the key is gone or another one
+   * @throws ElectorError `FENCED` when the key was deleted or replaced
    */
   async change(key: string, createRevision: bigint, value: string): Promise<bigint> {
     const put = { key: toBytes(key), value: toBytes(value), ignore_lease: true };
@@ -266,9 +276,10 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Deletes a key while another one is still the one with that revision. One that is gone already is no error.
+   * Deletes a key if the condition on the other key holds. It is no error if the key is already
+   * gone.
    *
-   * @throws ElectorError `FENCED` when that other one is not
+   * @throws ElectorError `FENCED` if the condition fails
    */
   async remove(key: string, other: Condition): Promise<void> {
     const deletion = { request_delete_range: { key: toBytes(key) } };
@@ -277,14 +288,14 @@ export class Etcd implements Disposable {
       throw new ElectorError('FENCED', `${other.key} was changed, so ${readable(key)} was left`);
   }
 
-  /** The key as it stands; undefined: it is not there. Linearizable. */
+  /** Reads a key linearizably; undefined if it does not exist. */
   async get(key: string): Promise<EtcdKey | undefined> {
     const read = { request_range: { key: toBytes(key) } };
     const { responses } = await this.#transact(`reading ${key}`, [], [read]);
     return responses[0]?.response_range.kvs.map(toKey)[0];
   }
 
-  /** The same for several keys, at one revision. At most 100. */
+  /** Like `get` for at most 100 keys, all at one revision. */
   async getAll(keys: readonly string[]): Promise<readonly (EtcdKey | undefined)[]> {
     const reads = keys.map((key) => ({ request_range: { key: toBytes(key) } }));
     const { responses } = await this.#transact(`reading ${keys[0] ?? ''}`, [], reads);
@@ -292,9 +303,9 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Puts a key for good, if all conditions hold.
+   * Puts a key without a lease, if all conditions hold.
    *
-   * @returns the revision of the change; undefined, and nothing was done, when one of them does not
+   * @returns the revision of the change; undefined if a condition failed, so nothing was written
    */
   async putIf(
     { key, value }: Pick<EtcdKey, 'key' | 'value'>,
@@ -306,9 +317,10 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Puts the mark if it still is as it was at `modRevision`; 0: if there is none. Any cluster may take it.
+   * Writes the mark if its revision is still `modRevision` (0 if there was no mark). The cluster id
+   * is not checked.
    *
-   * @returns false, and nothing was done, when it is another one
+   * @returns false if the mark has changed, so nothing was written
    */
   async putMark(key: string, modRevision: bigint, value: string): Promise<boolean> {
     const put = { key: toBytes(key), value: toBytes(value) };
@@ -342,14 +354,17 @@ export class Etcd implements Disposable {
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
-  /** For a last will. Reads keep their token alive, while renewals on older releases let theirs expire. */
+  /**
+   * The route for a last will. It uses the data connection, because reads keep their token alive,
+   * while renewals on older releases do not.
+   */
   get leaseRoute(): LeaseRoute {
     const { endpoint, token } = this.#data.connect();
     return { endpoint, token };
   }
 
   /**
-   * Ends a lease, and its keys with it. One that is gone already is no error.
+   * Revokes a lease, which deletes its keys. It is no error if the lease is already gone.
    *
    * @returns the revision at which its keys were deleted; undefined if it was gone, so only a read can show when
    */
@@ -388,7 +403,10 @@ export class Etcd implements Disposable {
     return watchPrefixes(this.#data, prefixes, startRevision, signal);
   }
 
-  /** What was read is of another etcd than the one that was meant: the next call dials another endpoint. */
+  /**
+   * Makes the next call dial another endpoint, because a read came from the wrong etcd or was
+   * stale.
+   */
   distrust(): void {
     this.#data.distrust();
   }
@@ -477,7 +495,10 @@ function stands(other: Condition): ICompare {
     : isAt(other.key, 'Mod', other.modRevision);
 }
 
-/** The key was created, or last changed, at that revision; 0: it is not there. */
+/**
+ * A condition that the key was created, or last changed, at that revision. 0 means that it does not
+ * exist.
+ */
 function isAt(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare {
   const at = revision.toString();
   const base = { result: 'Equal', key: toBytes(key) } as const;

@@ -1,7 +1,7 @@
 /**
- * One TCP connection to one etcd endpoint, and nothing shared with any other: what etcd3 and grpc-js
- * would decide on their own (retries, circuit breakers, which connections to share, when to dial
- * again) is switched off here, so that the session decides it.
+ * One TCP connection to one etcd endpoint, shared with no other channel. The automatic behaviour of
+ * etcd3 and grpc-js (retries, circuit breakers, connection sharing, redialling) is switched off, so
+ * that the session makes these decisions.
  */
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
@@ -25,7 +25,10 @@ type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>
 
 const neverHappens = () => ({ dispose: () => undefined });
 
-/** Runs once, as asked: etcd3's default would repeat writes and, after three errors, refuse for 5 s. */
+/**
+ * Runs each call once. etcd3's default would repeat writes, and refuse calls for 5 s after three
+ * errors.
+ */
 const noPolicy = {
   onSuccess: neverHappens,
   onFailure: neverHappens,
@@ -36,26 +39,27 @@ const channelOptions = {
   'grpc.enable_retries': 0,
   'grpc.service_config_disable_resolution': 1,
   'grpc.enable_channelz': 0,
-  // An election must not depend on a web proxy that happens to stand in the environment.
+  // An election must not depend on a web proxy that happens to be set in the environment.
   'grpc.enable_http_proxy': 0,
   'grpc.max_receive_message_length': electorLimits.answerBytesMax,
-  // Ends a watch whose peer is gone without a word. etcd refuses pings more often than every 5 s.
+  // Ends a watch whose peer has vanished without closing the connection. etcd refuses pings more
+  // often than every 5 s.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
 } as const;
 
-/** etcd3 takes the system's authorities when it is given none, for `https://` endpoints. */
+/** For `https://` endpoints, etcd3 uses the system's CAs if it is given none. */
 function credentialsOf(tls: EtcdTls | undefined): Pick<IOptions, 'credentials'> {
   const { ca, cert, key } = tls ?? {};
   if (ca === undefined && cert === undefined) return {};
-  // Without authorities of our own grpc-js takes the system's, although etcd3's type requires some.
+  // Without a CA grpc-js uses the system's, although etcd3's type requires one.
   const rootCertificate = (ca === undefined ? undefined : Buffer.from(ca)) as Buffer;
   if (cert === undefined || key === undefined) return { credentials: { rootCertificate } };
   const [privateKey, certChain] = [Buffer.from(key), Buffer.from(cert)];
   return { credentials: { rootCertificate, privateKey, certChain } };
 }
 
-/** etcd3 takes the scheme away, and hands on the rest: without a port gRPC would dial 443. */
+/** etcd3 strips the scheme and passes on the rest, so without a port gRPC would dial 443. */
 function hostOf(endpoint: string): string {
   const { hostname, port, protocol } = new URL(endpoint);
   const address = `${hostname}:${port || (protocol === 'https:' ? 443 : 80)}`;
@@ -142,8 +146,9 @@ async function renewOnce(
 }
 
 /**
- * etcd3 gets no user: it would fetch tokens over a connection of its own that it never closes, and renew them for calls with
- * one answer only, not for watches and renewals.
+ * Adds the token to each call. etcd3 is not given the user, because it would fetch tokens over a
+ * connection of its own that it never closes, and renew them only for unary calls, not for watches
+ * and renewals.
  */
 function showing(token: () => string): Interceptor {
   return (options, nextCall) =>
@@ -151,7 +156,8 @@ function showing(token: () => string): Interceptor {
       start: (metadata, _, next) => {
         if (token() !== '') metadata.set('token', token());
         next(metadata, {
-          // etcd3 repeats a call with a spent token at once, and for ever, unless it does not know the text.
+          // Change the text, because etcd3 retries immediately and for ever if it recognizes this
+          // error.
           onReceiveStatus: (status, pass) => {
             const details = status.details.replace(/^etcdserver: (?=invalid auth token)/, '');
             pass({ ...status, details });
@@ -175,7 +181,7 @@ class GrpcChannel implements EtcdChannel {
       ...credentialsOf(tls),
       grpcOptions: {
         ...channelOptions,
-        // An option of clients, which etcd3 hands on as it hands on those of channels.
+        // This is a client option, which etcd3 passes on together with the channel options.
         ...(token && { interceptors: [showing(token)] }),
         // grpc-js shares a TCP connection between channels of equal options. An option of our own,
         // different in each connection, lets only KV and Watch of this one share theirs.
@@ -198,7 +204,8 @@ class GrpcChannel implements EtcdChannel {
     signal: AbortSignal,
   ): AsyncGenerator<IWatchResponse, void, undefined> {
     const stream = await this.#etcd.watchClient.watch();
-    // Stays for good: a stream that is cancelled emits an error after the other listeners are gone.
+    // This listener is never removed, because a cancelled stream emits an error after the other
+    // listeners are gone.
     stream.on('error', () => undefined);
     if (this.#isClosed) stream.cancel();
     else this.#streams.add(stream);
@@ -219,7 +226,8 @@ class GrpcChannel implements EtcdChannel {
     this.#isClosed = true;
     for (const stream of this.#streams) stream.cancel();
     this.#streams.clear();
-    // A cancelled stream lets go of its connection in the next turn; only then is it closed at once.
+    // A cancelled stream releases its connection in the next turn, and only then can that be closed
+    // at once.
     setImmediate(() => {
       this.#etcd.close();
     });

@@ -2,10 +2,12 @@
  * Grants and renews leases so that the TTL which is returned is certain: etcd keeps the lease for at least that long, counted
  * from the request.
  *
- * An answer of etcd is certain by itself. `etcd grpc-proxy` is not: it renews at a pace of its own, and takes the late answer
- * to one renewal for that to the next (`recvKeepAlive` in etcd's `client/v3/lease.go`). If it loses etcd at that moment, the
- * lease ends seconds before its holder expects it. Behind a proxy, etcd is asked what is left of the lease. It answers in whole
- * seconds, rounded down, so the lease is one second longer than the TTL that is returned.
+ * An answer from etcd itself is reliable, but one from `etcd grpc-proxy` is not. The proxy renews
+ * at its own pace, and can mistake the late answer to one renewal for the answer to the next
+ * (`recvKeepAlive` in etcd's `client/v3/lease.go`). If it loses etcd at that moment, the lease ends
+ * seconds before its holder expects it. Behind a proxy, etcd is asked what is left of the lease. It
+ * answers in whole seconds, rounded down, so the lease is one second longer than the TTL that is
+ * returned.
  */
 import type { EtcdConnection } from './connection.ts';
 import type { RawHeader } from './session.ts';

@@ -1,4 +1,7 @@
-/** What ends here ends at etcd as well, while the connection lives: etcd's own counts of streams say so. */
+/**
+ * A stream that ends in the client also ends in etcd, while the connection stays open. etcd's own
+ * counters show this.
+ */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Client } from '@grpc/grpc-js';
@@ -22,7 +25,7 @@ function open(): Etcd {
   return new Etcd({ endpoints: [etcd.endpoint], random: () => 0, callTimeoutMs: 120_000 });
 }
 
-/** Calls of this method that etcd has begun, and those that go on. */
+/** How many calls of this method etcd has started, and how many are still open. */
 async function streamsOf(method: 'Watch' | 'LeaseKeepAlive') {
   const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
   const count = (what: 'started' | 'handled'): number =>
@@ -36,7 +39,7 @@ async function streamsOf(method: 'Watch' | 'LeaseKeepAlive') {
 }
 
 describe('P6.1: streams at etcd', () => {
-  test('a watch ends there when it is left, or told to stop, and its connection stays', async (t) => {
+  test('a watch ends in etcd when its loop is left or its signal aborts, and its connection stays', async (t) => {
     using client = open();
     const { leaseId } = await client.grant(600);
     const noMark = { key: 'no-mark', modRevision: 0n };
@@ -50,13 +53,13 @@ describe('P6.1: streams at etcd', () => {
         stop.abort();
       }
     }
-    await client.readHistory('watched/a'); // on the same connection, which stands
+    await client.readHistory('watched/a'); // on the same connection, which is still open
     await eventually('no watch is left', async () => (await streamsOf('Watch')).open === 0);
     assert.equal((await streamsOf('Watch')).started, repeats);
     assert.equal(closed.mock.callCount(), 0);
   });
 
-  test('a renewal ends there with its answer', async () => {
+  test("a renewal's stream ends in etcd after its answer", async () => {
     using client = open();
     const { leaseId } = await client.grant(600);
     for (let count = 0; count < repeats; count++) await client.renew(leaseId);

@@ -10,7 +10,7 @@ import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { startRefusingMember } from '../testing/refusing-member.ts';
 import { Etcd } from './etcd.ts';
 
-/** Of etcd 3.6; up to 3.5 the code is 14. */
+/** As etcd 3.6 sends it. Up to 3.5 the code is 14. */
 const learner = [9, 'etcdserver: rpc not supported for learner'] as const;
 
 let etcd: EtcdServer;
@@ -48,7 +48,7 @@ describe('a learner among the endpoints', () => {
     }
   });
 
-  test('an elector that meets it first leads all the same', async () => {
+  test('an elector that dials it first still leads', async () => {
     await using member = await startRefusingMember(...learner);
     await using elector = await newContestant({
       name: 'a',

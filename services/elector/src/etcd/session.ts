@@ -1,14 +1,14 @@
 /**
- * Decides which endpoint of etcd is used, and when that changes. A session holds one connection at a
- * time: the load on etcd is one connection per session, whatever the number of endpoints. A call that
- * finds no answer gives the connection up, and the next call dials the next endpoint. Nothing is
- * retried here: only the caller knows what may be repeated.
+ * Decides which etcd endpoint is used, and when to switch. A session holds one connection at a
+ * time, regardless of the number of endpoints. If a call gets no answer, the connection is dropped,
+ * and the next call dials the next endpoint. Failed calls are not retried here, because only the
+ * caller knows what is safe to repeat.
  *
- * But a connection that has been dialled a moment ago is given more time for its first answer each time that one
- * was given up without any: calls that wait less than a dial takes would end each dial, and nothing would be had.
+ * Each time a new connection is dropped before its first answer, the next one gets more time.
+ * Otherwise calls whose timeout is shorter than a dial would abort every dial, and none would ever
+ * succeed.
  *
- * Also the one place that sees every answer's header, and so notices when it comes from another
- * cluster than before.
+ * The session also sees the header of every answer, so it notices when a different cluster answers.
  */
 import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
@@ -36,19 +36,20 @@ export interface EtcdSessionOptions {
   readonly endpoints: readonly string[];
   readonly access?: EtcdAccess | undefined;
   /**
-   * The cluster that answers must come from; undefined while it is not known. etcd makes its cluster id from the
-   * initial members and the token: one that was replaced or restored has another, but one that was wiped and started
-   * with the same flags has the same again, and shows by its mark and revision (`history/`).
+   * The cluster that answers must come from; undefined while it is not known. etcd derives its
+   * cluster id from the initial members and the token, so a replaced or restored etcd usually has a
+   * new id. One that was wiped and started with the same flags has the same id, and is detected by
+   * its mark and revision (`history/`).
    */
   readonly clusterId?: () => string | undefined;
-  /** No answer after this many milliseconds is an error; each call can ask for less. */
+  /** The timeout of a call, in milliseconds. Each call can ask for less. */
   readonly callTimeoutMs: number;
   readonly random: Random;
   /** Default: the clock of this process. */
   readonly clock?: Clock | undefined;
   /** Default: gRPC. */
   readonly openChannel?: OpenChannel | undefined;
-  /** Called when there is a user, and etcd wants none. */
+  /** Called if a user is configured but etcd has authentication switched off. */
   readonly onUserUnneeded?: () => void;
   /** Called after every call, for metrics. */
   readonly onCall?: (outcome: 'ok' | 'failed') => void;
@@ -69,7 +70,9 @@ export class EtcdSession implements Disposable {
   #connection: EtcdConnection | undefined;
   /** When the present connection was made; undefined once it has answered. */
   #openingSinceMs: number | undefined;
-  /** Connections in a row that were given up because no answer came in time, not even a first one. */
+  /**
+   * The number of consecutive connections that were dropped because their first answer timed out.
+   */
   #unansweredCount = 0;
   #isClosed = false;
 
@@ -79,7 +82,7 @@ export class EtcdSession implements Disposable {
     const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
     this.clock = clock;
     if (access?.user) this.#signIn = new SignIn({ user: access.user, clock, random, onUnneeded });
-    // Electors that all start at the first endpoint would lean on one etcd member.
+    // Start at a random endpoint, so that electors do not all load the same etcd member.
     this.#endpointIndex = Math.floor(options.random() * options.endpoints.length);
   }
 
@@ -107,7 +110,7 @@ export class EtcdSession implements Disposable {
     };
     try {
       const response = await attempt().catch((error: unknown) => {
-        // Nothing was done yet: with another token it is the same call.
+        // etcd did nothing, so the call is safe to repeat with a new token.
         if (token === undefined || this.#signIn?.dropIfSpent(token, error) !== true) throw error;
         return attempt();
       });
@@ -135,13 +138,17 @@ export class EtcdSession implements Disposable {
     return this.#connection;
   }
 
-  /** Notes a failure on `connection`, gives it up if it may be to blame, and returns the error to throw. */
+  /**
+   * Records a failure on `connection`, drops the connection if it may be the cause, and returns the
+   * error to throw.
+   */
   failed(connection: EtcdConnection, thrown: unknown, what: string): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
     this.#signIn?.dropIfSpent(connection.token, thrown);
     const isToBlame =
       isConnectionTrouble(error) ||
-      // Another endpoint may belong to the right cluster: one wrong entry in the list must not decide.
+      // Another endpoint may belong to the right cluster, so one wrong entry must not stop the
+      // elector.
       error.code === 'HISTORY_LOST' ||
       // A certificate can name the user as well, and may have been replaced.
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
@@ -154,7 +161,9 @@ export class EtcdSession implements Disposable {
     return error;
   }
 
-  /** Gives up the connection: its end is not the etcd that was meant, and another endpoint may be. */
+  /**
+   * Drops the connection because it reaches the wrong etcd. The next endpoint may be the right one.
+   */
   distrust(): void {
     if (this.#connection !== undefined) this.#giveUp(this.#connection);
   }
@@ -166,8 +175,10 @@ export class EtcdSession implements Disposable {
   }
 
   /**
-   * `etcd grpc-proxy` answers for etcd where it can, and then names no cluster: when a watch joins one that it has already
-   * (`add` in etcd's `server/proxy/grpcproxy/watch_broadcast.go`). That does not make it another cluster.
+   * `etcd grpc-proxy` answers some requests itself, and then names no cluster. This happens when a
+   * watch joins one that the proxy already has (`add` in etcd's
+   * `server/proxy/grpcproxy/watch_broadcast.go`). Such an answer does not count as another
+   * cluster's.
    */
   #checkCluster({ cluster_id: id }: RawHeader, { endpoint }: EtcdConnection): void {
     const known = this.#options.clusterId?.() ?? id;
@@ -186,7 +197,9 @@ export class EtcdSession implements Disposable {
     this.#signIn?.prove();
   }
 
-  /** Whether a connection that was made then, and has not answered yet, is to have more time for it. */
+  /**
+   * Whether a connection that was opened at that time, and has not answered yet, gets more time.
+   */
   #isToBeAwaited(sinceMs: number): boolean {
     return this.clock.nowMs() - sinceMs < pace.openingPatienceMs(this.#unansweredCount);
   }

@@ -61,7 +61,7 @@ function open(user?: () => EtcdUser, onUserUnneeded = (): void => undefined): Et
 const read = (client: Etcd) => client.readHistory('herald/mark');
 
 describe('a user of etcd', () => {
-  test('a password that was replaced in both places costs no call', async () => {
+  test('no call fails if the password is changed in both etcd and the elector', async () => {
     let user = await newUser();
     using client = open(() => user);
     const { leaseId } = await client.grant(60);
@@ -74,7 +74,7 @@ describe('a user of etcd', () => {
     await read(client);
   });
 
-  test('another user is signed in when the first one may do nothing any more', async () => {
+  test('a new user is signed in when the first one has lost its permissions', async () => {
     const former = await newUser();
     let user = former;
     using client = open(() => user);
@@ -85,7 +85,7 @@ describe('a user of etcd', () => {
     await read(client);
   });
 
-  test('a refused password is shown to etcd seldom, and its replacement at once', async () => {
+  test('a refused password is retried with back-off, and a new one is tried at once', async () => {
     const right = await newUser();
     let user = { ...right, password: 'wrong' };
     using client = open(() => user);
@@ -104,7 +104,7 @@ describe('a user of etcd', () => {
     await read(client);
   });
 
-  test('a void token is replaced once, however many calls show it', async () => {
+  test('an invalid token is replaced once, however many calls use it', async () => {
     const user = await newUser();
     using client = open(() => user);
     await read(client);
@@ -115,7 +115,7 @@ describe('a user of etcd', () => {
     assert.equal((await countSignIns()) - signInsBefore, 1);
   });
 
-  test('authentication can be switched off and on, and a user that is not needed is told', async () => {
+  test('authentication can be switched off and on, and an unneeded user is reported', async () => {
     const user = await newUser();
     using client = open(() => user);
     await read(client);
@@ -138,7 +138,7 @@ describe('a user of etcd', () => {
     assert.equal(warnings, 1);
   });
 
-  test('without a user, an etcd that asks for one says so, and is used when it does not', async () => {
+  test('without a user, calls fail with a clear error while etcd requires one, and succeed when it does not', async () => {
     using client = open();
     await assert.rejects(read(client), (error) => {
       assert.ok(isElectorError(error, 'ETCD_REFUSED'));

@@ -1,10 +1,10 @@
 /**
- * Decides when etcd is asked for a token, by which it knows its users. Each costs etcd a comparison by bcrypt, 50 to
- * 100 ms of its CPU. So a token outlives the connection that it was fetched on, and a user whom etcd has refused is
- * shown to it again only now and then, unless name or password were replaced.
+ * Decides when to sign in to etcd for a token. Each sign-in costs etcd a bcrypt comparison, which
+ * is 50 to 100 ms of CPU. So a token is reused across connections, and a refused sign-in is retried
+ * with back-off, unless the name or the password has changed.
  *
- * etcd can switch authentication on and off at any time. While it is off it gives no tokens, and some releases (3.4.23)
- * refuse a call that still shows one.
+ * etcd can switch authentication on and off at any time. While it is off it gives no tokens, and
+ * some releases (3.4.23) refuse a call that still sends one.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
@@ -19,7 +19,7 @@ export interface EtcdUser {
 }
 
 export interface SignInOptions {
-  /** Asked before each attempt, so that what was replaced counts. */
+  /** Called before each attempt, so that rotated credentials are used. */
   readonly user: () => EtcdUser;
   readonly clock: Clock;
   readonly random: Random;
@@ -30,11 +30,14 @@ export interface SignInOptions {
 export class SignIn {
   readonly #options: SignInOptions;
   readonly #backoff: Backoff;
-  /** Undefined before the first, and when etcd has refused the last; empty while etcd wants none. */
+  /**
+   * Undefined before the first sign-in, and after etcd has refused the token. Empty while
+   * authentication is off.
+   */
   #token: string | undefined;
-  /** Who signed in last. */
+  /** The user of the last sign-in. */
   #user: EtcdUser | undefined;
-  /** Whether a call was answered since then. */
+  /** Whether a call has succeeded since the last sign-in. */
   #isProven = false;
   #refused: { readonly error: unknown; readonly untilMs: number } | undefined;
 
@@ -43,7 +46,7 @@ export class SignIn {
     this.#backoff = new Backoff({ ...pace.signInBackoff, random: options.random });
   }
 
-  /** What calls show etcd; empty where it wants none. */
+  /** The token that calls send to etcd; empty if etcd needs none. */
   get token(): string {
     return this.#token ?? '';
   }
@@ -51,7 +54,8 @@ export class SignIn {
   /**
    * Fetches a token, unless there is one.
    *
-   * @throws what `authenticate` throws; for some time again, without a call, when etcd has refused the user
+   * @throws the error of `authenticate`. If etcd refused the user, the same error is thrown again
+   *   during the back-off, without a call.
    */
   async fetch(authenticate: (user: EtcdUser) => Promise<string>): Promise<string> {
     if (this.#token !== undefined) return this.#token;
@@ -67,7 +71,7 @@ export class SignIn {
       this.#token = await authenticate(user);
     } catch (error) {
       const refusal = refusalKindOf(error);
-      // Another one may have signed in meanwhile, on another connection.
+      // Another user may have signed in meanwhile, on another connection.
       if (refusal === 'user' && this.#user === user) this.#holdBack(error);
       if (refusal !== 'open') throw error;
       this.#token = '';
@@ -76,7 +80,7 @@ export class SignIn {
     return this.#token;
   }
 
-  /** A call was answered. */
+  /** Records that a call has succeeded with the current token. */
   prove(): void {
     if (this.#isProven) return;
     this.#isProven = true;
@@ -84,15 +88,15 @@ export class SignIn {
   }
 
   /**
-   * Takes the error of a call that has shown `token`.
+   * Drops `token` if the error of a call shows that it is no longer usable.
    *
-   * @returns whether etcd did nothing, and may do it for another token
+   * @returns whether etcd did nothing, so the call may be repeated with a new token
    */
   dropIfSpent(token: string, error: unknown): boolean {
     const refusal = refusalKindOf(error);
     const isOther = () => token === '' || !isDeepStrictEqual(this.#options.user(), this.#user);
     if (refusal !== 'token' && !(refusal === 'user' && isOther())) return false;
-    // Several calls can fail for the same token: the first one has it replaced.
+    // Several calls can fail with the same token. Only the first failure drops it.
     if (token === this.#token) {
       this.#token = undefined;
       if (!this.#isProven) this.#holdBack(error);
@@ -100,7 +104,10 @@ export class SignIn {
     return true;
   }
 
-  /** A token that is refused before any call was answered is as bad as none. */
+  /**
+   * Delays the next sign-in. This also applies if a token is refused before any call has succeeded
+   * with it.
+   */
   #holdBack(error: unknown): void {
     this.#refused = { error, untilMs: this.#options.clock.nowMs() + this.#backoff.nextMs() };
   }

@@ -1,7 +1,7 @@
 /**
- * A watch of etcd that ends. etcd3's watcher reconnects on its own, drops an update that arrives with `canceled`,
- * and hides how long it was away. This one throws at the first error, cancellation or compaction, and its
- * caller reads again and watches from there.
+ * A watch of etcd that does not reconnect. etcd3's watcher reconnects on its own, drops an update
+ * that arrives with `canceled`, and hides how long it was away. This one throws at the first error,
+ * cancellation or compaction, and its caller reads again and watches from there.
  */
 import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
@@ -20,8 +20,8 @@ export interface KeyChange {
 }
 
 /**
- * Changes of keys under the prefixes from `startRevision` on, until `signal` aborts (then it returns). All prefixes share a
- * stream: etcd takes 250 of them on a connection with TLS.
+ * Changes of keys under the prefixes from `startRevision` on, until `signal` aborts (then it
+ * returns). All prefixes share a stream: etcd allows only 250 streams on a connection with TLS.
  *
  * @throws ElectorError `WATCH_ENDED`, `ETCD_UNREACHABLE`, `ETCD_TIMEOUT`, `HISTORY_LOST`, `CLOSED`
  */
@@ -35,7 +35,8 @@ export async function* watchPrefixes(
   const connection = session.connect();
   const [only] = prefixes;
   const what = `watching ${prefixes.length === 1 && typeof only === 'string' ? only : 'elections'}`;
-  // The stream has no deadline, since a quiet watch is a good one; but its creation must be answered.
+  // The stream has no deadline, because a watch may stay quiet for long. Only its creation has a
+  // timeout.
   const over = new AbortController();
   const stop = (): void => {
     over.abort();
@@ -46,7 +47,8 @@ export async function* watchPrefixes(
   });
   try {
     await connection.signIn(session.callTimeoutMs);
-    // Events carry values, also those of other users. Without `fragment`, an answer could be larger than this client takes.
+    // Events carry values, also those of other users. Without `fragment`, an answer could be larger
+    // than this client accepts.
     const start = { start_revision: startRevision.toString(), fragment: true };
     const requests = prefixes.map((prefix) => ({ ...prefixRange(prefix), ...start }));
     let missing = prefixes.length;
@@ -77,7 +79,7 @@ function reasonOf({ cancel_reason, compact_revision }: IWatchResponse): string {
   return `cancelled: ${cancel_reason || 'etcd gave no reason'}`;
 }
 
-/** The range as etcd takes it. */
+/** Converts the range to the fields of an etcd request. */
 export function prefixRange(range: KeyRange): { readonly key: Buffer; readonly range_end: Buffer } {
   const { first, last } = typeof range === 'string' ? { first: range, last: range } : range;
   const [key, end] = [Buffer.from(first), Buffer.from(last)];
