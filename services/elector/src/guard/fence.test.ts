@@ -33,7 +33,7 @@ describe('a fence', () => {
     );
   });
 
-  it('orders leaderships by lineage first: an epoch counts within one history of etcd', () => {
+  it('orders leaderships by lineage first, because an epoch counts within one history of etcd', () => {
     fc.assert(
       fc.property(token, token, token, (a, b, c) => {
         assert.equal(Math.sign(compareTokens(a, b)) + Math.sign(compareTokens(b, a)), 0);
@@ -46,7 +46,7 @@ describe('a fence', () => {
     );
   });
 
-  it('goes on from what its store has seen before', () => {
+  it('continues from the highest token that its store has seen', () => {
     const store = fence({ lineage: 1, epoch: 20n });
     assert.throws(() => store.admit({ lineage: 1, epoch: 19n }), {
       code: 'STALE_EPOCH',
@@ -58,7 +58,7 @@ describe('a fence', () => {
     assert.deepEqual(store.highest, { lineage: 2, epoch: 3n });
   });
 
-  it('compares by value what drivers, headers and the environment give as texts', () => {
+  it('compares tokens by value, even if drivers, headers or the environment give them as strings', () => {
     const store = fence({ lineage: '0', epoch: '9' });
     store.admit({ lineage: '0', epoch: '10' });
     for (const late of [
@@ -72,7 +72,7 @@ describe('a fence', () => {
     assert.ok(compareTokens({ lineage: '10', epoch: '1' }, { lineage: '9', epoch: '2' }) > 0);
   });
 
-  it('lets nothing through that is no token, and says what is wanted', () => {
+  it('rejects anything that is not a token, and names the expected form', () => {
     const store = fence();
     const { lineage } = { lineage: 0 };
     assert.throws(() => store.admit({ lineage } as FencingToken), {
@@ -86,7 +86,7 @@ describe('a fence', () => {
     assert.equal(store.highest, undefined);
   });
 
-  it('remembers the token, not the object that bore it', () => {
+  it("keeps a copy of the token, and not the caller's object", () => {
     const leadership = { lineage: 0, epoch: 5n, isLeader: () => true };
     const store = fence();
     store.admit(leadership);

@@ -1,10 +1,10 @@
 /**
- * The fence in front of a store: decides whether a write of a leader is still in time, by one rule. A store that has seen a
- * later leadership takes nothing from an earlier one.
+ * A fence protects a store from late writes: once it has seen a leadership, it rejects writes from
+ * all earlier ones.
  *
- * A guard looks before the work begins; a fence looks where the work takes effect, so that a leader
- * that was paused in between writes nothing. `docs/FENCING.md` explains why both are needed, and how to do
- * the same in SQL.
+ * A guard checks before the work begins. A fence checks where the work takes effect, so a leader
+ * that was paused in between cannot write. `docs/FENCING.md` explains why both are needed, and how
+ * to do the same in SQL.
  */
 import { parseToken, printableToken } from '@herald/core';
 import type { FencingToken, TokenLike } from '@herald/core';
@@ -13,19 +13,21 @@ import { checked, ElectorError } from '../errors.ts';
 export type { FencingToken } from '@herald/core';
 
 /**
- * A token as a store, a header or the environment gives it: whole numbers as numbers, bigints or decimal texts, or
- * the text of a token, such as `0:17`.
+ * Parses a token from a store, a header or the environment. Lineage and epoch may be numbers,
+ * bigints or decimal strings. The text form of a token, such as `0:17`, is accepted too.
  *
- * @throws ElectorError `INVALID_ARGUMENT` for all else, and for numbers that are too large to be exact
+ * @throws ElectorError `INVALID_ARGUMENT` for anything else, and for numbers that are too large to
+ *   be exact
  */
 export function readToken(token: TokenLike | string): FencingToken {
   return checked(() => parseToken(token));
 }
 
 /**
- * Negative when `a` is the earlier leadership, positive when the later, 0 when they are the same.
+ * Returns a negative number if `a` is earlier than `b`, a positive number if it is later, and 0 if
+ * they are equal.
  *
- * @throws ElectorError `INVALID_ARGUMENT` when one of them is no token
+ * @throws ElectorError `INVALID_ARGUMENT` if either is not a valid token
  */
 export function compareTokens(a: TokenLike | string, b: TokenLike | string): number {
   const [first, second] = [readToken(a), readToken(b)];
@@ -42,16 +44,17 @@ export class Fence {
     this.#highest = highest === undefined ? undefined : readToken(highest);
   }
 
-  /** The latest leadership that was admitted. */
+  /** The token of the latest leadership that this fence has admitted. */
   get highest(): FencingToken | undefined {
     return this.#highest && printableToken(this.#highest);
   }
 
   /**
-   * Call it with the leadership's token right before each write, in the same turn or transaction.
+   * Call this with the leadership's token right before each write, in the same turn of the event
+   * loop or the same transaction. If it throws, do not write.
    *
-   * @throws ElectorError `STALE_EPOCH` when a later leadership has written before, `INVALID_ARGUMENT` when this is no
-   * token: then do not write
+   * @throws ElectorError `STALE_EPOCH` if a later leadership has already written;
+   *   `INVALID_ARGUMENT` if the token is invalid
    */
   admit(given: TokenLike | string): void {
     const token = readToken(given);
@@ -66,10 +69,10 @@ export class Fence {
 }
 
 /**
- * A fence for one thing that is written to: a row, a file, a store.
+ * Creates a fence for one resource, such as a row, a file or a store.
  *
- * @param highest What the store was written with last, if it outlives the process. Default: nothing yet.
- * @throws ElectorError `INVALID_ARGUMENT` when that is no token
+ * @param highest The token of the last write, if the resource outlives the process. Default: none.
+ * @throws ElectorError `INVALID_ARGUMENT` if `highest` is not a valid token
  */
 export function fence(highest?: TokenLike | string): Fence {
   return new Fence(highest);

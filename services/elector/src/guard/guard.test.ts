@@ -1,6 +1,6 @@
 /**
- * The guard by itself, and in front of a grpc-js server on a real socket. The elector beside it is one
- * whose leadership the test begins and ends, around a tier in memory.
+ * The guard alone, and in front of a grpc-js server on a real socket. The test starts and ends the
+ * leadership of a fake elector, which has an in-memory tier.
  */
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
@@ -119,7 +119,7 @@ const knows = (epoch: bigint, of = election, inLineage = lineage): Caller => ({
 });
 
 describe('P8: a guard lets a call begin', () => {
-  it('while its elector leads, for whoever knows nothing later', () => {
+  it('while its elector leads, if the caller knows no later leadership', () => {
     const guard = leaderGuard(leading(17n), 'payments');
     assert.equal(guard.check(), undefined);
     for (const caller of [knows(16n), knows(17n), knows(99n, election, lineage - 1)]) {
@@ -128,7 +128,7 @@ describe('P8: a guard lets a call begin', () => {
     assert.equal(guard.leadership()?.epoch, 17n);
   });
 
-  it('never when its elector does not lead; it names who does', () => {
+  it('never when its elector does not lead, and the refusal names the leader', () => {
     const elector = new StagedElector();
     const guard = leaderGuard(elector, 'payments');
     elector.member.publish(claim('b', 18n));
@@ -148,7 +148,7 @@ describe('P8: a guard lets a call begin', () => {
     }
   });
 
-  it('by the value of what a caller knows, also where that comes as texts', () => {
+  it("by comparing the caller's token by value, even if it comes as strings", () => {
     const elector = leading(17n);
     const guard = leaderGuard(elector, 'payments');
     const texts = (epoch: string) => ({ election, lineage: String(lineage), epoch });
@@ -160,7 +160,7 @@ describe('P8: a guard lets a call begin', () => {
     assert.throws(() => guard.check(texts('soon')), refused);
   });
 
-  it('never for a caller that means the leader of another election; it says who that is', () => {
+  it('never for a caller that asks for another election, and the refusal names that leader', () => {
     const elector = leading(17n);
     const guard = leaderGuard(elector, 'payments');
     assert.deepEqual(guard.check(knows(5n, other)), {
@@ -174,7 +174,7 @@ describe('P8: a guard lets a call begin', () => {
     assert.equal(refusal.retryAfterMs, undefined);
   });
 
-  it('and says when to ask again while nobody is known to lead', () => {
+  it('never while no leader is known, and the refusal says when to retry', () => {
     const elector = leading(17n);
     const guard = leaderGuard(elector, 'payments');
     elector.endLeadership();
@@ -230,7 +230,7 @@ afterEach(() => {
   for (const dispose of disposals.splice(0)) dispose();
 });
 
-/** A shop whose handlers note that they ran; streams say one thing and stay open. */
+/** A shop whose handlers record that they ran. Its streams send one message and stay open. */
 async function openShop(elector: StagedElector, options?: GuardInterceptorOptions) {
   const guard = leaderGuard(elector, 'payments');
   const server = new Server({ interceptors: [guard.interceptor(options)] });
@@ -289,7 +289,7 @@ function outcome(call: (done: Done) => void): Promise<ServiceError | null> {
   });
 }
 
-/** The error that a stream ends with, and what it said before. */
+/** The error that a stream ends with, and the messages that it sent before. */
 function follow(stream: ClientReadableStream<Buffer>) {
   const said: string[] = [];
   stream.on('data', (data: Buffer) => said.push(data.toString()));
@@ -311,7 +311,7 @@ const callsOf = (client: ShopClient, metadata: Metadata) => ({
   chat: follow(client.chat(metadata)).end,
 });
 
-describe('P8: before the methods of a server, the guard', () => {
+describe('P8: in front of the methods of a server, the guard', () => {
   it('refuses every kind of call before its handler runs, and names the leader', async () => {
     const elector = new StagedElector();
     elector.member.publish(claim('b', 18n));
@@ -362,7 +362,7 @@ describe('P8: before the methods of a server, the guard', () => {
     assert.deepEqual(ran, []);
   });
 
-  it('looks again when the request is complete: leadership may end while it is being sent', async () => {
+  it('checks again when the request is complete, because the leadership may end while it is being sent', async () => {
     const elector = leading(17n);
     let looks = 0;
     const electorThatStops = Object.assign(Object.create(elector) as StagedElector, {
@@ -411,7 +411,7 @@ describe('P8: before the methods of a server, the guard', () => {
     await again.end;
   });
 
-  it('lets a call that answers once come to its end', async () => {
+  it('lets a call with a single response finish', async () => {
     const elector = leading(17n);
     const { client, ran } = await openShop(elector);
     const ending = outcome((done) => {
@@ -425,7 +425,7 @@ describe('P8: before the methods of a server, the guard', () => {
     assert.equal(await ending, null);
   });
 
-  it('leaves streams alone where that is asked for', async () => {
+  it('leaves streams open with endStreams: false', async () => {
     const elector = leading(17n);
     const { client, open } = await openShop(elector, { endStreams: false });
     const stream = client.watch(one, new Metadata());
@@ -440,7 +440,7 @@ describe('P8: before the methods of a server, the guard', () => {
     assert.deepEqual(said, ['1', 'still']);
   });
 
-  it('stands before what it is told to, and never before health checks unless told', async () => {
+  it('guards the methods that it is configured to, and by default no health checks', async () => {
     const { client } = await openShop(new StagedElector());
     assert.equal(await outcome((done) => client.check(one, new Metadata(), done)), null);
     const chosen = await openShop(new StagedElector(), {

@@ -1,22 +1,25 @@
 /**
- * One call behind the guard, whatever its protocol, and what a hand-over does with it (P12):
+ * Tracks one guarded call, in any protocol, and how a hand-over treats it (P12):
  *
- * - A call with one answer is work in progress until its handler has answered and the answer has left.
- * - If its caller is gone first, the handler may still take effect. It counts until it answers, or for a minute (`Term.abandon`).
- * - A stream of answers has no end to wait for. It is ended when nothing new may begin, or else left alone.
+ * - A call with a single response is work in progress until its handler has answered and the
+ *   response has been sent.
+ * - If the caller disconnects first, the handler may still take effect. So the call counts until
+ *   the handler answers, or for a minute (`Term.abandon`).
+ * - A response stream has no end to wait for. It is ended when no new work may begin, or left alone
+ *   if `endStreams` is false.
  */
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
 
-/** What calls ask of a `LeaderGuard`. */
+/** The part of a `LeaderGuard` that guarded calls use. */
 export interface Door {
   readonly election: string;
   check(caller?: Caller): NotLeader | undefined;
   /** The leadership under which a call may begin now. */
   open(): Leadership | undefined;
-  /** Undefined also for a program's own `GuardedElector`, which waits for no work. */
+  /** Also undefined for a custom `GuardedElector`, which does not wait for work. */
   term(): Term | undefined;
 }
 
@@ -43,7 +46,10 @@ export class GuardedCall {
     return undefined;
   }
 
-  /** The call answers with a stream, so no hand-over waits for it. `end` is called when its leadership lets nothing new begin. */
+  /**
+   * Marks the call as a response stream, so that no hand-over waits for it. `end` is called when no
+   * new work may begin under its leadership.
+   */
   stream(end: ((leadership: Leadership) => void) | undefined): void {
     this.#awaited?.work.end();
     this.#awaited = undefined;
@@ -61,7 +67,7 @@ export class GuardedCall {
     this.#settle();
   }
 
-  /** Nothing more can be sent: the answer has left, or the caller is gone. */
+  /** Nothing more can be sent, because the response is complete or the caller has disconnected. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -82,7 +88,7 @@ const streamsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
 /**
  * All streams share one listener, because Node reports a leak if a signal has more than ten.
  *
- * @returns cancels it
+ * @returns a function that unregisters `end`
  */
 function whenAborted(signal: AbortSignal, end: () => void): (() => void) | undefined {
   if (signal.aborted) {

@@ -121,7 +121,7 @@ describe('P12: behind the middleware', () => {
     await untilHandedOver();
   });
 
-  it('the guard gives no leadership while only other work is waited for', async () => {
+  it('the guard returns no leadership while the hand-over waits only for other work', async () => {
     const { guard, handOver, term } = await newLeader();
     term.begin('loop');
     void handOver();
@@ -129,7 +129,7 @@ describe('P12: behind the middleware', () => {
     assert.equal(guard.leadership(), undefined);
   });
 
-  it('an answer counts until a slow reader has taken it', async () => {
+  it('a response counts as work until a slow reader has received it', async () => {
     const { handOver, next, port, term, untilHandedOver, url } = await newHttpLeader();
     const socket = send(port, get);
     (await next()).end(Buffer.alloc(32 << 20));
@@ -153,7 +153,7 @@ describe('P12: behind the middleware', () => {
     await untilHandedOver();
   });
 
-  it('a call whose caller is gone is forgotten in the end', async () => {
+  it('a call whose caller is gone eventually stops counting', async () => {
     const { next, port, term } = await newHttpLeader(
       {},
       { clock: new ForgetfulClock(), stopTimeoutMs: 8_000 },
@@ -178,7 +178,7 @@ describe('P12: behind the middleware', () => {
     assert.equal(term.has('call'), false);
   });
 
-  it('server-sent events end when nothing new may begin, however their head was written', async () => {
+  it('server-sent events end when no new work may begin, however their headers were written', async () => {
     const { handOver, next, term, url } = await newHttpLeader();
     const type = 'text/event-stream; charset=utf-8';
     const heads: ((response: ServerResponse) => unknown)[] = [
@@ -234,7 +234,7 @@ describe('P12: behind the middleware', () => {
     assert.equal((await fetch(url, { headers })).status, 421);
   });
 
-  it('a former leader notes the callers that still take it for the leader', async () => {
+  it('a former leader records the callers that still treat it as the leader', async () => {
     const { handOver, term, url } = await newHttpLeader();
     await handOver();
     const call = (epoch: bigint) =>
@@ -251,7 +251,7 @@ describe('P12: behind the middleware', () => {
     assert.ok(term.calledAtMs > -Infinity);
   });
 
-  it('a status that is no error is rejected', async () => {
+  it('a status that is not an error status is rejected', async () => {
     const { guard } = await newLeader();
     const wanted = { code: 'INVALID_ARGUMENT', message: /^status: .*400.*599/ };
     assert.throws(() => guard.middleware({ status: 200 }), wanted);
@@ -313,7 +313,7 @@ const untilClosed = (socket: Socket) =>
   eventually('the connection has ended', () => socket.resume().destroyed);
 
 describe('P12: an upgraded connection', () => {
-  it('is not waited for, and ends when nothing new may begin', async () => {
+  it('is not waited for, and ends when no new work may begin', async () => {
     const { handOver, next, port, term } = await newUpgradingLeader();
     const socket = send(port, upgrade('websocket'));
     await next();
@@ -397,7 +397,7 @@ describe('a request that a test injects', () => {
   });
 });
 
-it('a guard for an elector that was not awaited asks for the await', async () => {
+it('a guard for an elector that was not awaited reports the missing await', async () => {
   const elector = Promise.resolve();
   const wanted = { code: 'INVALID_ARGUMENT', message: /^elector: .*got a promise: await it$/ };
   assert.throws(() => leaderGuard(elector as never, election), wanted);
@@ -432,7 +432,7 @@ async function newGrpcLeader(options?: GuardInterceptorOptions) {
 }
 
 describe('P12: behind the interceptor', () => {
-  it('streams end at once, and a call with one answer keeps the leadership until it has left', async () => {
+  it('streams end at once, and a call with one answer keeps the leadership until that is sent', async () => {
     const { guard, handOver, next, pay, term, untilHandedOver, watch } = await newGrpcLeader();
     const { code } = pay();
     const { done } = await next();

@@ -1,6 +1,7 @@
 /**
- * What the guard has to know of an HTTP request and its response, and Node does not tell directly. Tests inject requests
- * that only resemble Node's, as `fastify.inject()` and `injectWS()` do, so fields may be missing.
+ * Facts about an HTTP request and its response that the guard needs and Node does not expose. Tests
+ * inject requests that only resemble Node's, as `fastify.inject()` and `injectWS()` do, so fields
+ * may be missing.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -15,7 +16,10 @@ function isDetached({ headers, upgrade }: AnyRequest): boolean {
   return upgrade ?? headers?.upgrade !== undefined;
 }
 
-/** Whether the connection goes on in another protocol, such as WebSocket, so that no answer will end it. */
+/**
+ * Whether the connection continues in another protocol, such as WebSocket, so that no response will
+ * end it.
+ */
 export function isUpgraded(request: AnyRequest): boolean {
   return isDetached(request) && !offers.test(request.headers?.upgrade ?? '');
 }
@@ -59,7 +63,10 @@ function contentTypeIn(headers: unknown): unknown {
   return at < 0 ? undefined : flat[at + 1];
 }
 
-/** Responses that Node does not tell when their connection closes: pipelined ones that wait, and those of an upgrade. */
+/**
+ * Responses that Node does not notify when their connection closes: queued pipelined responses, and
+ * responses to an upgrade.
+ */
 const untoldBySocket = new WeakMap<Socket, Set<() => void>>();
 
 /** Calls `then` once, when the response has been handed to the system or its connection is gone. */

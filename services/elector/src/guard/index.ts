@@ -1,4 +1,7 @@
-/** Refuses late calls and writes: a guard before the work begins, and a fence where it takes effect. */
+/**
+ * Refuses late calls and writes. A guard checks before the work begins, and a fence checks where it
+ * takes effect.
+ */
 export { compareTokens, Fence, fence } from './fence.ts';
 export type { FencingToken } from './fence.ts';
 export type { GuardInterceptorOptions } from './interceptor.ts';

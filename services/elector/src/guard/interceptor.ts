@@ -1,14 +1,16 @@
 /**
- * The guard as an interceptor of a grpc-js server. Decides when a call is looked at, and what becomes of
- * those that run when the leadership ends:
+ * The guard as an interceptor of a grpc-js server. Decides when a call is checked, and what happens
+ * to calls in progress when the leadership ends:
  *
- * - Before the handler runs the call is refused with NOT_LEADER, and its caller may safely send it to
- *   another server. A call with one request is looked at twice, as it arrives and once more when its
- *   request is complete, since a slow sender may take longer than a leadership.
- * - Once the handler runs, a call never ends with NOT_LEADER: what it did cannot be known here.
- * - A call that answers with one message goes on to its end, and a planned change waits for it. Its handler has the
- *   leadership's signal, and what it writes is fenced.
- * - A call that answers with a stream would go on as if nothing had happened, so it is ended with ABORTED.
+ * - Before the handler runs the call is refused with NOT_LEADER, and its caller may safely send it
+ *   to another server. A call with one request is checked twice, when it arrives and once more when
+ *   its request is complete, since a slow sender may take longer than a leadership.
+ * - Once the handler runs, a call never ends with NOT_LEADER, because the handler may already have
+ *   taken effect.
+ * - A call that answers with one message runs to completion, and a planned change waits for it. Its
+ *   handler has the leadership's signal, and what it writes is fenced.
+ * - A call that answers with a stream would continue as if nothing had happened, so it is ended
+ *   with ABORTED.
  */
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';
@@ -22,11 +24,12 @@ import type { Door } from './guarded-call.ts';
 
 export interface GuardInterceptorOptions {
   /**
-   * Whether the method of that path, e.g. `/shop.Tickets/Draw`, is for the leader alone. Default: all but the
-   * standard health and reflection services.
+   * Returns whether only the leader may serve the method with this path, such as
+   * `/shop.Tickets/Draw`. Default: all methods except those of the standard health and reflection
+   * services.
    */
   readonly guards?: (path: string) => boolean;
-  /** Whether streams of answers end when the leadership ends. Default: true. */
+  /** Whether response streams end when the leadership ends. Default: true. */
   readonly endStreams?: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * The guard at the door of the leader's own server: decides whether a call may begin. It may while this
- * elector leads at the very moment, by its own deadline, and the caller knows of no later leadership.
+ * The guard in the leader's own server decides whether a call may begin. It admits a call if this
+ * elector leads at that moment, by its own deadline, and the caller knows of no later leadership.
  *
- * What it cannot decide is whether the call may still take effect when it ends: for that there are the
- * leadership's signal and, where it matters, a fence (`fence.ts`).
+ * The guard cannot tell whether the leadership will still hold when the call takes effect. Use the
+ * leadership's signal for that and, where it matters, a fence (`fence.ts`).
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import { parseElectionName, takeName, takeObject, withJson } from '@herald/core';
@@ -23,7 +23,7 @@ import type { GuardInterceptorOptions } from './interceptor.ts';
 import { guardMiddleware } from './middleware.ts';
 import type { GuardMiddleware, GuardMiddlewareOptions } from './middleware.ts';
 
-/** What a guard needs of an elector; an `Elector` is one. */
+/** The part of an elector that a guard uses. `Elector` implements it. */
 export interface GuardedElector {
   readonly id: NodeId;
   election(name: string): GuardedCandidacy;
@@ -35,12 +35,15 @@ export type GuardedCandidacy = Pick<
   'election' | 'version' | 'currentLeadership' | 'profile'
 >;
 
-/** The newest leadership of an election that a caller knows. `readCaller` finds it in gRPC's metadata. */
+/**
+ * The newest leadership that a caller knows of in an election. `readCaller` reads it from gRPC
+ * metadata.
+ */
 export interface CallerKnowledge extends FencingToken {
   readonly election: string;
 }
 
-/** The same, with a token as HTTP headers and the like give it. */
+/** Like `CallerKnowledge`, but lineage and epoch may also be strings, as in HTTP headers. */
 export type CallerLike = TokenLike & Pick<CallerKnowledge, 'election'>;
 
 const checkInterceptorNames = optionCheck<GuardInterceptorOptions>('interceptor', {
@@ -79,9 +82,10 @@ export class LeaderGuard {
    * in the server's own protocol. Does not block. A planned change waits only for calls that pass `interceptor` or
    * `middleware`, because only these report their end.
    *
-   * @param given What the caller knows; a token alone is one of this election. Default: nothing; then only this elector's own standing counts.
-   * @throws InvalidValueError when the caller's election is no name; ElectorError `INVALID_ARGUMENT` when its lineage and
-   * epoch are no token
+   * @param given The newest leadership that the caller knows of. A bare token refers to this
+   *   election. If omitted, the guard checks only whether this elector leads.
+   * @throws InvalidValueError if the caller's election is not a valid name; ElectorError
+   *   `INVALID_ARGUMENT` if its lineage and epoch are not a valid token
    */
   check(given?: CallerLike | TokenLike | string): NotLeader | undefined {
     const caller = this.#callerOf(given);
@@ -100,7 +104,7 @@ export class LeaderGuard {
    */
   refusal(given?: CallerLike | TokenLike | string): NotLeader {
     const caller = this.#callerOf(given);
-    // A caller that means another election gets the leader of that one, as far as the tier knows.
+    // If the caller asked for another election, name the known leader of that election.
     const election =
       caller === undefined
         ? this.election
@@ -126,14 +130,16 @@ export class LeaderGuard {
   }
 
   /**
-   * The guard in front of the methods of a grpc-js server: `new Server({ interceptors: [guard.interceptor()] })`.
+   * Returns an interceptor that guards the methods of a grpc-js server: `new Server({ interceptors:
+   * [guard.interceptor()] })`.
    */
   interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
     return guardInterceptor(this.#door, checkInterceptorNames(options));
   }
 
   /**
-   * The guard in front of the handlers of `node:http` or Express: `app.use(guard.middleware())`.
+   * Returns a middleware that guards the handlers of `node:http` or Express:
+   * `app.use(guard.middleware())`.
    *
    * @throws ElectorError `INVALID_ARGUMENT`
    */
@@ -162,7 +168,7 @@ export function leaderGuard(elector: GuardedElector, election: string): LeaderGu
   return new LeaderGuard(elector, elector.election(election));
 }
 
-/** A program's own `GuardedCandidacy` has none. */
+/** Undefined for a custom `GuardedCandidacy`, which has no terms. */
 function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
   const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
   return lastTerm instanceof Term ? lastTerm : undefined;
@@ -173,7 +179,10 @@ function termOf(candidacy: GuardedCandidacy): Term | undefined {
   return term?.held.isLeader() === true ? term : undefined;
 }
 
-/** The least version of a leadership: a member that knows of it at all is not behind. */
+/**
+ * The lowest version of a leadership, so that a member with any record of it does not count as
+ * behind.
+ */
 function startOf(token: TokenLike): Version {
   return { ...readToken(token), sequence: 0n, renewal: 0 };
 }

@@ -1,6 +1,7 @@
 /**
- * The guard as a middleware of an HTTP server. It refuses a request before its handler runs, and otherwise reports the
- * request's end to `GuardedCall`. Server-sent events and upgraded connections are its streams of answers.
+ * The guard as a middleware of an HTTP server. It refuses a request before its handler runs, and
+ * otherwise reports the request's end to `GuardedCall`. Server-sent events and upgraded connections
+ * are treated as response streams.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { takeObject, takeWholeNumber, takeYesNo } from '@herald/core';
@@ -20,7 +21,9 @@ import {
 } from './http-exchange.ts';
 
 export interface GuardMiddlewareOptions {
-  /** The status of a refusal, 400 to 599. HAProxy can repeat a request after 425. Default: 421. */
+  /**
+   * The HTTP status of a refusal, 400 to 599. HAProxy can repeat a request after 425. Default: 421.
+   */
   readonly status?: number | undefined;
   /** Whether WebSockets and streams of server-sent events end when the leadership ends. Default: true. */
   readonly endStreams?: boolean | undefined;
@@ -35,7 +38,7 @@ export type GuardMiddleware = (
 
 const misdirectedRequest = 421;
 
-/** How long a refused caller may go on sending its request. */
+/** How long a refused caller may keep sending its request. */
 const discardMs = 5_000;
 
 export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): GuardMiddleware {
@@ -54,7 +57,8 @@ export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): Gu
       refuse(request, response, status, refusal);
       return;
     }
-    // After `end()` the handler's next write would be an uncaught error, and the caller would take the stream for complete.
+    // Destroy the stream instead of ending it. After `end()` the handler's next write would be an
+    // uncaught error, and the caller would assume that the stream is complete.
     const stream = (cut: () => void): void => call.stream(endStreams ? cut : undefined);
     if (isUpgraded(request)) stream(() => socketOf(request, response)?.destroy());
     else onEventStream(response, () => stream(() => response.destroy()));
@@ -68,8 +72,9 @@ export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): Gu
 }
 
 /**
- * The connection ends with the refusal, because a proxy or a load balancer would keep it at this server. It stays open until
- * the request has been read: closing it earlier resets it, and then the caller cannot tell that nothing was done.
+ * Closes the connection after the refusal, because a proxy or a load balancer would otherwise keep
+ * using this server. The request is read to its end first. Closing earlier would reset the
+ * connection, and the caller could not tell that nothing was done.
  */
 function refuse(
   request: IncomingMessage,
