@@ -1,6 +1,7 @@
 /**
- * Electors around a real etcd that is wiped, replaced and restored from a real snapshot: they refuse, say
- * the one command, and after it go on by themselves; the tier is never taken back.
+ * Electors around a real etcd that is wiped, replaced, or restored from a real snapshot. They
+ * refuse it, name the command that recovers, and continue by themselves after that command. The
+ * tier never goes back.
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
@@ -25,7 +26,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     ['another cluster id', 'restored'],
     ['the same cluster id', 'first'],
   ] as const) {
-    test(`a snapshot that is restored under ${what} is refused, and left by the one command`, async () => {
+    test(`a snapshot that is restored under ${what} is refused until the lineage is raised`, async () => {
       await using scene = await Scene.start();
       const [a, b] = [await scene.join('a'), await scene.join('b')];
       await using watch = checkOneLeader(scene.all);
@@ -82,13 +83,13 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     assert.ok(raised.every(({ version }) => version.sequence < 100n));
   });
 
-  test('an etcd that was wiped is refused by those that run, and by those that start then', async () => {
+  test('a wiped etcd is refused by running electors, and by those that start later', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
     await eventually('the tier knows', () => scene.gossip.leader(election) !== undefined);
     await scene.etcd.wipe();
-    // It is past what the tier knows by the time that the next one looks at it.
+    // Its revision has passed the tier's by the time the next elector reads it.
     await scene.etcd.advance(40);
     await scene.untilAllRefuse(/its mark is gone|revision went back|no mark/);
     const late = await scene.join('late');
@@ -98,7 +99,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('one that began alone on an empty etcd stops when it meets the tier', async () => {
+  test('an elector that started alone on an empty etcd stops when it meets the tier', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -111,7 +112,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('a tier of a higher lineage is not taken back; the new one is above all that is known', async () => {
+  test('a tier with a higher lineage does not go back, and the new lineage is above all known ones', async () => {
     await using scene = await Scene.start();
     scene.gossip.publish(claimOf(4, 9n));
     const a = await scene.join('a');
@@ -123,7 +124,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     assert.equal(a.candidacy.version?.lineage, 5);
   });
 
-  test('the refusal stays when etcd has caught up: only the command ends it', async () => {
+  test('the refusal stays after etcd has caught up, until the lineage is raised', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -139,7 +140,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
 });
 
 describe('raising the lineage', { concurrency: 3 }, () => {
-  test('waits for the last leader, and says who that is', async () => {
+  test('waits for the last leader, and names it', async () => {
     await using scene = await Scene.start();
     const { leader, ...claim } = claimOf(1, 9n) as Extract<LeaderRecord, { kind: 'leader' }>;
     scene.gossip.publish({ ...claim, leader, validityMs: 86_400_000 });
@@ -158,7 +159,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     assert.equal((await scene.raise(a)).outcome, 'raised');
   });
 
-  test('is not done where nothing is wrong, nor by a dry run', async () => {
+  test('does nothing if nothing is wrong, or in a dry run', async () => {
     await using scene = await Scene.start();
     const a = await scene.join('a');
     await scene.leader();
@@ -170,7 +171,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     assert.equal(a.candidacy.version?.lineage, 0);
   });
 
-  test('where nothing is wrong but a wish, the leader hands over to its successor in the new lineage', async () => {
+  test('makes the leader hand over to its successor in the new lineage, if it is requested without a loss', async () => {
     await using scene = await Scene.start();
     const [a] = [await scene.join('a'), await scene.join('b')];
     await using watch = checkOneLeader(scene.all);
@@ -184,7 +185,7 @@ describe('raising the lineage', { concurrency: 3 }, () => {
     scene.assertForwardOnly();
   });
 
-  test('of two at once one is done', async () => {
+  test('succeeds only once if two requests arrive together', async () => {
     await using scene = await Scene.start();
     scene.gossip.publish(claimOf(0, 1_000n));
     const [a, b] = [await scene.join('a'), await scene.join('b')];

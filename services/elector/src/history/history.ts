@@ -1,13 +1,18 @@
 /**
- * The history of etcd that an elector has accepted, or the reason why it refuses the present one. All its elections share it,
- * since they share etcd. A refusal holds until an operator has raised the lineage, whatever etcd shows meanwhile: one day the
- * revision of an etcd that was wiped grows past the old one, and that would mend nothing. It also holds for electors that
- * start later, or that have not noticed the loss, because the first one to refuse writes the reason into the mark.
+ * Tracks the etcd history that an elector has accepted, or the reason why it refuses the current
+ * one. All elections of the elector share it.
  *
- * One read is not enough for that, because older releases of etcd can answer with stale data. A read that shows a loss opens a
- * *doubt*, during which all reads are discarded, so nobody begins to lead and no renewal counts. A read through raft's log, which
- * cannot be stale, settles it. The answer of another cluster is refused at once, unless a higher lineage is known: then
- * another cluster is to be expected, and the read may be from before its mark was written.
+ * A refusal lasts until an operator raises the lineage, whatever etcd shows meanwhile. The revision
+ * of a wiped etcd eventually passes the old one, but that repairs nothing. The first elector to
+ * refuse writes the reason into the mark, so electors that start later, or that have not noticed
+ * the loss, refuse too.
+ *
+ * One read is not enough to refuse, because older etcd releases can answer with stale data. A read
+ * that shows a loss opens a *doubt*. During a doubt all reads are discarded, so no leadership
+ * begins and no renewal counts. A read through raft's log, which cannot be stale, settles it.
+ *
+ * An answer from another cluster is refused at once, unless a higher lineage is known. In that case
+ * another cluster is expected, and the read may be from before its mark was written.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
@@ -24,15 +29,18 @@ import type { StateDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 
 export interface HistoryOptions {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
-  /** Stands in the command that the refusal suggests. */
+  /** Shown in the command that the refusal suggests. */
   readonly electorAddress: Address;
   readonly elections: readonly ElectionName[];
   readonly etcd: Etcd;
   readonly gossip: Pick<Gossip, 'leader' | 'signingKeyId'>;
   readonly id: NodeId;
-  /** Folder that keeps for the next start how far etcd had come. Undefined: a restart forgets. */
+  /**
+   * The folder that stores etcd's latest revision for the next start. If undefined, a restart
+   * forgets it.
+   */
   readonly stateFolder: string | undefined;
   readonly stateWaitMs?: number | undefined;
   readonly stateDisk?: StateDisk | undefined;
@@ -52,14 +60,17 @@ export class History {
   readonly #options: HistoryOptions;
   readonly #stateFile: StateFile | undefined;
   readonly #listeners = new Set<() => void>();
-  /** Kept while refusing: what went before is what the next read is compared with. */
+  /** Kept during a refusal, because the next read is still compared with it. */
   #accepted: AcceptedHistory | undefined;
-  /** What was known before the start. */
+  /** The history that the state folder held at the start. */
   #remembered: KnownHistory | undefined;
   #refusal: HistoryLoss | undefined;
   /** The read that showed a loss, until that is confirmed or refuted. */
   #doubt: { readonly read: HistoryRead } | undefined;
-  /** The latest write that reads have shown of the accepted history. An etcd that went back to before it never has it again. */
+  /**
+   * The latest write seen in the accepted history. An etcd that was rolled back to before this
+   * write never has it again.
+   */
   #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
   #isMarking = false;
   #hasWarnedOfStatus = false;
@@ -82,7 +93,7 @@ export class History {
     this.elections = options.elections;
   }
 
-  /** The history that this elector goes by; undefined while it refuses. */
+  /** The accepted history; undefined while this elector refuses etcd. */
   get accepted(): AcceptedHistory | undefined {
     return this.#refusal === undefined ? this.#accepted : undefined;
   }
@@ -92,18 +103,21 @@ export class History {
     return this.#accepted?.clusterId;
   }
 
-  /** The mark that each write requires: an etcd that was exchanged since has another one, or none. Undefined while it refuses. */
+  /**
+   * The mark that every write is conditional on, because a replaced etcd has another mark, or none.
+   * Undefined while this elector refuses etcd.
+   */
   get mark(): Pick<EtcdKey, 'key' | 'modRevision'> | undefined {
     const { accepted } = this;
     return accepted && { key: this.markKey, modRevision: accepted.markRevision };
   }
 
-  /** Its lineage; 0 before the first. */
+  /** The lineage of the last accepted history; 0 before the first. */
   get lineage(): number {
     return this.#accepted?.lineage ?? 0;
   }
 
-  /** Why this elector neither campaigns nor publishes, and the way out, for people. */
+  /** Tells operators why this elector neither campaigns nor publishes, and how to recover. */
   get refusal(): string | undefined {
     if (this.#refusal === undefined) return undefined;
     const { electorAddress, gossip } = this.#options;
@@ -120,7 +134,10 @@ export class History {
     return this.#refusal?.lineage;
   }
 
-  /** Calls `listener` when another history is accepted, and when this elector begins to refuse, before it goes on. */
+  /**
+   * Calls `listener` synchronously when another history is accepted, and when this elector begins
+   * to refuse.
+   */
   onChange(listener: () => void): void {
     this.#listeners.add(listener);
   }
@@ -166,7 +183,7 @@ export class History {
   /**
    * Reads the mark. If that shows a loss, `refusal` reports it afterwards.
    *
-   * @throws ElectorError when etcd cannot be asked
+   * @throws ElectorError when etcd cannot be reached
    */
   async look(): Promise<HistoryRead> {
     const before = this.#before();
@@ -174,27 +191,31 @@ export class History {
   }
 
   /**
-   * Learns how far etcd has come, by a read that cannot be stale. `verify` then passes no read from before this call.
+   * Fetches etcd's current revision with a read that cannot be stale. Afterwards `verify` rejects
+   * reads that are older than this call.
    *
-   * @throws ElectorError when etcd cannot be asked
+   * @throws ElectorError when etcd cannot be reached
    */
   async catchUp(limits?: CallLimits): Promise<void> {
     const before = this.#before();
     await this.#judge(await this.#options.etcd.readHistoryThroughLog(this.markKey, limits), before);
   }
 
-  /** An election shows that etcd is not what the tier's records, of that lineage, came from: in a read after `catchUp`. */
+  /**
+   * Refuses etcd because an election contradicts the tier's records of that lineage. Call it only
+   * for a read made after `catchUp`.
+   */
   lose(detail: string, lineage: number): void {
-    // Raised since that was read.
+    // The lineage has been raised since that read.
     if (lineage < this.lineage) return;
     this.#refuse({ detail, isElsewhere: false, lineage });
   }
 
   /**
-   * Keeps for the next start that etcd has come so far.
+   * Saves for the next start that etcd has reached this revision.
    *
-   * @returns when the state folder holds it, or cannot be written: never rejects. Undefined: there is nothing to write,
-   *   since no folder was given or the file covers it
+   * @returns a promise that resolves when the write has succeeded or failed, and never rejects.
+   *   Undefined if there is no state folder, or the file already covers the revision.
    */
   remember(revision: bigint): Promise<void> | undefined {
     const { accepted } = this;
@@ -202,7 +223,7 @@ export class History {
     if (accepted === undefined || stateFile === undefined) return undefined;
     const { clusterId, lineage, revision: highest } = accepted;
     if (stateFile.has(lineage, revision)) return undefined;
-    // All that is known by now: it may cover the next one, too.
+    // Write the highest known revision, which may save the next write.
     return stateFile.write({
       clusterId,
       lineage,
@@ -211,9 +232,9 @@ export class History {
   }
 
   /**
-   * Puts a mark of that lineage in the place of the one that was read.
+   * Replaces the mark that was read with a mark of that lineage.
    *
-   * @returns false, and nothing was done, when it is another one by now
+   * @returns false if the mark has changed since the read, so nothing was written
    */
   async replaceMark({ clusterId, markKey }: HistoryRead, lineage: number): Promise<boolean> {
     const { etcd } = this.#options;
@@ -225,10 +246,12 @@ export class History {
   }
 
   /**
-   * The first look at etcd: marks it where it is new, and refuses where it is not what the tier knows.
+   * The first read of etcd. Writes a mark if etcd is new, and refuses etcd if it contradicts what
+   * is already known.
    *
-   * @param foundingDelayMs How long the tier is listened to before an etcd is taken for new.
-   * @throws ElectorError when etcd cannot be asked
+   * @param foundingDelayMs How long to wait for the tier's records before an unmarked etcd counts
+   *   as new.
+   * @throws ElectorError when etcd cannot be reached
    */
   async open(foundingDelayMs = 0, signal?: AbortSignal): Promise<void> {
     const { etcd } = this.#options;
@@ -240,21 +263,22 @@ export class History {
         await this.#options.clock.sleep(foundingDelayMs, signal);
         return this.open(0, signal);
       }
-      // Another elector may be first, and then its mark counts.
+      // If another elector writes its mark first, that one counts.
       await this.replaceMark(first, 0);
       return this.open();
     }
     const read = await this.#judge(first, before);
-    // That it refuses is a way to start, too: an operator finds it waiting for the command.
+    // The start succeeds despite a refusal, so that an operator can send this elector the raise
+    // command.
     if (this.#refusal !== undefined) return;
-    // Shows at the start whether the folder can be used.
+    // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
-    // Earlier builds write no surplus, without which a restore under the same flags does not show.
+    // Earlier builds write no surplus, without which a restore under the same flags goes unnoticed.
     const isIncomplete = readMark(read.markKey?.value ?? '')?.surplus === undefined;
     if (isIncomplete && read.raftLog !== undefined) await this.replaceMark(read, this.lineage);
   }
 
-  /** What is known before a read begins, which the read is compared with. */
+  /** A snapshot of what is known before a read begins. The read is compared with it. */
   #before(): KnownBefore {
     const gossip = this.newestInGossip();
     let gossipRevision = 0n;
@@ -297,7 +321,8 @@ export class History {
   /**
    * Accepts or refuses etcd by a second read, and returns it.
    *
-   * @throws ElectorError when etcd cannot be asked. The doubt then stays open, and the next read leads here again
+   * @throws ElectorError when etcd cannot be reached. The doubt then stays open, and the next read
+   *   leads here again
    */
   async #settleDoubt(discarded: HistoryRead, limits?: CallLimits): Promise<HistoryRead> {
     const { etcd } = this.#options;
@@ -308,7 +333,7 @@ export class History {
     const before = this.#before();
     const read = await etcd.readHistoryThroughLog(this.markKey, limits);
     let verdict = judgeHistory(read, before);
-    // A restored etcd may have made up its surplus and its revision since the first read.
+    // A restored etcd may have caught up in surplus and revision since the first read.
     if (verdict.kind === 'accepted' && isDeepStrictEqual(read.markKey, doubt.read.markKey)) {
       verdict = judgeHistory({ ...read, raftLog: doubt.read.raftLog }, before);
     }
@@ -321,7 +346,7 @@ export class History {
     return read;
   }
 
-  /** The loss, if etcd's history lacks the witness. */
+  /** Returns a verdict of loss if etcd's history lacks the witness. */
   async #missingWrite(limits?: CallLimits): Promise<HistoryVerdict | undefined> {
     const { lineage } = this;
     const witness = this.#witness;
@@ -344,7 +369,7 @@ export class History {
       if (read.isStatusRefused === true) this.#warnOfStatus();
       return;
     }
-    // An elector marks a new etcd when it starts, so a mark that is missing now was there.
+    // An elector marks a new etcd when it starts, so a mark that is missing now has been removed.
     if (verdict.kind === 'unmarked') this.#refuse({ ...wiped, lineage: this.lineage });
     if (verdict.kind === 'lost') this.#refuse(verdict);
     void this.#markAsLost(read);
@@ -360,7 +385,7 @@ export class History {
     this.#options.logger.warn({ remedy }, text);
   }
 
-  /** @returns false while this elector refuses, and that history does not end it. */
+  /** @returns false if this elector refuses etcd, and this history does not end the refusal */
   #accept(accepted: AcceptedHistory): boolean {
     const refusal = this.#refusal;
     const isRaised = accepted.lineage > (refusal?.lineage ?? -1);
@@ -382,7 +407,8 @@ export class History {
 
   #refuse(refusal: HistoryLoss): void {
     const before = this.#refusal;
-    // The first reason is the one to look into; what is certain counts more than a wrong endpoint may.
+    // Keep the first reason, which is the one to investigate. But a certain loss replaces a
+    // possibly wrong endpoint.
     const isLater = !refusal.isElsewhere && refusal.lineage > (before?.lineage ?? -1);
     if (before?.isElsewhere === false && !isLater) return;
     if (before?.isElsewhere === true && refusal.isElsewhere) return;
@@ -395,7 +421,7 @@ export class History {
   async #markAsLost({ markKey }: HistoryRead): Promise<void> {
     const refusal = this.#refusal;
     const mark = markKey && readMark(markKey.value);
-    // Another cluster stays as it is: it may belong to other users.
+    // Never write to another cluster, because it may belong to other users.
     const isToTell = refusal?.isElsewhere === false && mark?.lost === undefined;
     if (!isToTell || this.#isMarking) return;
     this.#isMarking = true;

@@ -1,6 +1,7 @@
 /**
- * Notices that etcd lost its history, and keeps the elector from leading until an operator has raised the lineage. The campaign
- * hands in its reads, and writes only while the mark stands.
+ * Notices that etcd lost its history, and keeps the elector from leading until an operator has
+ * raised the lineage. The campaign has its reads verified here, and writes only while the mark is
+ * unchanged.
  */
 export { History } from './history.ts';
 export { lineageMax, markKey, readMark } from './judge.ts';

@@ -1,4 +1,4 @@
-/** What is made of one read of etcd, given what was known before it. */
+/** The verdict on one read of etcd, given what was known before it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Version } from '@herald/core';
@@ -46,16 +46,16 @@ function assertLost(verdict: HistoryVerdict, says: RegExp, lineage: number): voi
   assert.equal(verdict.lineage, lineage, 'only a higher lineage leads out');
 }
 
-test('an etcd without a mark is new when nobody knows of anything before', () => {
+test('an etcd without a mark is new if no earlier history is known', () => {
   assert.equal(judgeHistory(read(1n), starting).kind, 'unmarked');
 });
 
-test('P2: an etcd without a mark was wiped when the tier knows something, however small', () => {
+test('P2: an etcd without a mark was wiped if the tier holds any record', () => {
   const verdict = judgeHistory(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
   assertLost(verdict, /bears no mark, but the tier knows version 3\.2\.2\.0/, 3);
 });
 
-test('P2: a mark that was there must not be gone', () => {
+test('P2: a mark that has disappeared means that the history was lost', () => {
   const verdict = judgeHistory(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
   assertLost(verdict, /its mark is gone/, 2);
 });
@@ -88,17 +88,17 @@ test("P2: a mark that is older than etcd's log came with a backup, whatever the 
   assert.ok(isAccepted({ ...at(90n), raftLog: { index: 0n, revision: 1n } }));
 });
 
-test('P2: a history that is over says why, and electors of earlier builds refuse it as well', () => {
+test('P2: the mark of a lost history gives the reason, and earlier builds refuse it too', () => {
   const value = formatLostMark(2, 'its revision went back');
   assertLost(judgeHistory(read(9n, value), starting), /^its revision went back$/, 2);
   assertLost(judgeHistory(read(9n, value, '0'), starting), /^its revision went back$/, 2);
-  // They know these three fields, and take the mark for one that came with a backup.
+  // Earlier builds know only these three fields, and conclude that the mark came from a backup.
   const { herald, lineage, clusterId } = JSON.parse(value) as Record<string, unknown>;
   assert.deepEqual([herald, lineage, clusterId], [1, 2, '0']);
   assert.ok(Buffer.byteLength(formatLostMark(lineageMax, 'x'.repeat(5_000))) < 1_024);
 });
 
-test('the marks of earlier builds are accepted, and they know those of this one', () => {
+test('the marks of earlier builds are accepted, and earlier builds can read the new marks', () => {
   const earlier = '{"herald":1,"lineage":4,"clusterId":"7"}';
   assert.equal(judgeHistory(read(9n, earlier), starting).kind, 'accepted');
   const mark = { lineage: 4, clusterId: '7' };
@@ -124,7 +124,7 @@ test('P2.4: an etcd that is behind the records of the members has lost its histo
   assert.equal(judgeHistory(read(7n, marked(3)), before).kind, 'accepted');
 });
 
-test('another cluster is another one, until its mark has a higher lineage', () => {
+test('another cluster is refused until its mark has a higher lineage', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
   const verdict = judgeHistory(read(3n, marked(2, '8'), '8'), before);
   assertLost(verdict, /belongs to cluster 8, and was cluster 7 before/, 2);
@@ -134,7 +134,7 @@ test('another cluster is another one, until its mark has a higher lineage', () =
   assert.deepEqual(raised.accepted, { clusterId: '8', lineage: 3, markRevision: 1n, revision: 3n });
 });
 
-test('what is no mark is believed by nobody', () => {
+test('a value that is not a mark is never accepted', () => {
   for (const value of ['', '{}', 'null', '{"herald":2,"lineage":9,"clusterId":"7"}', '[1]']) {
     assertLost(judgeHistory(read(9n, value), starting), /holds what is no mark of Herald's/, 0);
   }
@@ -142,7 +142,7 @@ test('what is no mark is believed by nobody', () => {
   assert.equal(readMark(`{"herald":1,"lineage":${lineageMax + 1},"clusterId":"7"}`), undefined);
 });
 
-test('P2: whatever etcd shows, what is accepted goes forward by (lineage, revision)', () => {
+test('P2: whatever etcd shows, the accepted (lineage, revision) never goes back', () => {
   const value = fc.oneof(
     fc.constant(undefined),
     fc.constant('garbage'),

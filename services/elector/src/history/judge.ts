@@ -1,18 +1,21 @@
 /**
- * Decides whether etcd still is what this elector and the tier know it as. A pure function of one linearizable read,
- * of what was known before that read was begun, and of the mark that electors leave in etcd.
+ * Decides whether etcd still has the history that this elector and the tier know. A pure function
+ * of one linearizable read, of what was known before that read was begun, and of the mark that
+ * electors leave in etcd.
  *
  * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it records two facts that a restore
  * can change:
  *
  * - The cluster that it was written in. etcd makes that id from the peers' addresses and the cluster's token
  *   (`RaftCluster.genID`), so a restore under a new token always shows, and one under the same flags does not.
- * - The *surplus*: how many entries raft's log had more than etcd had revisions. Each revision is an entry, so the surplus
- *   never shrinks while an etcd lives, and `snapshot restore` begins a new log. This is only a hint. The new log makes up the
- *   surplus with entries that are no revisions, such as leases and `alarm list`, and some releases show the log to root only.
+ * - The *surplus*: how many entries raft's log had more than etcd had revisions. Each revision is
+ *   an entry, so the surplus never shrinks while an etcd lives, and `snapshot restore` begins a new
+ *   log. This is only a hint. The new log makes up the surplus with entries that are not revisions,
+ *   such as leases and `alarm list`, and some releases show the log to root only.
  *
- * An etcd that was wiped has no mark. One whose disk was set back, or whose hint is gone, looks as it did then: only an elector
- * that knows a later revision can notice it. So the first one that notices a loss writes it into the mark for all others.
+ * An etcd that was wiped has no mark. One whose disk was rolled back, or whose hint is gone, looks
+ * just as it did at that earlier time, so only an elector that knows a later revision can notice
+ * it. So the first one that notices a loss writes it into the mark for all others.
  *
  * A stale read looks like a loss too, so `history.ts` confirms the verdict before it acts.
  *
@@ -32,18 +35,24 @@ export interface Mark {
   readonly lineage: number;
   /** The cluster that the mark was written in, as etcd's answers name it. */
   readonly clusterId: string;
-  /** At least by so much the log was ahead of the revision; absent if etcd did not report it, and in marks of earlier builds. */
+  /**
+   * A lower bound of how far the raft log was ahead of the revision. Absent if etcd did not report
+   * it, and in marks of earlier builds.
+   */
   readonly surplus?: bigint | undefined;
-  /** Why this history is over; absent while it is not. */
+  /** Why this history was lost; absent while it is intact. */
   readonly lost?: string | undefined;
 }
 
-/** Raised when a field changes its meaning; fields may be added without. */
+/** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 /** A mark takes some eighty bytes. */
 const valueBytesMax = 1_024;
 const lostLengthMax = 200;
-/** No etcd has it. In the mark of a history that is over it makes electors refuse that do not know `lost`. */
+/**
+ * No etcd has this id. The mark of a lost history uses it, so that builds that do not know `lost`
+ * refuse too.
+ */
 const nobodysClusterId = '0';
 
 /** No election's name begins with a dot. */
@@ -55,12 +64,12 @@ export function formatMark({ surplus, ...mark }: Mark): string {
   return JSON.stringify({ herald: valueFormat, ...mark, surplus: surplus?.toString() });
 }
 
-/** The mark of a history that is over, for all electors to refuse it. */
+/** The mark of a lost history, which makes all electors refuse it. */
 export function formatLostMark(lineage: number, why: string): string {
   return formatMark({ lineage, clusterId: nobodysClusterId, lost: why.slice(0, lostLengthMax) });
 }
 
-/** Undefined when the value is no mark; never throws. */
+/** Undefined when the value is not a mark; never throws. */
 export function readMark(value: string): Mark | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
@@ -77,17 +86,16 @@ export function readMark(value: string): Mark | undefined {
   }
 }
 
-/** Which history it is, and how far it has come at least. */
+/** Identifies a history, and a revision that it is known to have reached. */
 export interface KnownHistory {
   readonly clusterId: string;
   readonly lineage: number;
-  /** The highest that is known. Epochs are revisions, so they are covered. */
+  /** The highest known revision. This covers epochs too, because they are revisions. */
   readonly revision: bigint;
 }
 
-/** What was accepted last. */
 export interface AcceptedHistory extends KnownHistory {
-  /** Of the mark. */
+  /** The revision at which the mark was last written. */
   readonly markRevision: bigint;
 }
 
@@ -108,9 +116,12 @@ export type HistoryVerdict =
   | {
       readonly kind: 'lost';
       readonly detail: string;
-      /** Another cluster answered: the right one may answer next, where an endpoint is wrong. */
+      /**
+       * Another cluster answered. If only this endpoint is wrong, the right cluster may answer
+       * next.
+       */
       readonly isElsewhere: boolean;
-      /** Only a higher lineage than this one leads out. */
+      /** Only a lineage above this one ends the refusal. */
       readonly lineage: number;
     };
 
@@ -139,7 +150,7 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
   };
 
   const objection = mark && objectionTo(mark, read);
-  // An elector that knows of none takes any history.
+  // An elector that knows no history accepts any.
   const last = accepted ?? { clusterId, lineage: -1, revision: 0n };
   if (mark !== undefined && objection === undefined && mark.lineage > last.lineage) {
     return acceptUnlessBehindTier(mark.lineage, 0n);
@@ -175,10 +186,13 @@ function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
   return isLogNew(mark, read) ? 'it was restored from a backup: its log begins anew' : undefined;
 }
 
-/** Whether etcd's log began after the mark was written, though the mark is there. */
+/**
+ * Whether etcd's log is younger than the mark, which means that the mark was restored from a
+ * backup.
+ */
 function isLogNew({ surplus }: Mark, { markKey, raftLog }: HistoryRead): boolean {
   if (surplus === undefined || markKey === undefined || raftLog === undefined) return false;
-  // A member that has not caught up with the mark yet shows the surplus that there was before it.
+  // A member that has not caught up with the mark yet shows the surplus from before the mark.
   if (raftLog.revision < markKey.modRevision) return false;
   return raftLog.index - raftLog.revision < surplus;
 }

@@ -1,10 +1,10 @@
 /**
- * The one way on when etcd's history was lost: a mark with a higher lineage, written by an operator's
- * command through any elector. Decides when that may be done, and how high.
+ * Recovers from a lost history by writing a mark with a higher lineage. An operator requests this
+ * through any elector. This file decides when a raise is allowed, and to which lineage.
  *
- * It is done only where it is needed, so that a command given by mistake changes nothing. And where the
- * history was lost it is done only when no leader can be left: the leases of the old etcd mean nothing in
- * this one, so a successor must not begin before the last record of its predecessor has expired.
+ * The lineage is raised only if that is needed, so a command given by mistake changes nothing.
+ * After a loss it is raised only when no leader can be left. Leases of the old etcd mean nothing in
+ * the new one, so a successor must not begin before its predecessor's last record has expired.
  */
 import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -26,8 +26,8 @@ export interface RaiseContext {
 export type RaiseAnswer = Omit<RaiseLineageResponse, 'electorId'>;
 
 /**
- * @param by Who wants it, for the log.
- * @throws ElectorError when etcd cannot be asked; `FENCED` when another raise came in between
+ * @param by The operator, for the log.
+ * @throws ElectorError when etcd cannot be reached; `FENCED` when another raise came in between
  */
 export async function raiseLineage(
   context: RaiseContext,
@@ -82,7 +82,10 @@ function describe(
   return { outcome: living === undefined ? 'would-raise' : 'leader-lives', ...facts };
 }
 
-/** The leader, of any election, whose last record can be true for the longest; undefined: none can. */
+/**
+ * The leader, in any election, whose last record stays valid the longest; undefined if all have
+ * expired.
+ */
 function lastLeader({
   history,
   gossip,

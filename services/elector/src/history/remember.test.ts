@@ -10,8 +10,8 @@ import { eventually, temporaryFolder } from '@herald/testbed';
 import { Scene } from '../testing/history-scene.ts';
 
 describe('P2: the state folder', { concurrency: 3 }, () => {
-  test('holds an epoch before anybody leads with it, and is not written for renewals', async () => {
-    // It goes last: electors write to it until they end.
+  test('holds an epoch before an elector leads with it, and is not written for renewals', async () => {
+    // The folder is removed last, because electors write to it until they end.
     await using folder = await temporaryFolder('herald-state');
     await using scene = await Scene.start();
     const state = join(folder.path, 'state');
@@ -31,7 +31,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     });
     const { candidacy } = await scene.join('a', { state, logger });
     await scene.leader();
-    // Its next place has a later epoch, which a crash could make it forget as well.
+    // Its next ticket has a later epoch, which a crash could lose as well.
     await candidacy.stepDown('test');
     await eventually('it leads again', () => epochs.length === 2 && candidacy.isLeader());
     for (const [index, epoch] of epochs.entries()) {
@@ -47,7 +47,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     assert.equal(revisionIn(state), held);
   });
 
-  test('keeps nobody from leading when it cannot be written', async () => {
+  test('does not stop an elector from leading if it cannot be written', async () => {
     await using folder = await temporaryFolder('herald-state');
     await using scene = await Scene.start();
     const state = join(folder.path, 'state');
@@ -60,20 +60,21 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
     assert.equal(candidacy.epoch, epoch, 'it leads on');
   });
 
-  test('keeps nobody from leading when its disk stands still', async () => {
+  test('does not stop an elector from leading if its disk hangs', async () => {
     await using folder = await temporaryFolder('herald-state');
     await using scene = await Scene.start();
     const state = join(folder.path, 'state');
     await (await scene.join('a', { state }))[Symbol.asyncDispose]();
     const [name = ''] = await readdir(state);
-    // Nobody reads from this pipe, so that whoever opens it to write waits for ever.
+    // This pipe has no reader, so opening it for writing blocks for ever.
     const pipe = join(state, `${name}.part`);
     execFileSync('mkfifo', [pipe]);
     try {
       await scene.join('a', { state, stateWaitMs: undefined });
       await scene.leader();
     } finally {
-      // Lets all threads go on that wait there, or this process would not end; and none comes to wait later.
+      // Unblocks all threads that wait on the pipe, or this process would not exit. Later ones do
+      // not block.
       const bothEnds = await open(pipe, constants.O_RDWR | constants.O_NONBLOCK);
       await scene.endAll();
       await rm(state, { recursive: true });
@@ -82,7 +83,7 @@ describe('P2: the state folder', { concurrency: 3 }, () => {
   });
 });
 
-/** What the one file in the folder says. */
+/** The revision in the folder's only file. */
 function revisionIn(folder: string): bigint {
   const [name = ''] = readdirSync(folder).filter((each) => each.endsWith('.json'));
   const { revision } = JSON.parse(readFileSync(join(folder, name), 'utf8')) as { revision: string };

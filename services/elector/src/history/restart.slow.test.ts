@@ -1,6 +1,6 @@
 /**
- * All electors were away while a real etcd lost its history: what convicts it is in etcd itself, in the tier or in a state
- * folder. The fence, which outlives them all, never sees a token twice.
+ * A real etcd loses its history while all electors are down. The evidence is in etcd itself, in the
+ * tier or in a state folder. The fence outlives them all, and never sees a token twice.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -27,7 +27,10 @@ function tokenOf({ candidacy }: Contestant): FencingToken {
   return token;
 }
 
-/** The lineage is raised, and whoever leads then passes the fence that the last leader has passed. */
+/**
+ * Raises the lineage, and checks that the next leader passes the fence that the last leader has
+ * passed.
+ */
 async function goOn(scene: Scene, by: Contestant, last: FencingToken): Promise<void> {
   assert.equal((await scene.raise(by)).raisedTo, 1);
   assert.ok(compareTokens(tokenOf(await scene.leader()), last) > 0);
@@ -48,13 +51,13 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     const b = await scene.join('b');
     await scene.untilAllRefuse(/it was restored from a backup/);
     await goOn(scene, b, last);
-    // The new lineage is one like any other: a restart takes it as it is.
+    // A restart accepts the new lineage like any other.
     await scene.endAll();
     await scene.join('c');
     assert.equal(tokenOf(await scene.leader()).lineage, 1);
   });
 
-  test('a disk that was set back is refused by an elector with a state folder, and then by all', async () => {
+  test('a disk that was rolled back is refused by an elector with a state folder, and then by all', async () => {
     await using scene = await Scene.start();
     const state = join(folder, 'set-back');
     await scene.join('a', { state });
@@ -74,7 +77,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await goOn(scene, c, last);
   });
 
-  test('a disk that was set back is refused when only the tier remembers', async () => {
+  test('a disk that was rolled back is refused when only the tier remembers', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
@@ -89,7 +92,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await goOn(scene, b, last);
   });
 
-  test('where nothing remembers, the lineage that an operator names is above the last token', async () => {
+  test('if nothing remembers the history, the lineage that an operator names is above the last token', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.leader();
@@ -109,7 +112,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     assert.ok(compareTokens(tokenOf(b), last) > 0);
   });
 
-  test('a refusal outlives all that refused: a restart is no way around it', async () => {
+  test('a refusal survives a restart of all electors that refused', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
     await scene.etcd.advance(20);

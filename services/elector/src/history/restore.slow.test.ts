@@ -31,7 +31,7 @@ function betweenReads(t: TestContext, happen: () => Promise<void>): void {
   t.mock.method(Etcd.prototype, 'readHistoryThroughLog', fail, { times: 1 });
 }
 
-test('P2.4: a disk that was set back is refused although its revision catches up between the two reads', async (t) => {
+test('P2.4: a disk that was rolled back is refused although its revision catches up between the two reads', async (t) => {
   await using scene = await Scene.start();
   await scene.join('a');
   await scene.leader();

@@ -53,7 +53,7 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
     await assertHealthy(scene, 0);
   });
 
-  await t.test("if an operator's command gets it, or it is from before the mark", async () => {
+  await t.test("if an operator's command gets it, or if it is from before the mark", async () => {
     for (const read of [stale, { ...stale, revision: 1n, markKey: undefined }]) {
       reads.nextOfMark(read);
       assert.equal((await a.runtime.raiseLineage(order)).outcome, 'not-needed');

@@ -35,7 +35,7 @@ function stateOf(id: string, { folder = join(home, 'state'), clusterPath = 'hera
   });
 }
 
-test('what was written is known to the next process; the folder is made', async () => {
+test('the folder is created, and the next process reads what was written', async () => {
   const file = stateOf('a');
   assert.equal(await file.read(), undefined);
   assert.equal(file.has(0, 5n), false);
@@ -47,7 +47,7 @@ test('what was written is known to the next process; the folder is made', async 
   assert.equal(log, '');
 });
 
-test('each of many writes at once is on the disk when it says so', async () => {
+test('each of many concurrent writes is on the disk when it resolves', async () => {
   const file = stateOf('a');
   await Promise.all(
     Array.from({ length: 100 }, async (_, index) => {
@@ -59,7 +59,7 @@ test('each of many writes at once is on the disk when it says so', async () => {
   );
 });
 
-test('electors share a folder: each knows what any of its cluster knew', async () => {
+test('electors that share a folder each read the newest state of their cluster', async () => {
   await Promise.all([
     stateOf('a').write(known(9n)),
     stateOf('b').write(known(7n)),
@@ -71,7 +71,7 @@ test('electors share a folder: each knows what any of its cluster knew', async (
   assert.deepEqual(await stateOf('a').read(), known(3n, 1));
 });
 
-test('a damaged file is ignored, told, and replaced', async () => {
+test('a damaged file is ignored, logged, and replaced', async () => {
   await stateOf('b').write(known(5n));
   await stateOf('a').write(known(9n));
   const folder = join(home, 'state');
@@ -87,7 +87,7 @@ test('a damaged file is ignored, told, and replaced', async () => {
   }
 });
 
-test('a folder that cannot be used is told once, keeps nobody waiting, and is tried again', async () => {
+test('an unusable folder is logged once, blocks no caller, and is tried again', async () => {
   const folder = join(home, 'state');
   await writeFile(folder, 'a file, and no folder');
   const file = stateOf('a');

@@ -12,7 +12,8 @@
  * the new one. Each elector writes a file of its own and reads those of its whole cluster, so that electors that share
  * a folder take nothing from each other.
  *
- * If the folder cannot be used, the elector leads all the same. The log says so, and the next write tries again.
+ * If the folder cannot be used, the elector leads anyway. A warning is logged, and the next write
+ * tries again.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -40,16 +41,19 @@ export interface StateFileOptions {
   readonly waitMs?: number | undefined;
 }
 
-/** Raised when a field changes its meaning; fields may be added without. */
+/** Incremented when a field changes its meaning, but not when a field is added. */
 const format = 1;
 
 export class StateFile {
   readonly #options: StateFileOptions;
   readonly #disk: StateDisk;
-  /** What the files of this cluster end with: electors of two clusters can have the same id. */
+  /**
+   * The suffix of this cluster's files, needed because electors of two clusters can have the same
+   * id.
+   */
   readonly #suffix: string;
   #written: KnownHistory | undefined;
-  /** What the next write holds: one write is enough for all that wait for it. */
+  /** The content of the next write. One write serves all callers that wait for it. */
   #next: KnownHistory | undefined;
   #writing: Promise<boolean> | undefined;
   #isTroubled = false;
@@ -61,7 +65,7 @@ export class StateFile {
     this.#suffix = `.${hash.slice(0, 8)}.json`;
   }
 
-  /** The newest that any elector of this cluster has left in the folder. */
+  /** Returns the newest history that any elector of this cluster has saved in the folder. */
   async read(): Promise<KnownHistory | undefined> {
     const { folder } = this.#options;
     let newest: KnownHistory | undefined;
@@ -78,7 +82,7 @@ export class StateFile {
     return newest;
   }
 
-  /** Whether it was written that etcd had come so far. */
+  /** Whether the file already covers this revision. */
   has(lineage: number, revision: bigint): boolean {
     return covers(this.#written, { lineage, revision });
   }
@@ -89,7 +93,7 @@ export class StateFile {
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
     using late = clock.timeout(waitMs);
     while (!this.has(known.lineage, known.revision)) {
-      // One that is under way may have begun with less.
+      // A write in progress may hold an older revision, so this loops.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
       const isWritten = await untilAborted(this.#writing, late.signal);
       if (isWritten === undefined) this.#logFailure(new Error(`no write within ${waitMs} ms`));
