@@ -1,2 +1,2 @@
-/** What an elector answers over HTTP beside what every node does. */
+/** The HTTP routes that an elector serves in addition to those of every node. */
 export { addLeaderRoute } from './leader-route.ts';

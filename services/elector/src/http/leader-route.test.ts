@@ -1,4 +1,6 @@
-/** `GET /leader` over a real socket; every answer is held against the description that is served. */
+/**
+ * `GET /leader` over a real socket. Every answer is validated against the served API description.
+ */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { z } from 'zod';
@@ -69,7 +71,7 @@ async function serve(gossip: MemoryGossip, ...elections: readonly AskedCandidacy
       }
     >;
   };
-  /** The answer, when it is as described. */
+  /** Returns the answer after validating it against the description. */
   const get = async (query = ''): Promise<{ status: number; body: Record<string, unknown> }> => {
     const response = await ask(`/leader${query}`);
     const type = response.headers.get('content-type')?.split(';')[0] ?? '';
@@ -114,7 +116,7 @@ describe('P9: GET /leader', () => {
     }
   });
 
-  test('names the leader that is known when it does not lead', async () => {
+  test('names the known leader if this elector does not lead', async () => {
     const gossip = new MemoryGossip(id);
     await using http = await serve(gossip, candidacy(payments, { epoch: undefined }));
     const ignorant = await http.get();
@@ -138,7 +140,7 @@ describe('P9: GET /leader', () => {
     assert.equal((await http.ask('/leader')).headers.get('retry-after'), '1');
   });
 
-  test('asks which election is meant where there are several', async () => {
+  test("requires the election's name if there are several", async () => {
     await using http = await serve(
       new MemoryGossip(id),
       candidacy(payments, { epoch: 5n }),

@@ -18,7 +18,7 @@ import type { Candidacy } from '../candidacy.ts';
 import { retryAfterMs } from '../retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 
-/** What the route looks at; an `Elector` is one. */
+/** The part of an elector that the route uses. `Elector` implements it. */
 export interface AskedElector {
   readonly id: NodeId;
   readonly elections: readonly AskedCandidacy[];
@@ -108,7 +108,7 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
     carried === undefined || status === 'unknown'
       ? {}
       : { known: leaderReply({ ...carried, record: carried.sealed.record, status, validForMs }) };
-  // The header counts in seconds, and 0 would be an invitation to ask in a circle.
+  // The header is in seconds, and 0 would make callers retry in a tight loop.
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
   // A proxy must not end connections yet.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
