@@ -20,12 +20,12 @@ export async function readCandidates({ clusterPath, election, etcd }: AskedJob):
   return { proposals, mark: read.markKey };
 }
 
-/** Whether it is a candidate that stays, unlike that of `herald once`. */
+/** Whether the candidate is a long-running elector, as opposed to `herald once`. */
 export function isElector({ leader }: Proposal): boolean {
   return leader.electorAddress !== undefined;
 }
 
-/** The first elector whose build knows no orders. */
+/** The first elector whose build does not support orders. */
 export function findOlder(proposals: readonly Proposal[]): NodeId | undefined {
   return proposals.find((each) => isElector(each) && !each.takesOrders)?.leader.id;
 }

@@ -46,12 +46,12 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(wait, { do: 'wait', untilMs: 2 * day + three });
   });
 
-  test('a due time that came while the last run went on is not lost', () => {
+  test('a due time that passed during the last run is not lost', () => {
     const long = run(day + three, { ...ok, endedMs: 2 * day + three + 5_000 });
     assert.ok(decide(record(long), 2 * day + three + 5_000).isClaimed);
   });
 
-  test('what this leadership has claimed begins once, whether the answer arrived or not', () => {
+  test("a run that this leadership has claimed begins once, even if the claim's answer was lost", () => {
     const own = run(day + three, { by: a, epoch: 20n });
     assert.deepEqual(decideRun(record(own), me, 2 * day), {
       do: 'begin',
@@ -62,7 +62,7 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(decideRun(record(own), begun, 2 * day), { do: 'wait', untilMs: Infinity });
   });
 
-  test('its end is written down, also by a later leadership of the same process', () => {
+  test("a run's result is recorded, even by a later leadership of the same process", () => {
     const end = { result: 'failed', detail: 'exit code 3', atMs: day + three + 9 } as const;
     for (const epoch of [20n, 15n]) {
       const own = run(day + three, { by: a, epoch });
@@ -72,14 +72,14 @@ describe('what a leader does about its job', () => {
     }
   });
 
-  test('a run of a leadership that is over was cut off, and is not begun again', () => {
+  test('a run of an ended leadership counts as cut off, and is not repeated', () => {
     const step = decide(record(run(three)), day);
     assert.equal(step.do, 'write');
     assert.deepEqual(step.runs, [run(three, { result: 'cut-off' })]);
     assert.equal(decideRun(record(...step.runs), me, day).do, 'wait');
   });
 
-  test('with retry it is begun again, three times in all; a failure never is', () => {
+  test('with retry, a run that was cut off gets three attempts in all, but a failed run is never repeated', () => {
     const retry = { retry: true };
     for (const attempt of [1, 2]) {
       const { isClaimed, runs } = decide(record(run(three, { attempt })), day, retry);
@@ -91,12 +91,12 @@ describe('what a leader does about its job', () => {
     assert.equal(decide(record(run(three, { result: 'failed' })), day, retry).do, 'wait');
   });
 
-  test('without a record, what was due before this process started is not made up for', () => {
+  test('without a record, due times from before this process started are skipped', () => {
     const sinceMs = day + three + 1;
     const { do: step, runs } = decide(undefined, 2 * day, { sinceMs });
     assert.deepEqual([step, runs], ['write', []]);
     assert.ok(decide(undefined, 2 * day + three, { sinceMs }).isClaimed);
-    // So it stays for a process that starts later.
+    // The same holds for a process that starts later.
     const written = decideRun(undefined, { ...me, sinceMs }, 2 * day);
     assert.ok('record' in written);
     assert.ok(
@@ -104,7 +104,7 @@ describe('what a leader does about its job', () => {
     );
   });
 
-  test('so it is after a change of the schedule, and nothing that was begun comes again', () => {
+  test('after a change of schedule, earlier due times are skipped and no run is repeated', () => {
     const held = record(run(day + three, ok));
     const hourly = { schedule: new Schedule('0 * * * *') };
     const early = decide(held, day + three + 1, { ...hourly, sinceMs: 0 });
@@ -132,7 +132,7 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(decide(record(run(9 * day + three, ok)), day).do, 'refuse');
   });
 
-  test('P11.6: a process with an order of its own runs that once, also if the runs are forgotten, and no due time', () => {
+  test('P11.6: a process with its own order runs it once, even if the runs are forgotten, and runs no due time', () => {
     const self = { ...me, duty: { by: 'alice', atMs: day + 1_000 } };
     const step = decideRun(record(), self, 2 * day);
     assert.ok(step.do === 'claim' && 'orders' in step);

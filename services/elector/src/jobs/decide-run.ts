@@ -1,5 +1,6 @@
 /**
- * Decides what a leader does about its job, from the record of its runs. Pure: `job.ts` reads, asks here, and does it.
+ * Decides what a leader does about its job, from the record of its runs. Pure: `job.ts` reads the
+ * record, calls this, and carries out the step.
  *
  * | the last run                                | the time                       | then                            |
  * | ------------------------------------------- | ------------------------------ | ------------------------------- |
@@ -14,8 +15,9 @@
  *
  * Nothing is claimed while the job is held, and no due time from before its release. A manual run is never claimed again.
  *
- * What counts is the due time of the last run, and not when it ended: what became due during a run would be lost. Due times
- * of different schedules can be compared, so that a change of schedule doubles nothing either.
+ * The decision uses the last run's due time rather than its end, or a due time that passed during
+ * the run would be lost. Due times of different schedules are comparable, so a change of schedule
+ * repeats no run.
  */
 import { limits } from '@herald/core';
 import type { FencingToken, NodeId } from '@herald/core';
@@ -27,10 +29,10 @@ import type { DueTimes } from './schedule.ts';
 
 export const attemptsMax = 3;
 
-/** How a run ended that this process has done. */
+/** The outcome of a run in this process. */
 export interface RunEnd {
   readonly result: Exclude<RunResult, 'cut-off'>;
-  /** For people; may be empty. */
+  /** Human-readable text, which may be empty. */
   readonly detail: string;
 }
 
@@ -39,27 +41,30 @@ export interface JobLeader {
   readonly id: NodeId;
   readonly token: FencingToken;
   readonly schedule: DueTimes;
-  /** What it runs: due times and ordered runs, only due times, or only the run of its own order. Default: `all`. */
+  /**
+   * What this leader runs: due times and ordered runs (`all`), only due times (`schedule`), or only
+   * the run of the given order. Default: `all`.
+   */
   readonly duty?: 'all' | 'schedule' | Order | undefined;
-  /** Whether it begins again what was cut off. */
+  /** Whether it retries a run that was cut off. */
   readonly retry: boolean;
-  /** Where there is no record of this schedule, due times before this are not made up for. */
+  /** If this schedule has no record yet, due times before this are skipped. */
   readonly sinceMs: number;
-  /** The last run that this process has begun, in whatever leadership of its own. */
+  /** The last run that this process has begun, in any of its leaderships. */
   readonly begun: Run | undefined;
-  /** How that one ended; undefined while it goes on, and if it was cut off. */
+  /** How that run ended; undefined while it is in progress, or if it was cut off. */
   readonly end: (RunEnd & { readonly atMs: number }) | undefined;
 }
 
 export type RunStep =
   | ({ readonly do: 'write' } & JobChange)
-  /** Write this, which holds a new run. */
+  /** Write this change, which adds a new run. */
   | ({ readonly do: 'claim' } & JobChange)
   | { readonly do: 'begin'; readonly run: Run; readonly claim: JobChange }
   | { readonly do: 'wait'; readonly untilMs: number }
   | { readonly do: 'refuse'; readonly last: Run };
 
-/** @param found What etcd holds; undefined: nothing. */
+/** @param found The record in etcd; undefined if there is none. */
 export function decideRun(
   found: JobRecord | undefined,
   self: JobLeader,
@@ -67,7 +72,8 @@ export function decideRun(
   given: Orders = noOrders,
 ): RunStep {
   const { duty = 'all', retry, schedule, token } = self;
-  // etcd was restored since: what ran after the backup is in no record.
+  // Ignore the record of an earlier lineage. etcd was restored, so it lacks the runs since the
+  // backup.
   const held = found === undefined || found.lineage < token.lineage ? undefined : found;
   const orders = ordersIn(token.lineage, given);
   const isOnHold = orders.hold !== undefined;
@@ -108,7 +114,7 @@ export function decideRun(
 type EndFields = Pick<Run, 'detail' | 'endedMs' | 'result'>;
 
 /**
- * For a run that goes on, or whose end was not recorded.
+ * Decides the step for a run that has no recorded result.
  *
  * @returns undefined if it was cut off
  */
@@ -123,7 +129,8 @@ function endOrBegin(
     return { do: 'write', ...change({ detail, endedMs, result }) };
   }
   if (last.epoch === token.epoch) {
-    // One that was cut off while its leadership still held is left to the next leader, which may begin it again.
+    // A run that was cut off while its leadership still held is left to the next leader, which may
+    // retry it.
     return isBegun
       ? { do: 'wait', untilMs: Infinity }
       : { do: 'begin', run: last, claim: change({}) };
@@ -131,7 +138,7 @@ function endOrBegin(
   return undefined;
 }
 
-/** The same record where it is of this schedule; else a new one that goes on from it. */
+/** Returns the stored record if it has this schedule, or else a new record that keeps its runs. */
 function recordFor(
   held: JobRecord | undefined,
   { schedule, sinceMs, token }: JobLeader,

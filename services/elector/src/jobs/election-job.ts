@@ -1,4 +1,4 @@
-/** The job of one election, as its candidacy holds it: at most one schedule at a time. */
+/** The job of one election. It belongs to the candidacy, and has at most one schedule at a time. */
 import {
   ifAny,
   ifGiven,
@@ -23,11 +23,13 @@ import type { OnceOptions } from './run-once.ts';
 import { Schedule } from './schedule.ts';
 
 export interface ScheduleOptions {
-  /** Such as `Europe/Berlin`. Default: UTC, so that all machines agree. */
+  /**
+   * The schedule's time zone, such as `Europe/Berlin`. Default: UTC, so that all machines agree.
+   */
   readonly timezone?: string | undefined;
   /**
-   * Lets the next leader begin a run again that was cut off, three times in all. Default: false; then it is reported. A run
-   * that has failed is never begun again.
+   * Lets the next leader repeat a run that was cut off, up to three attempts in all. A run that
+   * failed is never repeated. Default: false, so a run that was cut off is only reported.
    */
   readonly retry?: boolean | undefined;
   /**
@@ -35,9 +37,9 @@ export interface ScheduleOptions {
    * it counts as cut off. Default: the elector's `stopTimeoutMs`.
    */
   readonly finishTimeoutMs?: number | undefined;
-  /** Where the job or its schedule is new, due times before this are not made up for. Default: now. */
+  /** If the job or its schedule is new, due times before this date are skipped. Default: now. */
   readonly since?: Date | undefined;
-  /** Ends the schedule. A run that goes on is not ended, and the next schedule waits for it. */
+  /** Ends the schedule. A run in progress continues, and the next schedule waits for it. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -79,7 +81,7 @@ export class ElectionJob {
     );
     const logger = jobLogger(this.#context.logger, election);
     const onEnd = ({ attempt, by, detail, dueMs, result }: EndedRun): void => {
-      // On standard error, the error itself has said that the run failed.
+      // Without a logger, the error has already been written to standard error.
       const isSaid = result === 'failed' && this.#context.logger === silentLogger;
       const level = result === 'ok' || isSaid ? 'info' : 'warn';
       const text = result === 'cut-off' ? 'run was cut off' : 'run ended';
@@ -118,7 +120,7 @@ export class ElectionJob {
     void this.#schedules.take(keepLeading);
   }
 
-  /** Sees to one due time: for a process that ends then. See `runOnce`. */
+  /** Handles a single due time, for a process that exits afterwards. See `runOnce`. */
   runOnce(options: OnceOptions): Promise<void> {
     return runOnce(this.#context, this.#state, options);
   }

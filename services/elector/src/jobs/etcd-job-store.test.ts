@@ -28,7 +28,7 @@ describe('the record of a job', { concurrency: true }, () => {
     await server[Symbol.asyncDispose]();
   });
 
-  /** Two leaders of one election, as an etcd with a fault may leave them. */
+  /** Two leaders of one election, as a faulty etcd could produce them. */
   const twoLeaders = async (clusterPath: string) => {
     const mark = { key: `${clusterPath}/.lineage`, modRevision: 0n };
     const created = { key: mark.key, value: 'the mark', leaseId: 0n };
@@ -45,7 +45,7 @@ describe('the record of a job', { concurrency: true }, () => {
     return { a: await leader('a'), b: await leader('b'), history };
   };
 
-  test('P11: of two leaders that claim at the same revision, one has it', async () => {
+  test('P11: if two leaders claim at the same revision, only one succeeds', async () => {
     const { a, b } = await twoLeaders('both');
     for (let count = 0; count < 20; count++) {
       const [held, same] = [await a.store.read(), await b.store.read()];
@@ -60,7 +60,7 @@ describe('the record of a job', { concurrency: true }, () => {
     }
   });
 
-  test('P11: a leader whose key is gone claims nothing, and none does in another history of etcd', async () => {
+  test('P11: a leader claims nothing if its key is gone, or if etcd has another history', async () => {
     const { a, b, history } = await twoLeaders('late');
     const held = await a.store.read();
     await etcd.remove(a.own.key, a.own);
@@ -88,7 +88,7 @@ describe('the record of a job', { concurrency: true }, () => {
     await assert.rejects(a.store.read(), { code: 'JOB_REFUSED' }, 'it may be a hold');
   });
 
-  test('what cannot be read is not taken for none', async () => {
+  test('an unreadable record is not treated as missing', async () => {
     const { a } = await twoLeaders('later-format');
     await etcd.putIf({ key: 'later-format/.jobs/nightly', value: '{"herald":2}' }, []);
     const message = /holds no record of runs .* herald runs nightly --forget$/;

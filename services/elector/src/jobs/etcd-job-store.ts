@@ -1,7 +1,8 @@
 /**
- * The record of a job's runs in etcd. It is written only while three things stand: the key that the writer leads with, the
- * record and the orders as they were read, and the mark of the history that its elector goes by. So no two leaders claim the
- * same run, none claims a run of a job that is held, and none writes into an etcd that was exchanged.
+ * Stores the record of a job's runs in etcd. A write succeeds only if three things are unchanged:
+ * the writer's leader key, the record and the orders, and the mark of the accepted history. So no
+ * two leaders claim the same run, no leader claims a run of a held job, and no leader writes to an
+ * etcd that was replaced.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
@@ -12,16 +13,16 @@ import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
 
 export interface EtcdJobStoreOptions {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
   readonly history: Pick<History, 'accepted' | 'markKey'>;
-  /** All candidates that are known of. */
+  /** All known candidates. */
   readonly line: () => readonly Pick<EtcdKey, 'createRevision' | 'key'>[];
 }
 
-/** @throws ElectorError; `JOB_REFUSED` when there is something that is no record */
+/** @throws ElectorError; `JOB_REFUSED` if a stored value cannot be read */
 export async function readHeldJob(
   etcd: Pick<Etcd, 'getAll'>,
   clusterPath: string,
@@ -43,7 +44,7 @@ export function toHeldJob(
   found: readonly (EtcdKey | undefined)[],
 ): HeldJob {
   const [record, orders] = found;
-  // To take it for none would begin again what others have begun.
+  // Treating an unreadable value as missing would repeat runs that other electors have begun.
   const refuse = ({ key }: EtcdKey): never => {
     const message =
       `${key} holds no record of runs that this build can read. Upgrade it if others write a later format; else: ` +

@@ -1,4 +1,7 @@
-/** What an operator changes about a job. It needs only etcd, so that every elector can do it, and so can a command. */
+/**
+ * Applies an operator's changes to a job. This needs only etcd, so any elector or command can do
+ * it.
+ */
 import { limits } from '@herald/core';
 import { printableText } from '@herald/wire';
 import type { JobInfo, JobOrderRequest } from '@herald/wire';
@@ -24,7 +27,8 @@ import { formatJob, jobKey, readJob } from './record.ts';
 /**
  * Holds or releases a job, or orders a run. An order that is in force already changes nothing.
  *
- * @throws ElectorError `JOB_REFUSED` when nobody would obey it; `FENCED` when the orders were changed meanwhile
+ * @throws ElectorError `JOB_REFUSED` if no elector would carry it out; `FENCED` when the orders
+ *   were changed meanwhile
  */
 export async function giveOrder(
   asked: AskedJob,
@@ -63,7 +67,8 @@ export function refuseHeld({ election }: Pick<AskedJob, 'election'>, { hold }: O
 }
 
 /**
- * Forgets all runs, and lets the due times count that come from now on. So nothing is begun again that was. A hold stays.
+ * Forgets all runs. Only due times from now on count, so no earlier run is repeated. A hold stays
+ * in force.
  *
  * @throws ElectorError `FENCED` when the record was changed meanwhile
  */
@@ -77,7 +82,7 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
   if (mark === undefined) return noJob;
   const lineage = readMark(mark.value)?.lineage ?? 0;
   if (held !== undefined) {
-    // One that cannot be read has no schedule that we know: the next leader brings its own.
+    // If the record is unreadable, its schedule is unknown. The next leader fills in its own.
     const { schedule = '', timezone = '' } = readJob(held.value) ?? {};
     const record = { schedule, timezone, lineage, sinceMs: nowMs, runs: [] };
     await replace(asked, held, formatJob(record), mark);

@@ -1,6 +1,6 @@
 /**
- * Jobs: work that is due at certain times, and is done on one machine. A candidacy holds the job of its election, and knows
- * nothing else of this folder.
+ * Jobs: work that is due at certain times, and runs on one machine. A candidacy holds the job of
+ * its election, and uses nothing else in this folder.
  */
 export { CommandFailed, RunRemark } from './command-outcome.ts';
 export { ElectionJob } from './election-job.ts';

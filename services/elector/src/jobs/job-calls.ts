@@ -2,12 +2,16 @@
  * Bounds the calls to etcd that all jobs of an elector make. Jobs tend to be due in the same minute, and a thousand calls at
  * once delay the renewal of the lease, in this process and in etcd, until every leadership has ended.
  *
- * Calls that have to wait let a renewal pass first, with the publishing of its records, which yields to other work after each
- * slice. Then come writes, so that a run that is due begins and ends before the next job is read. A job waits for each of its
- * calls, so the queues are bounded by the number of jobs.
+ * Queued calls first wait for a renewal in progress, including the publishing of its records, which
+ * yields to other work after each slice. Writes go next, so that a run that is due begins and ends
+ * before the next job is read. A job waits for each of its calls, so the queues are bounded by the
+ * number of jobs.
  */
 
-/** A renewal's read shares the connection, and waits for at most so many. With 50 ms to etcd, 100 runs begin in a second. */
+/**
+ * A renewal's read shares the connection, and waits for at most this many calls. With 50 ms to
+ * etcd, 100 runs can begin per second.
+ */
 export const jobCallsMax = 16;
 
 export class JobCalls {
@@ -21,7 +25,7 @@ export class JobCalls {
     this.#renewal = renewal;
   }
 
-  /** The same store, whose methods take turns with those of all other jobs. */
+  /** Wraps the store so that its calls queue with those of all other jobs. */
   around<Store extends object>(store: Store): Store {
     return new Proxy(store, {
       get: (target, name) => {
@@ -43,7 +47,7 @@ export class JobCalls {
     }
   }
 
-  /** Gives the place of a call that has ended to the next one. */
+  /** Passes the slot of a finished call to the next one in the queue. */
   async #passOn(): Promise<void> {
     if (this.#reads.length + this.#writes.length > 0) await this.#renewal();
     const next = this.#writes.shift() ?? this.#reads.shift();

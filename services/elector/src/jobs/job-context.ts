@@ -8,7 +8,7 @@ import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 import type { OrderWatch } from './order-watch.ts';
 import type { JobCalls } from './job-calls.ts';
 
-/** What a job needs of its candidacy. */
+/** The part of its candidacy that a job uses. */
 export interface JobContext extends EtcdJobStoreOptions {
   readonly history: EtcdJobStoreOptions['history'] & Pick<History, 'lineage'>;
   readonly id: NodeId;

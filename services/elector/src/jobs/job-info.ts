@@ -1,4 +1,7 @@
-/** What `herald runs` shows of jobs. It needs only etcd, so that every elector can do it, and so can a command where none runs. */
+/**
+ * Reads the job information that `herald runs` shows. This needs only etcd, so any elector can do
+ * it, and so can a command if no elector is running.
+ */
 import { limits, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { wireBounds } from '@herald/wire';
@@ -18,7 +21,7 @@ import type { JobRecord, Run } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 export interface AskedJob {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
@@ -34,10 +37,10 @@ export const noJob: JobInfo = {
   holdIgnoredBy: undefined,
 };
 
-/** So many of the largest records and orders fit into one answer of etcd. */
+/** This many of the largest records and orders fit into one answer from etcd. */
 const jobsPerReadMax = 25;
 
-/** @throws ElectorError when etcd cannot be asked, or its record cannot be read */
+/** @throws ElectorError when etcd cannot be reached, or its record cannot be read */
 export async function readJobInfo(asked: AskedJob): Promise<JobInfo> {
   return infoOf(asked, await readHeldJob(asked.etcd, asked.clusterPath, asked.election));
 }
@@ -45,7 +48,7 @@ export async function readJobInfo(asked: AskedJob): Promise<JobInfo> {
 /**
  * All jobs of the cluster by name, each with its last run. A record that cannot be read hides no other job.
  *
- * @throws ElectorError when etcd cannot be asked
+ * @throws ElectorError when etcd cannot be reached
  */
 export async function listJobs(asked: Omit<AskedJob, 'election'>): Promise<readonly ListedJob[]> {
   const { clusterPath, etcd } = asked;
@@ -74,7 +77,10 @@ export async function listJobs(asked: Omit<AskedJob, 'election'>): Promise<reado
   return listed;
 }
 
-/** @param isAlive Whether a leadership goes on. A run that ended with one may not be recorded as such yet. */
+/**
+ * @param isAlive Whether the leadership with that epoch still exists. If not, its run was cut off,
+ *   even if the record has no result yet.
+ */
 export function toJobInfo(
   record: JobRecord,
   orders: Orders,

@@ -6,7 +6,7 @@ import type { JobRecord } from './record.ts';
 /** What etcd holds of a job, at one moment. */
 export interface HeldJob {
   readonly record: JobRecord | undefined;
-  /** Of the record's last change; 0: there is none. */
+  /** The revision of the record's last change; 0 if there is no record. */
   readonly revision: bigint;
   readonly orders: Orders;
   /** 0: no order was ever given. */
@@ -22,8 +22,9 @@ export interface JobStore {
    * Replaces the record or the orders, if both are as they were read.
    *
    * @returns what etcd holds after the change
-   * @throws ElectorError `FENCED`, and nothing was written, when another elector or an operator has written, or another
-   * elector leads. After any other error it is not known whether it was written
+   * @throws ElectorError `FENCED` if another elector or an operator has written, or another elector
+   *   leads. Nothing was written then. After any other error the write may or may not have been
+   *   applied.
    */
   write(change: JobChange, held: HeldJob, leader: FencingToken): Promise<HeldJob>;
 }

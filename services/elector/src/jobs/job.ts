@@ -1,8 +1,9 @@
 /**
- * A job while its elector leads: reads the record of its runs, decides, and does it. A run is claimed in etcd first, by a
- * write that only the leader can make; then the clock is asked whether it still leads; then the run begins. So a due time is
- * begun at most once, whatever is killed, paused or lost on the way. An answer that was lost is read again: what this
- * leadership has claimed is its own.
+ * Runs a job while its elector leads: reads the record of its runs, decides, and acts. A run is
+ * first claimed in etcd, with a write that only the leader can make. Then the leadership is checked
+ * against the clock, and then the run begins. So a due time is begun at most once, even if a
+ * process is killed or paused, or a message is lost. If the answer to a claim is lost, the record
+ * is read again, and the leadership recognizes its own claim.
  */
 import { assertNever, Backoff, isInstance } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
@@ -28,20 +29,26 @@ import { formatTime } from './record.ts';
 import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
-/** One run, from its beginning to the end of the leadership that does it. */
+/** One run of a job, together with the leadership under which it runs. */
 export interface DueRun extends Leadership {
-  /** When it was due: together with the job's name the key of all that it does. For a manual run, when it was ordered. */
+  /**
+   * When the run was due or, for a manual run, when it was ordered. Together with the job's name,
+   * this is an idempotency key for the run's work.
+   */
   readonly due: Date;
-  /** 1, and up to 3 where a run that was cut off is begun again. */
+  /** 1 for the first attempt, and up to 3 if a run that was cut off is retried. */
   readonly attempt: number;
 }
 
 /** What the job of an election keeps from one schedule to the next. */
 export interface JobState {
-  /** See `JobLeader`. A schedule that forgot them would take the last run for one that is claimed and not begun. */
+  /**
+   * See `JobLeader`. Without these, a new schedule would treat the last run as claimed but not
+   * begun.
+   */
   begun: Run | undefined;
   end: JobLeader['end'];
-  /** What etcd held after the last write that it has confirmed. */
+  /** The job's state in etcd after the last confirmed write. */
   written: { readonly by: Leadership; readonly held: HeldJob } | undefined;
 }
 
@@ -52,7 +59,7 @@ export interface JobParts {
   readonly retry: boolean;
   readonly duty?: JobLeader['duty'];
   readonly store: JobStore;
-  /** A candidate whose build knows no orders, if there is one. */
+  /** A candidate whose build does not support orders, if there is one. */
   readonly olderCandidate?: () => NodeId | undefined;
   readonly clock: Clock;
   readonly state: JobState;
@@ -68,7 +75,9 @@ export interface JobParts {
 
 export type EndedRun = Run & { readonly result: RunResult };
 
-/** Why nothing can be begun after a run that is later than the next due time. */
+/**
+ * The error for a last run that is dated after the next due time, which blocks all further runs.
+ */
 export function futureRunError(
   election: ElectionName,
   { by, dueMs }: Run,
@@ -92,11 +101,11 @@ export interface JobProgress {
 export class Job {
   readonly #options: JobParts;
   readonly #trouble: TroubleLog;
-  /** As it was read or written last. */
+  /** The record that was last read or written. */
   #record: JobRecord | undefined;
-  /** The same, also during a run. */
+  /** The orders that were last read or written. They are also updated during a run. */
   #given: Pick<HeldJob, 'orders' | 'ordersRevision'> = { orders: noOrders, ordersRevision: 0n };
-  /** As it was logged last. */
+  /** The candidate that was last logged as ignoring the hold. */
   #holdIgnoredBy: NodeId | undefined;
   /** The revision of the orders that the leader's last decision rests on. */
   #decidedAt = 0n;
@@ -108,11 +117,14 @@ export class Job {
   /** What a hand-over waits for: the run from its claim on, and then the record of its result. */
   #work: Work | undefined;
   readonly #ended = { ok: 0, failed: 0, 'cut-off': 0 };
-  /** Where there is no record, due times before this are not made up for; and in which lineage that holds. */
+  /**
+   * If there is no record, due times before `#sinceMs` are skipped. That applies to `#lineage`
+   * only.
+   */
   #sinceMs: number;
   #lineage: number;
 
-  /** @param since Where there is no record, due times before this are not made up for. */
+  /** @param since If there is no record, due times before this are skipped. */
   constructor(options: JobParts, since: { readonly ms: number; readonly lineage: number }) {
     this.#options = options;
     this.#trouble = new TroubleLog('running a job', options.logger, options.clock);
@@ -120,7 +132,7 @@ export class Job {
     this.#lineage = since.lineage;
   }
 
-  /** What keeps its runs from beginning, for people; empty when nothing does. */
+  /** Describes what keeps runs from beginning; empty if nothing does. */
   get trouble(): string {
     return this.#trouble.text;
   }
@@ -140,12 +152,12 @@ export class Job {
   }
 
   /**
-   * Checks a while after each due time whether its run has begun, and when it is called. So every elector can report a job that
-   * has silently stopped.
+   * Reads the record once at the start and shortly after each due time, to see whether the run has
+   * begun. So every elector can report a job that has silently stopped.
    */
   async watch(signal: AbortSignal): Promise<void> {
     const { clock, random, schedule } = this.#options;
-    // Many jobs of many electors start at the same time.
+    // Spread the first reads, because many jobs of many electors start at the same time.
     await clock.sleep(random() * pace.jobGraceMs, signal);
     while (!signal.aborted) {
       if (!this.#isLeading) await this.#lookOn();
@@ -170,7 +182,7 @@ export class Job {
     this.#open = [];
     this.#isLeading = true;
     const { lineage } = leadership.token;
-    // etcd was restored since. What was begun after the backup was made is in no record.
+    // etcd was restored, so runs that began after the backup are not in the record.
     if (lineage !== this.#lineage) this.#sinceMs = clock.dayMs();
     this.#lineage = lineage;
     while (!over.aborted && leadership.isLeader()) {
@@ -190,7 +202,7 @@ export class Job {
     this.#trouble.clear();
   }
 
-  /** Writes a result that etcd has not taken yet, for as long as the term is held. No run follows. */
+  /** Retries writing a pending result for as long as the term is held. It starts no new run. */
   async finish(term: Term): Promise<void> {
     const { clock, random } = this.#options;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
@@ -203,14 +215,14 @@ export class Job {
     this.rest();
   }
 
-  /** Lets a hand-over go on without waiting for this job. */
+  /** Lets a hand-over proceed without waiting for this job. */
   rest(): void {
     this.#work?.end();
     this.#work = undefined;
   }
 
   /**
-   * Does all that there is to do at this moment, runs included.
+   * Carries out all steps that are due now, including runs.
    *
    * @param signal No run is claimed after it has aborted.
    * @returns when the next run is due; undefined: the leadership is over, or about to be
@@ -227,7 +239,8 @@ export class Job {
       const step = decideRun(held.record, this.#self(leadership), nowMs, held.orders);
       switch (step.do) {
         case 'begin':
-          // A stale read can show a claim that a successor has closed. To write that claim again fails.
+          // A stale read can show a claim that a successor has closed. Writing the claim again
+          // fails in that case.
           if (held === found) held = await this.#write(step.claim, found, leadership);
           // This process may have been paused for any time since the run was claimed.
           if (!term.open.isLeader()) {
@@ -240,7 +253,7 @@ export class Job {
             held = found = await this.#read(leadership);
           break;
         case 'claim':
-          // The next leader finds it due, or this one does, if it leads on.
+          // The run stays due for the next leader, or for this one if the hand-over is withdrawn.
           if (term.isHandingOver || signal?.aborted === true) {
             this.rest();
             return undefined;
@@ -268,7 +281,7 @@ export class Job {
     return undefined;
   }
 
-  /** In short steps, since the clock may be set, or the machine suspended. */
+  /** Sleeps in short steps, because the clock may be set, or the machine suspended. */
   async #untilDue(dueMs: number, signal: AbortSignal): Promise<void> {
     const { clock } = this.#options;
     while (!signal.aborted && clock.dayMs() < dueMs) {
@@ -296,7 +309,10 @@ export class Job {
     if (!this.#isLeading) this.#record = held.record;
   }
 
-  /** Also logs what has changed, because no elector sees an order that an operator writes to etcd itself. */
+  /**
+   * Also logs changes, because an order that an operator writes directly to etcd passes through no
+   * elector.
+   */
   #keepOrders({ orders, ordersRevision }: HeldJob): void {
     const { logger } = this.#options;
     const wasHeld = this.#given.orders.hold !== undefined;
@@ -347,7 +363,7 @@ export class Job {
       (value): RunEnd => ({ result: 'ok', detail: isInstance(value, RunRemark) ? value.text : '' }),
       (error: unknown): RunEnd => ({ result: 'failed', detail: describeTrouble(error) }),
     );
-    // After the leadership it is no longer awaited, here as on other machines.
+    // Stop waiting when the leadership ends. Other machines no longer wait for the run either.
     const end = await untilAborted(working, term.held.signal);
     // A run that was told to stop may return early, so what it returns does not count.
     if (end === undefined || !term.open.isLeader()) return;

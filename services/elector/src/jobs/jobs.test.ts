@@ -1,6 +1,6 @@
 /**
- * Jobs of real electors around a real etcd, through `schedule`. Their schedule is due once a year, and `since` lets the last
- * due time count: so there is exactly one.
+ * Jobs of real electors around a real etcd, through `schedule`. The schedule is due once a year,
+ * and `since` lets the last due time count, so exactly one run is due.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -22,10 +22,10 @@ const yearly = '0 0 1 1 *';
 const since = new Date(0);
 
 interface Worker extends Contestant {
-  /** Those that it has begun. */
+  /** The runs that it has begun. */
   readonly runs: readonly DueRun[];
   readonly log: readonly string[];
-  /** Ends the run that goes on; with an error, it fails. */
+  /** Ends the run in progress. With an error, the run fails. */
   readonly finish: (error?: Error) => void;
 }
 
@@ -150,7 +150,7 @@ describe('a job', { concurrency: 4 }, () => {
     assert.ok(calls.most < 2 * jobCallsMax, `${calls.most} calls at once`);
   });
 
-  test('an elector that is preferred waits for the end of the run', async () => {
+  test('a preferred elector takes over only after the run has ended', async () => {
     const { join, untilEnded } = newJob('preferred');
     await using a = await join('a', { preemptDelayMs: 100 });
     await eventually('it to run', () => a.runs.length > 0);
@@ -165,7 +165,7 @@ describe('a job', { concurrency: 4 }, () => {
     assert.equal(b.runs.length, 0);
   });
 
-  test('P11: a due time that was begun is not begun again when etcd was restored, and its record is of the lineage before', async () => {
+  test('P11: a due time that was begun is not repeated after etcd was restored with a record of the previous lineage', async () => {
     const { join, untilEnded } = newJob('restored');
     await using a = await join('a');
     await using b = await join('b');
@@ -258,7 +258,7 @@ describe('a job', { concurrency: 4 }, () => {
     assert.deepEqual((await a.runtime.forgetRuns(election)).hold, hold);
   });
 
-  test('one election has one schedule, until that is ended', async () => {
+  test('an election accepts no second schedule until the first has ended', async () => {
     const { join } = newJob('twice');
     await using a = await join('a', { ttlSeconds: 60 });
     const { candidacy } = a;

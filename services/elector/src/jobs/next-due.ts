@@ -6,9 +6,11 @@ import { Schedule } from './schedule.ts';
 import type { DueTimes } from './schedule.ts';
 
 /**
- * The first due time that was not begun: in the past, if it is overdue. Undefined: there is none, or the job is held.
+ * The first due time that has not been begun, which is in the past if it is overdue. Undefined if
+ * there is none, or the job is held.
  *
- * @param known Of most records: to read a schedule takes a while.
+ * @param known An already parsed schedule. It is reused if it matches the record, because parsing
+ *   is slow.
  */
 export function nextDueMs(
   record: JobRecord,
@@ -19,12 +21,12 @@ export function nextDueMs(
   const { runs, schedule, sinceMs, timezone } = record;
   const doneMs = Math.max(sinceMs - 1, (release?.atMs ?? 0) - 1, runs.at(-1)?.dueMs ?? -Infinity);
   const isKnown = known?.text === schedule && known.timezone === timezone;
-  // Earlier builds took BST, and ran the job by the time of Bangladesh.
+  // Earlier builds accepted BST, and ran the job on Bangladesh time.
   const zone = timezone.toUpperCase() === 'BST' ? 'Asia/Dhaka' : timezone;
   try {
     const dueMs = (isKnown ? known : new Schedule(schedule, zone)).next(doneMs);
     return dueMs === Infinity ? undefined : dueMs;
   } catch {
-    return undefined; // of a build that takes other schedules
+    return undefined; // written by a build that accepts other schedules
   }
 }

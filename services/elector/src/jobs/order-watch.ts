@@ -13,7 +13,7 @@ import { ordersKey, ordersPrefix } from './orders.ts';
 
 export interface OrderWatchOptions {
   readonly clock: Clock;
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly etcd: Pick<Etcd, 'readKeys'>;
   readonly logger: Logger;
@@ -56,7 +56,7 @@ export class OrderWatch {
       try {
         const { keys } = await etcd.readKeys(markKey(clusterPath), [ordersPrefix(clusterPath)]);
         const revisions = new Map(keys.map(({ key, modRevision }) => [key, modRevision]));
-        // One after the other, so that many jobs make no burst of calls.
+        // Sequential, so that many jobs do not cause a burst of calls.
         for (const { key, onRead } of this.#followers) await onRead(revisions.get(key) ?? 0n);
       } catch (error) {
         // The campaign reports an etcd that does not answer.

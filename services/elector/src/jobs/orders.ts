@@ -1,7 +1,7 @@
 /**
- * What operators have ordered for a job, and the manual runs that came of it. This is a key of its own beside the record,
- * because an elector of an earlier build drops unknown fields when it rewrites the record. So an order never moves the last
- * due time either. Pure.
+ * What operators have ordered for a job, and the manual runs that resulted. This is a key of its
+ * own beside the record, because an elector of an earlier build drops unknown fields when it
+ * rewrites the record. So an order never moves the last due time either. Pure.
  */
 import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -14,16 +14,16 @@ import type { Run } from './record.ts';
 export interface Order {
   /** The operator. */
   readonly by: string;
-  /** By the clock of the machine that took the order. */
+  /** When it was given, by the clock of the machine that took the order. */
   readonly atMs: number;
 }
 
 export interface Orders {
-  /** Of etcd's history that `run` and `runs` belong to. */
+  /** The lineage that `run` and `runs` belong to. */
   readonly lineage: number;
   /** Present while the job is held. */
   readonly hold?: Order | undefined;
-  /** The last release. Due times before it are not made up for. */
+  /** The last release. Due times before it are skipped. */
   readonly release?: Order | undefined;
   /** A manual run that is not claimed yet. Its time becomes the run's due time. */
   readonly run?: Order | undefined;
@@ -33,7 +33,7 @@ export interface Orders {
 
 export const noOrders: Orders = { lineage: 0, runs: [] };
 
-/** Raised when a field changes its meaning; fields may be added without. */
+/** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 
 /** Below the records, so that a permission for those covers it. No election's name begins with a dot. */
@@ -50,7 +50,7 @@ export function ordersIn(lineage: number, orders: Orders): Orders {
   return orders.lineage < lineage ? { ...orders, lineage, run: undefined, runs: [] } : orders;
 }
 
-/** The orders after that one. They are the same object if it changes nothing. */
+/** Applies an order. Returns the same object if the order changes nothing. */
 export function withOrder(orders: Orders, kind: 'hold' | 'release' | 'run', order: Order): Orders {
   const { hold, release, run } = orders;
   switch (kind) {
@@ -67,7 +67,10 @@ export function withOrder(orders: Orders, kind: 'hold' | 'release' | 'run', orde
   }
 }
 
-/** Programs use a due time as a key, so that of a manual run is new, and never a whole minute as those of a schedule are. */
+/**
+ * Programs use a due time as a key. So a manual run gets a new due time, which is never a whole
+ * minute like those of a schedule.
+ */
 export function orderToRun({ runs }: Orders, { atMs, by }: Order): Order {
   const lastMs = runs.at(-1)?.dueMs ?? 0;
   const second = Math.max(Math.floor(atMs / 1_000), Math.floor(lastMs / 1_000) + 1);

@@ -18,7 +18,7 @@ const record: JobRecord = {
   ],
 };
 
-test('a record is read as it was written, as text that people can read', () => {
+test('a record is human-readable text, and is read back as it was written', () => {
   assert.deepEqual(readJob(formatJob(record)), record);
   assert.match(
     formatJob(record),
@@ -27,7 +27,7 @@ test('a record is read as it was written, as text that people can read', () => {
   assert.equal(formatTime(dueMs), '2027-03-01T03:00:00Z');
 });
 
-test('what is no record, or one of a later format, is not taken for one', () => {
+test('a value that is not a record, or has a later format, is rejected', () => {
   const later = formatJob(record).replace('"herald":1', '"herald":2');
   for (const value of ['', 'null', '{}', later, ' '.repeat(100_000)]) {
     assert.equal(readJob(value), undefined, value.slice(0, 20));
@@ -39,7 +39,7 @@ test('what is no record, or one of a later format, is not taken for one', () => 
   );
 });
 
-test('no text of a command breaks the line of a terminal, or the limit of a record', () => {
+test("a command's text can neither break a terminal line nor exceed the record's size limit", () => {
   const runs = record.runs.map((each) => ({ ...each, detail: '\x1b[2J\n'.repeat(1_000) }));
   const [read] = readJob(formatJob({ ...record, runs }))?.runs ?? [];
   assert.match(read?.detail ?? '', /^[ -~]{200}$/);

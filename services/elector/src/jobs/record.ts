@@ -1,6 +1,6 @@
 /**
- * What etcd holds of a job: its schedule, and its last runs. One key for each election, which hangs on no lease, so that it
- * outlives every leader. Its value is JSON that people can read.
+ * A job's record in etcd: its schedule and its last runs. Each election has one such key. The key
+ * has no lease, so it outlives every leader. Its value is human-readable JSON.
  */
 import { limits, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
@@ -14,16 +14,16 @@ export type RunResult = 'ok' | 'failed' | 'cut-off';
 /** A due time that a leader has claimed for itself. */
 export interface Run {
   readonly dueMs: number;
-  /** 1, and more where a run that was cut off is begun again. */
+  /** 1 for the first attempt, and higher if a run that was cut off is retried. */
   readonly attempt: number;
   /** The elector that has claimed it, and the epoch of its leadership. */
   readonly by: NodeId;
   readonly epoch: bigint;
-  /** By the clock of its machine. */
+  /** When it was claimed, by the clock of that elector's machine. */
   readonly begunMs: number;
-  /** Undefined while it goes on, and until an elector has noticed that it does not. */
+  /** Undefined while the run is in progress, and until an elector has recorded its end. */
   readonly result?: RunResult | undefined;
-  /** For people, e.g. `exit code 3`. */
+  /** Human-readable text, such as `exit code 3`. */
   readonly detail?: string | undefined;
   /** Undefined if it is not known. */
   readonly endedMs?: number | undefined;
@@ -34,16 +34,16 @@ export interface Run {
 export interface JobRecord {
   readonly schedule: string;
   readonly timezone: string;
-  /** Of etcd's history that the runs belong to. */
+  /** The lineage that the runs belong to. */
   readonly lineage: number;
-  /** Due times before this are not made up for. */
+  /** Due times before this are skipped. */
   readonly sinceMs: number;
   /** The newest last. */
   readonly runs: readonly Run[];
 }
 
 const detailBytesMax = 200;
-/** Raised when a field changes its meaning; fields may be added without. */
+/** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 export const valueBytesMax = 64 * 1_024;
 
@@ -83,7 +83,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
     }));
 }
 
-/** Undefined when the value is no record of a job, or one of a later format; never throws. */
+/** Undefined when the value is not a job's record, or has a later format; never throws. */
 export function readJob(value: string): JobRecord | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
@@ -120,7 +120,10 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
   };
 }
 
-/** As a command finds it in `HERALD_DUE`: a due time is a whole second, and as a key it has one form. */
+/**
+ * The format of `HERALD_DUE`. A due time is a whole second, and must have a single spelling because
+ * programs use it as a key.
+ */
 export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');
 }

@@ -42,7 +42,7 @@ test("without a logger, a job's error goes to standard error with its stack", as
   );
 });
 
-test('an exit code, and the abort of its own signal, are no news', async (context) => {
+test("an exit code, or the abort of the run's own signal, is not reported as an error", async (context) => {
   assert.equal(await saidBy(context, () => Promise.reject(new CommandFailed('exit code 3'))), '');
   const said = await saidBy(context, (_, leadership) => {
     leadership.abort(new Error('over'));

@@ -12,9 +12,9 @@ import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job.ts';
 import { formatTime } from './record.ts';
 
-/** How often a run notes that the event loop turns. */
+/** How often a run checks that the event loop is turning. */
 const tickMs = 500;
-/** etcd grants no lease below 2 s, and a leader loses none in half of that. */
+/** etcd grants no lease below 2 s, so a stall of less than half of that cannot cost the lease. */
 const stallMsMin = 1_000;
 
 /** The fields of a job's warnings that a line on standard error shows. */
@@ -38,7 +38,7 @@ export function jobLogger(logger: Logger, election: ElectionName): Logger {
   return Object.assign(Object.create(silentLogger) as Logger, { warn: write, error: write });
 }
 
-/** With its stack and its causes, as Node prints an error. */
+/** Formats an error with its stack and its causes, as Node prints it. */
 function describeThrown(thrown: unknown): string {
   const text = typeof thrown === 'string' ? undefined : tryRead(() => inspect(thrown));
   return visibleLines(messageOf(text ?? thrown));
@@ -50,7 +50,7 @@ interface Reporting {
   readonly retry: boolean;
 }
 
-/** The same work, whose failures are reported. */
+/** Wraps `work` so that its failures are reported. */
 export function withReports(
   work: (run: DueRun) => unknown,
   reporting: Reporting,
@@ -75,7 +75,10 @@ function isNews(error: unknown, { signal }: DueRun): boolean {
   return !(signal.aborted && isAbort);
 }
 
-/** Reports if the leadership ends right after this process stood still. @returns ends the watch */
+/**
+ * Logs an error if the leadership ends right after this process has stalled.
+ * @returns a function that ends the watch
+ */
 function watchForStall(run: DueRun, { clock, logger, retry }: Reporting): () => void {
   let tickAtMs = clock.nowMs();
   let lastGapMs = 0;

@@ -1,7 +1,7 @@
 /**
- * One run of a job by a process that comes and goes, as a crontab starts it. It is there for the latest due time at its start.
- * It stands for election until it leads and has done that run, or until it finds that another machine has begun it. An
- * operator can start it for a manual run instead.
+ * One run of a job by a short-lived process, such as one that cron starts. The process handles the
+ * latest due time at its start. It campaigns until it leads and has done that run, or until another
+ * machine has begun the run. An operator can also start it for a manual run.
  */
 import type { ElectionName } from '@herald/core';
 import type { Term } from '../term/term.ts';
@@ -35,7 +35,7 @@ export interface OnceOptions {
 }
 
 /**
- * The last run, if another machine has begun the due time of a process that was started then.
+ * The last run, if another machine has already begun the latest due time at `startedMs`.
  *
  * @throws ElectorError `JOB_REFUSED`
  */
@@ -61,7 +61,7 @@ function isBegun(
 }
 
 /**
- * Resolves when the due time was seen to, here or elsewhere.
+ * Resolves when this or another machine has handled the due time.
  *
  * @throws ElectorError `LEADERSHIP_ENDED` when its run was cut off, or its turn did not come; `JOB_REFUSED`
  */
@@ -75,7 +75,9 @@ export async function runOnce(
   const store = new EtcdJobStore(context);
   /** Leaderships of this process. */
   const own = new Set<bigint>();
-  /** Whether its run has ended, and how long it waits for its turn, or to write that down. */
+  /**
+   * Whether its run has ended, and the deadline for getting its turn or for recording the result.
+   */
   const here = { isDone: false, isCutOff: false, untilMs: clock.nowMs() + waitMs };
   const job = new Job(
     {

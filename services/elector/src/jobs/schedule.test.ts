@@ -4,7 +4,10 @@ import { describe, test } from 'node:test';
 import { nextDueMs } from './next-due.ts';
 import { Schedule } from './schedule.ts';
 
-/** What is tried, schedule, time zone, when it is asked, and the next due times; all in 2027, and in UTC. */
+/**
+ * The columns: title, schedule, time zone, time of the query, and the next due times. All times are
+ * UTC, in 2027.
+ */
 const cases = `
 a time that a night skips comes right after it  | 30 2 * * *    | Europe/Berlin    | 03-27T12:00 | 03-28T01:00 03-29T00:30
 a time that a night has twice comes once        | 30 2 * * *    | Europe/Berlin    | 10-30T12:00 | 10-31T00:30 11-01T01:30
@@ -44,7 +47,7 @@ describe('due times', () => {
   }
 });
 
-test('a schedule that says something else than it seems to is refused', () => {
+test('a misleading schedule is refused', () => {
   const refused: readonly (readonly [string, string | undefined, RegExp])[] = [
     ['0 3 * *', undefined, /^must be five fields, as in a crontab: minute hour/],
     ['0 0 3 * * *', undefined, /^must be five fields/],
@@ -62,7 +65,7 @@ test('a schedule that says something else than it seems to is refused', () => {
   assert.equal(new Schedule(' 0  3 * * *\t').text, '0 3 * * *');
 });
 
-test('a star in a day field is warned of where it changes the days, with both ways to write it', () => {
+test('a star in a day field causes a warning if it changes the days, with both ways to write it', () => {
   const warningsOf = (text: string): string[] =>
     new Schedule(text).warnings().map(({ text }) => text);
   assert.match(
@@ -74,7 +77,7 @@ test('a star in a day field is warned of where it changes the days, with both wa
   assert.deepEqual(same.flatMap(warningsOf), []);
 });
 
-test('an abbreviation of a time zone is warned of', () => {
+test('an abbreviated time zone causes a warning', () => {
   const isWarned = (zone: string): boolean => new Schedule('@daily', zone).warnings().length > 0;
   const zones = ['EST', 'ist', 'CET', 'UTC', 'GMT', 'Europe/Berlin'];
   assert.deepEqual(zones.filter(isWarned), ['EST', 'ist', 'CET']);

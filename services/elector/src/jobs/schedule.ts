@@ -1,22 +1,24 @@
 /**
- * When a job is due: five fields, as in a crontab, and a time zone. Pure: the same question has the same answer on every
- * machine, whenever it is asked. The reckoning is croner's, which alone among its like knows of nights in which a clock is
- * changed: a time of day that comes twice is due once, and one that is skipped is due right after the gap. Where croner reads
- * a line differently from Debian's cron, cron's reading counts.
+ * Computes when a job is due, from five crontab fields and a time zone. Pure, so every machine gets
+ * the same answer at any time.
+ *
+ * The calculation is croner's, the only library of its kind that handles daylight saving changes: a
+ * time of day that occurs twice is due once, and one that is skipped is due right after the gap. If
+ * croner and Debian's cron read a line differently, cron's reading is used.
  */
 import { Cron } from 'croner';
 import type { CronOptions } from 'croner';
 
-/** All machines agree on it, and it has no such nights. */
+/** All machines agree on UTC, and it has no daylight saving time. */
 const defaultTimezone = 'UTC';
 
 export interface DueTimes {
   /** With one space between its fields. */
   readonly text: string;
   readonly timezone: string;
-  /** The last due time that has come by then; -Infinity: none has. */
+  /** The last due time at or before `nowMs`; -Infinity if there is none. */
   latest(nowMs: number): number;
-  /** The first due time after that; Infinity: there is none. */
+  /** The first due time after `nowMs`; Infinity if there is none. */
   next(nowMs: number): number;
 }
 
@@ -29,7 +31,10 @@ export class Schedule implements DueTimes {
   readonly text: string;
   readonly timezone: string;
   readonly #cron: Cron;
-  /** The due times around the last question: nearly all questions are between the same two. */
+  /**
+   * Caches the due times around the last query, because nearly all queries fall between the same
+   * two.
+   */
   #around = { latestMs: Infinity, nextMs: -Infinity };
 
   /** @throws Error whose message completes "schedule: …" */
@@ -54,14 +59,17 @@ export class Schedule implements DueTimes {
     return this.#look(nowMs).nextMs;
   }
 
-  /** The due times around one moment, for a process that sees to one run: nothing more becomes due. */
+  /**
+   * Freezes the due times around one moment, for a process that handles a single run. Nothing more
+   * becomes due.
+   */
   at(nowMs: number): DueTimes {
     const { latestMs, nextMs } = this.#look(nowMs);
     const { text, timezone } = this;
     return { text, timezone, latest: () => latestMs, next: () => nextMs };
   }
 
-  /** What its writer may have meant differently. */
+  /** Warns about parts of the schedule that may not mean what the user intended. */
   warnings(): readonly ScheduleWarning[] {
     const days = describeStarredDays(this.text.split(' '));
     const zone = describeAbbreviation(this.timezone);
@@ -74,7 +82,7 @@ export class Schedule implements DueTimes {
   #look(nowMs: number): { readonly latestMs: number; readonly nextMs: number } {
     const { latestMs, nextMs } = this.#around;
     if (nowMs < latestMs || nowMs >= nextMs) {
-      // It answers with what was before; a due time has come when its first millisecond has.
+      // croner returns only earlier times, but a due time counts from its first millisecond.
       const [latest] = this.#cron.previousRuns(1, new Date(nowMs + 1));
       const next = this.#cron.nextRun(new Date(nowMs));
       this.#around = {
@@ -89,7 +97,7 @@ export class Schedule implements DueTimes {
 const rule =
   'must be five fields, as in a crontab: minute hour day month weekday, such as 0 3 * * *';
 
-/** The name that the table of time zones has for it. */
+/** The canonical name of the time zone. */
 function zoneNameOf(timezone: string): string {
   try {
     return new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions().timeZone;
@@ -107,7 +115,10 @@ function checkTimezone(timezone: string): void {
   if (timezone !== defaultTimezone) zoneNameOf(timezone);
 }
 
-/** EST has no summer time, AST is Alaska, and IST is India also for the Irish. */
+/**
+ * Abbreviations mislead: EST has no summer time, AST is Alaska, and IST is India rather than
+ * Ireland.
+ */
 function describeAbbreviation(timezone: string): string | undefined {
   if (!/^(?!UTC|UCT|GMT)[A-Z]{3}$/i.test(timezone)) return undefined;
   return (
@@ -121,7 +132,7 @@ function needsBothDays([, , day = '', , weekday = '']: readonly string[]): boole
   return day.startsWith('*') || weekday.startsWith('*');
 }
 
-/** Two readings of the day fields that agree on so many days in a row are the same. */
+/** Two readings of the day fields that agree on this many days in a row are the same. */
 const daysCompared = 62;
 
 /** Herald 0.2 let either field match, unless one was a star alone. */
@@ -143,7 +154,7 @@ function describeStarredDays(fields: readonly string[]): string | undefined {
 }
 
 function parse(fields: readonly string[], timezone: string): Cron {
-  // Without a table of time zones it takes a tenth of the time.
+  // A fixed offset is ten times faster than a named time zone.
   const zone = timezone === defaultTimezone ? { utcOffset: 0 } : { timezone };
   const options = { ...zone, domAndDow: needsBothDays(fields) };
   const cron = read(fields, options);
@@ -152,7 +163,7 @@ function parse(fields: readonly string[], timezone: string): Cron {
   return listed.join() === fields.join() ? cron : read(listed, options);
 }
 
-/** @param field Is valid, so its numbers are small and no step is 0. */
+/** @param field Already validated, so its numbers are small and no step is 0. */
 function listSteps(field: string): string {
   return field.replaceAll(/(\d+)-(\d+)\/(\d+)/g, (_, from: string, to: string, step: string) => {
     const length = Math.floor((Number(to) - Number(from)) / Number(step)) + 1;
