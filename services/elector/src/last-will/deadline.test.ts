@@ -35,7 +35,7 @@ test('P1: a deadline passes while the machine is suspended, and is noticed after
   await eventually('it to be noticed', () => hasPassed);
 });
 
-test('a clock that is set moves no deadline', () => {
+test('setting the time of day does not move a deadline', () => {
   const { deadline, now, sources } = newMachine();
   now.wall += 24 * hourMs;
   assert.equal(overdueMs(deadline, sources), -hourMs);

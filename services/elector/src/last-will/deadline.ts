@@ -1,6 +1,7 @@
 /**
- * A leader's deadline as its guardian keeps it. Time during which the machine was suspended counts, as it does for the
- * leader (`@herald/member`, `clock.ts`). For the guardian: only Node's own modules, and that file.
+ * A leader's deadline as its guardian keeps it. Time during which the machine was suspended counts,
+ * as it does for the leader (`@herald/member`, `clock.ts`). The guardian loads this file, so it
+ * imports only that file and Node's own modules.
  */
 import { SuspendAwareClock } from '@herald/member/clock';
 import type { SuspendedTime, ClockSources } from '@herald/member/clock';
@@ -8,11 +9,14 @@ import type { SuspendedTime, ClockSources } from '@herald/member/clock';
 export interface Deadline {
   /** On the machine's monotonic clock, which stands still while the machine is suspended. */
   readonly untilMs: number;
-  /** When that was reckoned: what the machine was suspended for since then is to be added to the clock. */
+  /**
+   * The suspended time when the deadline was computed. Any suspension since then is added to the
+   * clock.
+   */
   readonly since: SuspendedTime;
 }
 
-/** Timers stand still with the machine, too. So the clock is looked at this often. */
+/** Timers also stop while the machine is suspended, so the clock is checked this often. */
 const lookMs = 100;
 
 /** How long ago the deadline was; negative before it. */
@@ -23,7 +27,7 @@ export function overdueMs({ untilMs, since }: Deadline, sources?: ClockSources):
 /**
  * Calls `then` when the deadline has passed.
  *
- * @returns ends the wait
+ * @returns a function that cancels the wait
  */
 export function atDeadline(
   deadline: Deadline,
@@ -35,7 +39,8 @@ export function atDeadline(
   const look = (): void => {
     const leftMs = -overdueMs(deadline, sources);
     if (leftMs > 0) timer = setTimeout(look, Math.min(Math.ceil(leftMs), lookMs));
-    // If this process stood still, a later deadline may wait to be read. What arrived is read before an immediate.
+    // If this process was stalled, a later deadline may be waiting in the pipe. Node reads input
+    // before it runs an immediate.
     else passed = setImmediate(then);
   };
   look();

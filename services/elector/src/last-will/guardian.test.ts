@@ -27,8 +27,8 @@ const deadPid = 0;
 const deadline = { untilMs: 5_000, since: { wallMs: 0, bootMs: 0 } };
 
 /**
- * @param stoppedAtMs Its clocks always show this time, and `setTimeout` never fires. So what it does is due by then, however
- *   busy the machine is.
+ * @param stoppedAtMs Its clocks always show this time, and `setTimeout` never fires. So anything
+ *   that it does was due by that time, however busy the machine is.
  */
 function startGuardian(context: TestContext, will: Will, stoppedAtMs?: number) {
   const stopClocks = `data:text/javascript,
@@ -91,7 +91,7 @@ describe('a guardian', { skip, concurrency: true }, () => {
   });
   after(() => etcd[Symbol.asyncDispose]());
 
-  test('P1.8: leaves the lease of a process that has closed the pipe and lives on', async (context) => {
+  test('P1.8: keeps the lease of a process that has closed the pipe but is still alive', async (context) => {
     const { will, isHeld } = await grant(context, etcd);
     await startGuardian(context, { ...will, pid: process.pid }).endPipe();
     assert.ok(await isHeld());
@@ -181,7 +181,7 @@ async function countSignIns({ endpoint }: EtcdServer): Promise<number> {
 describe('the will that a guardian is sent', { skip }, () => {
   const route = { endpoint: 'http://127.0.0.1:1', token: '' };
 
-  /** @returns with the last will that it has sent, which reaches no guardian */
+  /** @returns also the last will that was sent, which no guardian receives */
   function open(context: TestContext, user?: () => EtcdUser) {
     let guardian: ChildProcess | undefined;
     const onSpawn = (message: unknown): void => {
@@ -213,7 +213,7 @@ describe('the will that a guardian is sent', { skip }, () => {
     assert.deepEqual([sent().group?.id, sent().leaseIds], [7, []]);
   });
 
-  test('P1.3: has it on the clock of the machine, which lacks earlier suspensions', (context) => {
+  test("P1.3: has the deadline on the machine's clock, which excludes earlier suspensions", (context) => {
     const { lastWill, sent } = open(context);
     context.mock.getter(systemClock, 'suspendedMs', () => 2_000);
     lastWill.include({ id: 7, leads: true });
@@ -221,7 +221,7 @@ describe('the will that a guardian is sent', { skip }, () => {
     assert.equal(sent().group?.deadline.untilMs, 3_000);
   });
 
-  test('has a password that was replaced', (context) => {
+  test('has the new password after a rotation', (context) => {
     const user = { username: 'herald', password: 'first' };
     const { lastWill, sent } = open(context, () => user);
     lastWill.keep(1n, 5_000, route);

@@ -1,10 +1,11 @@
 /**
- * The guardian of a last will: a process that waits until the one that started it is dead, gives its leases back to
- * etcd, and ends. Where a command runs only under the lease (`herald run`), it ends that first, and removes its notice; also if the process still
- * lives but no longer renews the lease, because it is stopped.
+ * The guardian of a last will: a process that waits until its parent is dead, revokes the parent's
+ * leases, and exits. If a command runs under the lease (`herald run`), the guardian first ends that
+ * command and removes its notice. It also ends the command and removes the notice if the parent is
+ * alive but stopped, and so no longer renews the lease.
  *
- * One guardian runs beside each elector that has a will, so it has to be small: it loads little but Node's own modules, and
- * has no connection until there is something to do.
+ * One guardian runs beside each elector that has a will, so it has to be small. It loads little but
+ * Node's own modules, and has no connection until there is something to do.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';
@@ -13,11 +14,12 @@ import { removeNotice } from './notice.ts';
 import { ProcessSession } from './process-session.ts';
 import { revokeLeases } from './revoke.ts';
 
-/** The pipe ends a moment before the system has done with the process. */
+/** The pipe closes a moment before the kernel has finished removing the process. */
 const deathMsMax = 1_000;
 const pollMs = 2;
 
-// A service manager sends its signals to all processes of a service. The leader is to end first.
+// A service manager sends its signals to all processes of a service. The guardian must outlive the
+// leader.
 for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
 
 let will: Will | undefined;
@@ -48,17 +50,21 @@ function endInTime(group: LeasedGroup): () => void {
   });
 }
 
-/** Ends the command, which has until the leader's deadline to do so in good order. False: it cannot be ended. */
+/**
+ * Ends the command, which has until the leader's deadline to exit gracefully. Returns false if it
+ * cannot be ended.
+ */
 async function isEnded({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
-  // In Herald's unit systemd sends SIGTERM when the leader dies, and many programs take a second one for "end now".
+  // In Herald's unit systemd sends SIGTERM when the leader dies, and many programs exit immediately
+  // on a second one.
   if (process.env['HERALD_SYSTEMD'] !== String(pid)) session.terminate();
   while (overdueMs(group.deadline) < 0 && session.isAlive()) await pause(pollMs);
   return isKilled(session);
 }
 
-/** Kills what is left. False: something outlasts SIGKILL. */
+/** Kills the remaining processes. Returns false if one survives SIGKILL. */
 async function isKilled(session: ProcessSession): Promise<boolean> {
   session.kill();
   const untilMs = performance.now() + deathMsMax;
@@ -70,13 +76,14 @@ async function isKilled(session: ProcessSession): Promise<boolean> {
 }
 
 async function unmark(group: LeasedGroup | undefined): Promise<void> {
-  // Nobody could be told of a failure, and the file would outlast a lease that runs out, too.
+  // Ignore a failure. It cannot be reported anywhere, and the file would outlast an expiring lease
+  // too.
   if (group?.notice !== undefined) await removeNotice(group.notice).catch(() => undefined);
 }
 
 /**
- * That a pipe has ended is no proof: its file may have been closed. But a process is given another parent only when no
- * thread of the old one can run any more.
+ * A closed pipe does not prove death, because the process may have closed the descriptor. But a
+ * process gets a new parent only when no thread of the old one can run any more.
  */
 async function isDead(pid: number): Promise<boolean> {
   const untilMs = performance.now() + deathMsMax;

@@ -1,4 +1,4 @@
-/** Gives the leases of a crashed process back, and ends its command before that. */
+/** Revokes the leases of a crashed process, after ending its command. */
 export { LastWill } from './last-will.ts';
 export type { GuardedGroup } from './last-will.ts';
 export { draftOf, isNotice, removeNotice, removeNotices, writeNotice } from './notice.ts';

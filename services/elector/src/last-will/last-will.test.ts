@@ -1,4 +1,4 @@
-/** Leaders that die without a word, as real processes with a real etcd. */
+/** Leaders that crash, as real processes with a real etcd. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
@@ -46,11 +46,11 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
   interface Pair extends AsyncDisposable {
     readonly leader: Program;
     readonly guardian: number;
-    /** Resolves when the next one leads; from `sinceMs`. */
+    /** Resolves when the successor leads, with the time since `sinceMs`. */
     readonly successionMs: (sinceMs: number) => Promise<number>;
   }
 
-  /** In this process. */
+  /** Starts an elector in this process. */
   const startElector = (cluster: string, lastWill = false): Promise<Elector> =>
     createElector({
       id: 'b',
@@ -64,7 +64,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
       handleSignals: false,
     });
 
-  /** Each in a cluster of its own: a leader with a will, and one that waits. */
+  /** Starts a leader with a last will and a standby, in a cluster of their own. */
   async function startPair(context: TestContext, ...more: readonly string[]): Promise<Pair> {
     const cluster = `c${++clusterCount}`;
     const leader = startProgram([
@@ -95,7 +95,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
   }
   let clusterCount = 0;
 
-  test('a killed leader is succeeded at once, also when children of it live on', async (context) => {
+  test('a killed leader is replaced at once, even if its child processes survive', async (context) => {
     await using pair = await startPair(context, '--child');
     const child = await eventually('its child', async () =>
       (await childrenOf(pair.leader.pid)).find(({ command }) => command.startsWith('sleep')),
@@ -119,7 +119,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
     assert.ok((await pair.successionMs(killedAtMs)) < atOnceMsMax);
   });
 
-  test('the lease decides when leader and guardian are killed together', async (context) => {
+  test('the lease has to expire if leader and guardian are killed together', async (context) => {
     await using pair = await startPair(context, '--ttl', '5');
     const killedAtMs = monotonicNowMs();
     // Otherwise it could start another guardian between the two kills.
@@ -129,7 +129,7 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
     assert.ok((await pair.successionMs(killedAtMs)) > leaseMsMin);
   });
 
-  test('the lease decides when the leader is stopped; it goes on with its guardian', async (context) => {
+  test('the lease has to expire if the leader is stopped, and the leader keeps its guardian when it resumes', async (context) => {
     await using pair = await startPair(context, '--ttl', '5');
     const stoppedAtMs = monotonicNowMs();
     pair.leader.signal('SIGSTOP');
@@ -148,14 +148,14 @@ describe('P1: a last will', { skip, concurrency: 2 }, () => {
     assert.ok(isGone(pair.guardian), 'it ends first');
   });
 
-  test('an elector that closes ends its guardian, though the process goes on', async () => {
+  test('an elector that closes ends its guardian, although the process keeps running', async () => {
     const elector = await startElector('closing', true);
     assert.equal((await guardiansOf(process.pid)).length, 1);
     await elector.close();
     assert.deepEqual(await guardiansOf(process.pid), []);
   });
 
-  test('a worker thread has none, since its pipe would end before the process, and says so', async () => {
+  test('a worker thread gets a warning instead, because its pipe would close before the process ends', async () => {
     const module = JSON.stringify(new URL('last-will.js', import.meta.url).href);
     const worker = new Worker(
       `const { parentPort } = require('node:worker_threads');

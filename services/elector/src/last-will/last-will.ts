@@ -1,9 +1,10 @@
 /**
- * The last will of this process: when it is dead, its leases are given back at once, so that no successor waits for them
- * to run out. Another process does it, the guardian (`guardian.ts`), which holds the other end of a pipe.
+ * The last will of this process: if it dies, its leases are revoked at once, so that no successor
+ * has to wait for them to expire. A second process does that, the guardian (`guardian.ts`), which
+ * holds the other end of a pipe.
  *
- * Node opens all files so that no child process gets them: our end of the pipe is ours alone, and the guardian has
- * nothing else of ours open.
+ * Node opens all files close-on-exec. So no other child inherits this end of the pipe, and the
+ * guardian inherits no other file.
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
@@ -26,43 +27,49 @@ import { guardianLaunch } from './guardian-launch.ts';
 import type { Notice } from './notice.ts';
 import type { SessionIdentity } from './process-session.ts';
 
-/** How the guardian reaches etcd: as its elector does. */
+/** How the guardian connects to etcd, which is the same way as its elector. */
 interface Access {
-  /** In the order in which they are asked. */
+  /** In the order in which they are tried. */
   readonly endpoints: readonly string[];
   readonly tls: EtcdTls;
-  /** Empty where etcd wants no user. */
+  /** Empty if etcd needs no user. */
   readonly token: string;
   /** For when etcd refuses the token. */
   readonly user?: EtcdUser | undefined;
 }
 
-/** All that the guardian needs. The pipe carries it, so that no secret is among arguments or in an environment. */
+/**
+ * Everything that the guardian needs. It is sent over the pipe, so that no secret appears in
+ * arguments or the environment.
+ */
 export interface Will extends Access {
-  /** Of the process whose will it is. */
+  /** The process that the guardian watches. */
   readonly pid: number;
   readonly leaseIds: readonly string[];
-  /** For how long the leases can live, and the guardian tries. */
+  /** How long the leases can last, and so how long the guardian keeps trying. */
   readonly ttlMs: number;
   readonly group?: LeasedGroup | undefined;
 }
 
-/** The session of a command, which has to end before the leases are given back. */
+/** The session of a command, which has to end before the leases are revoked. */
 export interface GuardedGroup extends SessionIdentity {
-  /** Whether it does the leader's work: then it also has to end in time if this process is stopped. */
+  /**
+   * Whether the command does the leader's work. If so, it must also end in time if this process is
+   * stopped.
+   */
   readonly leads: boolean;
-  /** Is removed when the session is ended. */
+  /** The file to remove when the session is ended. */
   readonly notice?: Notice | undefined;
 }
 
 export interface LeasedGroup extends GuardedGroup {
-  /** Of the leader. */
+  /** The leader's deadline. */
   readonly deadline: Deadline;
 }
 
 export interface LastWillOptions {
   readonly endpoints: readonly string[];
-  /** Asked at each renewal, so that what was replaced counts. */
+  /** Called at each renewal, so that rotated certificates are used. */
   readonly tls: (() => EtcdTls) | undefined;
   readonly user?: (() => EtcdUser) | undefined;
   readonly ttlMs: number;
@@ -86,7 +93,7 @@ export class LastWill implements AsyncDisposable {
   constructor(options: LastWillOptions) {
     this.#options = options;
     this.#backoff = new Backoff({ ...pace.guardianBackoff, random: options.random });
-    // The pipe of a worker ends with the worker, and the process goes on.
+    // A worker's pipe closes when the worker ends, although the process keeps running.
     if (isMainThread) this.#start();
     else this.#warn('it needs the main thread');
   }
@@ -95,7 +102,7 @@ export class LastWill implements AsyncDisposable {
    * The lease was granted or renewed.
    *
    * @param untilMs When a leader with this lease has to end, on the clock of this process.
-   * @param reached The endpoint that is asked first, and the token for it.
+   * @param reached The endpoint that is tried first, and the token for it.
    */
   keep(leaseId: bigint, untilMs: number, reached: LeaseRoute): void {
     const { endpoint, token } = reached;
@@ -111,22 +118,22 @@ export class LastWill implements AsyncDisposable {
     this.#sendWill();
   }
 
-  /** The lease is gone. */
   drop(leaseId: bigint): void {
     if (this.#leaseIds.delete(leaseId)) this.#sendWill();
   }
 
   /**
-   * The guardian ends this command before it gives leases back. It knows of it when this returns.
+   * Registers a command that the guardian ends before it revokes the leases. The update has been
+   * sent when this returns.
    *
-   * @param group undefined when that one has ended
+   * @param group undefined once the command has ended
    */
   include(group: GuardedGroup | undefined): void {
     this.#group = group;
     this.#sendWill();
   }
 
-  /** Ends the guardian, which gives nothing back then. */
+  /** Ends the guardian without revoking any lease. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     clearTimeout(this.#restart);
@@ -155,7 +162,7 @@ export class LastWill implements AsyncDisposable {
         cwd: '/',
         // Signals to our process group, such as Ctrl-C, do not reach it.
         detached: true,
-        // What this process is made to load by options has no place in that one.
+        // The guardian must not load the modules that NODE_OPTIONS preloads into this process.
         env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '' },
         stdio: ['pipe', 'ignore', 'ignore'],
       });
@@ -179,8 +186,8 @@ export class LastWill implements AsyncDisposable {
   }
 
   /**
-   * Always everything, in one line: a line that is cut short by our death changes nothing. The system has it when this
-   * returns, whether the guardian reads already or not.
+   * Sends the whole will as one line, so a line that is cut short by a crash changes nothing. The
+   * kernel has the line when this returns, even if the guardian is not reading yet.
    */
   #sendWill(): void {
     // A command on standby can run before the first lease, as during a pause.
@@ -206,11 +213,11 @@ export class LastWill implements AsyncDisposable {
     this.#restart.unref();
   }
 
-  /** Once, however often it is tried again. */
+  /** Warns only once, however often the start is retried. */
   #warn(reason: string): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    // If this process dies now, its leases have to run out.
+    // If this process dies now, its leases have to expire.
     this.#options.logger.warn({ reason }, 'no last will at present');
   }
 }

@@ -1,9 +1,12 @@
-/** The file of `--standby`, which marks a machine as the leader. For the guardian: only Node's own modules. */
+/**
+ * The file of `--standby`, which marks a machine as the leader. The guardian loads this file, so it
+ * imports only Node's own modules.
+ */
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 
 export interface Notice {
   readonly path: string;
-  /** Holds the epoch, so it tells this notice from that of a successor with the same path. */
+  /** Contains the epoch, which distinguishes this notice from a successor's at the same path. */
   readonly text: string;
 }
 
@@ -17,7 +20,7 @@ export function isNotice(text: string): boolean {
 /**
  * The file appears complete, or not at all if the leadership is over by then.
  *
- * @throws Error if somebody else has put a file there
+ * @throws Error if another program has put a file there
  */
 export async function writeNotice({ path, text }: Notice, isLeader: () => boolean): Promise<void> {
   for (const file of [draftOf(path), path]) {

@@ -59,7 +59,8 @@ describe('P1.10: a session', { skip }, () => {
 
   test('is alive if its last process was replaced by a child during the search', async (context) => {
     const { session } = await start(context, `${job} & wait`);
-    // Each of these listings has only a process that is gone when it is read: Linux has no such numbers.
+    // Each of these listings has only a process that is gone when it is read, because Linux has no
+    // such ids.
     const listings = [['5000001'], ['5000002'], ['5000003']];
     mockListing(context, (names) => listings.shift() ?? names);
     assert.ok(session.isAlive());
@@ -72,7 +73,7 @@ describe('P1.10: a session', { skip }, () => {
     await gone();
   });
 
-  test('is not confused with a later one that has its number', async (context) => {
+  test('is not confused with a later session that has the same id', async (context) => {
     const { child, session } = await start(context, 'echo; exec sleep 60');
     const earlier = new ProcessSession({ id: session.identity.id, startTicks: -1 });
     earlier.kill();

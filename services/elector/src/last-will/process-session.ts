@@ -1,6 +1,6 @@
 /**
- * Sessions of the system: a command and all that it has started, in whatever process groups. For the guardian: only Node's own
- * modules.
+ * Process sessions: a command and all that it has started, in whatever process groups. The guardian
+ * loads this file, so it imports only Node's own modules.
  *
  * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child that is
  * being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
@@ -9,9 +9,12 @@ import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync 
 import { constants } from 'node:os';
 
 export interface SessionIdentity {
-  /** Its number in the system, which is also that of its first process and its first group. */
+  /** The session id, which is also the id of its first process and its first group. */
   readonly id: number;
-  /** When its first process was started. Once the session is empty, the system may give the number to a later one. */
+  /**
+   * When its first process was started. Once the session is empty, the system may give the id to a
+   * later process.
+   */
   readonly startTicks?: number | undefined;
 }
 
@@ -20,7 +23,10 @@ const roundsMax = 32;
 
 export class ProcessSession {
   readonly identity: SessionIdentity;
-  /** As found last. While one of them runs, no search is needed, which has to read every process of the machine. */
+  /**
+   * The processes that the last search found. While one of them runs, no new search is needed,
+   * which would read every process on the machine.
+   */
   #members: readonly ProcessStat[] = [];
   #isKilled = false;
   #hasEnded = false;
@@ -56,7 +62,7 @@ export class ProcessSession {
     }
   }
 
-  /** Whether anything of it can still run. Cheap enough to be polled. */
+  /** Whether any of its processes can still run. Cheap enough to be polled. */
   isAlive(): boolean {
     const { id } = this.identity;
     if (this.#isOver()) return false;
@@ -84,12 +90,12 @@ export class ProcessSession {
       return this.#hasEnded ? [] : [id];
     }
     this.#members = search(id);
-    // `/proc` can hide processes, and its own group is signalled all the same.
+    // `/proc` can hide processes, so also probe the session's own group with a signal.
     this.#hasEnded = this.#members.length === 0 && !signalGroup(id, 0);
     return [...new Set(this.#members.map(({ group }) => group))];
   }
 
-  /** Whether its number must not be used any more. */
+  /** Whether the session has ended, so that its id must not be signalled any more. */
   #isOver(): boolean {
     const { id, startTicks } = this.identity;
     if (!this.#hasEnded && startTicks !== undefined) {
@@ -126,13 +132,13 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
 /**
  * The processes of a session; none unless one of them can run.
  *
- * A process can fork and end between the listing and the reading. So none found is no proof, until a further listing has only
- * such new processes as can be read and belong to other sessions.
+ * A process can fork and end between the listing and the reading. So an empty result counts only
+ * once all new processes in a further listing are readable and belong to other sessions.
  */
 function search(session: number): readonly ProcessStat[] {
   const seen = new Set<string>();
   for (let round = 0; round < roundsMax; round++) {
-    // The youngest are the first to go.
+    // Read the youngest processes first, because they are the most likely to exit.
     const names = readdirSync('/proc').reverse();
     const fresh = names.filter((name) => !seen.has(name) && /^\d+$/.test(name));
     for (const name of fresh) seen.add(name);
@@ -155,7 +161,10 @@ interface ProcessStat {
   readonly startTicks: number;
 }
 
-/** Process 1 of a container often leaves the dead where they are. One whose first thread has ended only looks dead. */
+/**
+ * Zombies do not count, because process 1 of a container often does not reap them. But a process
+ * whose first thread has ended only looks like a zombie.
+ */
 function canRun({ state, threadCount }: ProcessStat): boolean {
   return !'ZX'.includes(state) || threadCount > 1;
 }

@@ -1,9 +1,10 @@
 /**
- * Gives the leases of a will back to etcd. For the guardian: only Node's own modules, so the two calls that it needs of gRPC are
- * written out here.
+ * Revokes the leases of a will. The guardian loads this file, so it imports only Node's own
+ * modules, and the two gRPC calls that it needs are written by hand.
  *
- * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But nobody can know that a token is still good: it
- * expires, and etcd forgets it at a restart or when the password changes. Then the guardian signs in itself.
+ * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But the token may be
+ * invalid: it expires, and etcd forgets it at a restart or when the password changes. In that case
+ * the guardian signs in itself.
  */
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
@@ -11,15 +12,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Will } from './last-will.ts';
 
-/** For a connection to one member of etcd, and its answers. */
+/** The timeout for connecting to one etcd member and getting its answers. */
 const revokeMsMax = 1_000;
-/** The member has just answered, and bcrypt is slow on purpose. */
+/** A sign-in gets longer, because the member has just answered, and bcrypt is slow on purpose. */
 const signInMsMax = 5_000;
-/** Each costs etcd a comparison by bcrypt, and a password that is wrong stays so. */
+/** Each sign-in costs etcd a bcrypt comparison, and a wrong password stays wrong. */
 const signInsMax = 3;
 const retryMs = 100;
 
-/** Of gRPC. */
+/** gRPC status codes. */
 const status = { ok: 0, deadlineExceeded: 4, notFound: 5, unavailable: 14 } as const;
 
 interface Answer {
@@ -27,7 +28,7 @@ interface Answer {
   readonly message: Buffer;
 }
 
-/** Tries one member after the other, until the leases are gone or must have run out. */
+/** Tries one member after the other, until the leases are gone or must have expired. */
 export async function revokeLeases(will: Will): Promise<void> {
   const { endpoints, leaseIds, tls, ttlMs, user } = will;
   if (leaseIds.length === 0) return;
@@ -95,7 +96,7 @@ function call(
     const late = setTimeout(() => {
       reject(new Error('no answer in time'));
     }, timeoutMs);
-    // Before each message gRPC has "not compressed", and the length in four bytes.
+    // gRPC prefixes each message with a compression flag and a four-byte length.
     const prefix = Buffer.alloc(5);
     const chunks: Buffer[] = [];
     let code: number = status.unavailable;
@@ -118,7 +119,7 @@ function call(
   });
 }
 
-/** Of protobuf: seven bits a byte, the lowest first. */
+/** A protobuf varint: seven bits per byte, lowest first. */
 function varint(value: bigint): readonly number[] {
   const byte = Number(value & 0x7fn);
   return value > 0x7fn ? [byte | 0x80, ...varint(value >> 7n)] : [byte];
@@ -129,7 +130,9 @@ function textField(field: number, text: string): readonly number[] {
   return [(field << 3) | 2, ...varint(BigInt(bytes.length)), ...bytes];
 }
 
-/** Of a message whose fields all have a length; empty if it is not there. */
+/**
+ * Reads a text field from a message that has only length-delimited fields; empty if it is absent.
+ */
 function readTextField(message: Buffer, field: number): string {
   let at = 0;
   const readVarint = (): number => {
