@@ -1,4 +1,4 @@
-/** What an elector in memory has in the place of etcd, of its history and of a gossip member. None of them can fail. */
+/** In-memory replacements for etcd, its history and the gossip member. None of them can fail. */
 import { isBehind, isNewer, parseClusterName } from '@herald/core';
 import type { Address, ElectionName, HeldRecord, Leader, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';

@@ -23,9 +23,9 @@ export class StillClock extends Clock {
     return this.#dayMs;
   }
 
-  /** Sets the time of day, and ends all delays, so that jobs look at it. */
+  /** Sets the time of day, and ends all delays so that jobs notice the new time. */
   setDay(dayMs: number): void {
-    // Due times are whole minutes. On one of them, a new schedule would be due at once.
+    // Due times are whole minutes. Avoid them, or a new schedule would be due at once.
     this.#dayMs = dayMs % 60_000 === 0 ? dayMs + 1 : dayMs;
     for (const wake of [...this.#sleepers]) wake();
   }

@@ -1,6 +1,7 @@
 /**
- * One election of an elector in memory. It takes the place of the control loop: it keeps the line of candidates, and lets
- * the campaign lead when the test says so. Campaign, candidacy, term and job are those of a real elector.
+ * One election of an in-memory elector. It replaces the control loop: it keeps the list of
+ * candidates, and lets the campaign lead when the test grants it. Campaign, candidacy, term and job
+ * are the real classes.
  */
 import type { ElectionName } from '@herald/core';
 import { Campaign } from '../campaign/campaign.ts';
@@ -27,16 +28,16 @@ import type { StillClock } from './still-clock.ts';
 
 /** How a run of a job has ended. */
 export interface TestRun {
-  /** When it was due. */
+  /** When the run was due. */
   readonly due: Date;
-  /** `failed`: it threw. `cut-off`: the leadership ended first. */
+  /** `failed` if the run threw, and `cut-off` if the leadership ended first. */
   readonly result: 'ok' | 'failed' | 'cut-off';
-  /** The message of what it threw, or else empty. */
+  /** The message of the error that the run threw; otherwise empty. */
   readonly detail: string;
 }
 
 export interface TestElectionOptions extends CandidacyOptions {
-  /** Each election has its own, so that one job becomes due at a time. */
+  /** Each election has its own clock, so that only one job becomes due at a time. */
   readonly clock: StillClock;
   readonly keys: MemoryKeys;
   readonly standbys: readonly Profile[];
@@ -67,7 +68,7 @@ export class TestElection {
     const { candidacy } = this;
     this.#pass();
     if (candidacy.state === 'waiting') {
-      // Those before it leave, and come back as standbys.
+      // The candidates ahead of it leave, and come back as standbys.
       const before = this.#line.slice(0, candidacy.place - 1);
       for (const { key } of before) this.#options.keys.remove(key);
       this.campaign.lead();
@@ -132,7 +133,10 @@ export class TestElection {
       .map((key) => ({ ...key, proposal: readProposal(key.value, key.leaseId) }));
   }
 
-  /** Gives back the key of a ticket that has ended, and lets all candidates without a key join the line. */
+  /**
+   * Releases the key of a ticket that has ended, and lets all candidates without a key join the
+   * line.
+   */
   #pass(): void {
     const { clusterPath, keys, pauseKey, standbys } = this.#options;
     const campaign = this.campaign;

@@ -153,7 +153,7 @@ for (const timers of ['real', 'fake']) {
   });
 }
 
-test('a mistake of the test is refused by its name', async () => {
+test('an invalid argument from the test is refused by its name', async () => {
   const elections = ['a', 'b'];
   const kit = createTestElector({ elections });
   await assert.rejects(kit.grant(), { message: 'election: must be one of a, b' });

@@ -52,9 +52,15 @@ const checkNames = optionCheck<TestElectorOptions>('createTestElector', {
   ttlSeconds: true,
 });
 
-/** An elector in memory, and what a test does to it. If it has one election, the methods need no name. */
+/**
+ * An in-memory elector, with methods that let a test control it. If it has only one election, the
+ * methods' `election` argument can be omitted.
+ */
 export class TestElector implements AsyncDisposable {
-  /** For the program under test. It is on standby until `grant`. Its `member` only knows the leaders. */
+  /**
+   * The elector to pass to the program under test. It is on standby until `grant`. Its `member`
+   * only knows the leaders.
+   */
   readonly elector: Elector;
   readonly #elections: ReadonlyMap<string, TestElection>;
 
@@ -135,7 +141,8 @@ export class TestElector implements AsyncDisposable {
   /**
    * Moves the time of day to the job's next due time, and resolves when that run has ended.
    *
-   * @returns undefined if no run began, as on standby: then the job stays due until `grant`
+   * @returns undefined if no run began, for example on standby. The job then stays due until
+   *   `grant`
    * @throws ElectorError `INVALID_ARGUMENT` if the election has no schedule
    */
   async runJob(election?: string): Promise<TestRun | undefined> {
@@ -156,9 +163,9 @@ export class TestElector implements AsyncDisposable {
 }
 
 /**
- * An elector in memory, for tests of programs that lead. It needs no `close`.
+ * Creates an in-memory elector for testing a program's leader code. Calling `close` is optional.
  *
- * @throws ElectorError `INVALID_ARGUMENT` when an option breaks its rule
+ * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid
  */
 export function createTestElector(options: TestElectorOptions): TestElector {
   checkNames(options);
