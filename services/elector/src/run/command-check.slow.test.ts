@@ -26,7 +26,7 @@ async function startService(status: number) {
   return {
     check: ['--check', `http://127.0.0.1:${(server.address() as AddressInfo).port}/`],
     count: () => count,
-    /** Resolves when so many checks have had this answer. */
+    /** Resolves when this many checks have had this answer. */
     answer: (next: number, times: number): Promise<unknown> => {
       status = next;
       const until = count + times;
@@ -59,7 +59,7 @@ describe('herald run --check', { skip, concurrency: 3 }, () => {
     noneOverlapped(bad, good);
     await bad.logged('leadership ended', ({ reason }) => String(reason).includes('answered 500'));
 
-    // Six checks in another election take longer than the least time that it stays out.
+    // Six checks in another election take longer than the minimum time that it stays out.
     using clock = await startService(200);
     await using other = scene.newElection(shell).run('c', ...clock.check);
     await runs(other);
@@ -99,7 +99,7 @@ describe('herald run --check', { skip, concurrency: 3 }, () => {
     await service.answer(200, 1);
   });
 
-  test('P12: a command that fails its check during a planned change still ends in good order', async () => {
+  test('P12: a command that fails its check during a planned change still exits gracefully', async () => {
     using service = await startService(200);
     const slow = `trap 'echo asked; sleep 3; exit 0' TERM; echo "runs 1"; sleep 600 & wait`;
     await using only = scene

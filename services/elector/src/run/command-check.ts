@@ -1,7 +1,8 @@
 /**
  * `--check`: a command that leads and does not serve is killed, and its elector stays out of the election for a while.
  *
- * The elector's own health check does not fit: it must pass before the elector stands, but the command runs only afterwards.
+ * The elector's own health check does not fit: it must pass before the elector becomes a candidate,
+ * but the command runs only afterwards.
  */
 import type { Candidacy } from '../candidacy.ts';
 import { healthOf } from '../campaign/health.ts';
@@ -12,27 +13,35 @@ import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 
 /**
- * How long an elector stays out after so many failures in a row, unless the election has no other candidate. Only a new start
- * can show that the command works again, and with a higher priority that start would interrupt a leader that works.
+ * How long an elector stays out after this many failures in a row, unless the election has no other
+ * candidate. Only a new start can show that the command works again, and with a higher priority
+ * that start would interrupt a leader that works.
  */
 const stayOutMs = (failureCount: number): number => 60_000 * Math.min(2 ** (failureCount - 1), 30);
-/** The least time, in which a successor's key becomes known, and which keeps a lone command from restarting without a pause. */
+/**
+ * The minimum time out of the election. It lets a successor's key become known, and keeps a lone
+ * command from restarting without a pause.
+ */
 const stayOutMsMin = 3_000;
 
 export class CommandCheck {
   readonly #check: HealthCheck;
   readonly #startTimeoutMs: number;
-  /** Since a command last passed a check. */
+  /** The failures since a command last passed a check. */
   #failureCount = 0;
 
-  /** @param startTimeoutMs From the beginning of a leadership until the command has to pass its first check. */
+  /**
+   * @param startTimeoutMs The time that the command has to pass its first check, from the start of
+   *   the leadership.
+   */
   constructor(check: HealthCheck, startTimeoutMs: number) {
     this.#check = check;
     this.#startTimeoutMs = startTimeoutMs;
   }
 
   /**
-   * Checks the command of this term. After a failure it resolves when the elector stands again.
+   * Checks the command of this term. After a failure it resolves when the elector may be a
+   * candidate again.
    *
    * @param exited Ends the checks.
    * @param stopping Ends the wait after a failure.

@@ -11,13 +11,13 @@ import { shellProgram, throughShell } from './exact-environment.ts';
 const pollMs = 5;
 
 /**
- * Waits until it may begin, then becomes the command. So its guardian knows of the session before anything of the
- * command runs. If this process dies in between, the command never begins.
+ * A shell script that waits for `begin`, and then executes the command. So the guardian knows the
+ * session before the command runs. If this process dies in between, the command never starts.
  */
 const gateScript = 'read -r _ <&3 || exit 0; exec 3<&-';
 
 export class CommandGroup {
-  /** The command's number in the system. */
+  /** The command's process id. */
   readonly id: number;
   /** The exit code of the command, when no process of the session is left. As in a shell, 128 + n after signal n. */
   readonly ended: Promise<number>;
@@ -64,7 +64,7 @@ export class CommandGroup {
     this.ended = this.#untilEnded();
   }
 
-  /** For its guardian. */
+  /** Identifies the session to the guardian. */
   get identity(): ProcessSession['identity'] {
     return this.#session.identity;
   }
@@ -74,7 +74,7 @@ export class CommandGroup {
     return this.#exited.signal;
   }
 
-  /** Aborts when it has ended. */
+  /** Aborts when no process of the session is left. */
   get over(): AbortSignal {
     return this.#over.signal;
   }
@@ -90,8 +90,8 @@ export class CommandGroup {
   }
 
   /**
-   * @param mayWait Asked after the command's own end. While it is true, and for the stop timeout at most, what the command has
-   *   started may end by itself.
+   * @param mayWait Polled after the command itself has exited. While it returns true, and for at
+   *   most the stop timeout, background processes may end by themselves.
    */
   begin(mayWait = this.#mayWait): void {
     this.#mayWait = mayWait;
@@ -100,19 +100,21 @@ export class CommandGroup {
     gate.end('\n');
   }
 
-  /** To the command alone, which may have processes that the signal is not meant for. */
+  /**
+   * Signals only the command itself, because the signal may not be meant for its child processes.
+   */
   signal(name: NodeJS.Signals): void {
     this.#process.kill(name);
   }
 
-  /** SIGTERM to all of it, and SIGKILL to what is left after the timeout. */
+  /** Sends SIGTERM to the whole session, and SIGKILL to what is left after the timeout. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#terminate();
     await this.ended;
   }
 
-  /** SIGKILL to all of it, now. */
+  /** Sends SIGKILL to the whole session at once. */
   kill(): void {
     if (this.over.aborted) return;
     this.#isStopped = true;
@@ -127,7 +129,7 @@ export class CommandGroup {
       !this.#isStopped && performance.now() < untilMs && this.#mayWait();
     while (mayWait() && this.#session.isAlive()) await pause(pollMs);
     if (!this.#isStopped && this.#session.isAlive()) this.#leftBehind = this.#session.names();
-    // What the command left behind would go on working.
+    // Background processes would otherwise keep working.
     this.#terminate();
     while (this.#session.isAlive()) await pause(pollMs);
     clearTimeout(this.#killTimer);

@@ -10,9 +10,9 @@ import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { findProgram } from './find-program.ts';
 
-/** For `sh -c SCRIPT sh WORDS…`. */
+/** The arguments and the environment for `sh -c SCRIPT sh WORDS…`. */
 export interface Launch {
-  /** Ends by becoming the command. */
+  /** Ends with an `exec` of the command. */
   readonly script: string;
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
@@ -20,7 +20,7 @@ export interface Launch {
 
 export const shellProgram = '/bin/sh';
 export const envProgram = '/usr/bin/env';
-/** Linux takes 128 KiB in one argument, and each variable needs 10 bytes of it. */
+/** Linux allows 128 KiB in one argument, and each variable needs 10 bytes of it. */
 const variablesMax = 12_000;
 
 let canUnpack: Promise<boolean> | undefined;
@@ -33,7 +33,7 @@ export async function throughShell(
   const [name = '', ...args] = command;
   // Without PATH, `env` searches fewer folders than a shell.
   const program = env['PATH'] === undefined ? (findProgram(name, env) ?? name) : name;
-  // `env` would take a name with "=" for a variable. `nice` only executes it.
+  // `env` would treat a name with "=" as a variable. `nice` only executes it.
   const words = [...(program.includes('=') ? ['nice', '-n', '0', '--'] : []), program, ...args];
   const isPacked = Object.keys(env).length <= variablesMax && (await (canUnpack ??= probe()));
   return isPacked ? packed(words, env) : withArguments(words, env);
@@ -89,7 +89,7 @@ async function probe(): Promise<boolean> {
   return promisify(execFile)(shellProgram, ['-c', script, 'sh', ...words], { env }).then(
     ({ stdout }) => stdout === 'a.b=c  d\n',
     (error: unknown) => {
-      // A system that is short of processes or files may answer the next time.
+      // If the system was short of processes or files, probe again next time.
       if (typeof (error as { code?: unknown }).code !== 'number') canUnpack = undefined;
       return false;
     },

@@ -1,4 +1,4 @@
-/** Whether a command can be started, asked long before it is due. */
+/** Checks whether a command can be started, long before it is due. */
 import {
   accessSync,
   closeSync,
@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 
 /** What a shell searches if PATH is not set. */
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
-/** Linux reads no more of a script's first line. */
+/** Linux reads at most this much of a script's first line. */
 const firstLineBytesMax = 256;
 
 export interface ProgramProblem {

@@ -12,9 +12,9 @@ import type { Run } from '../jobs/record.ts';
 
 const yearly = '0 0 1 1 *';
 const due = `${new Date().getUTCFullYear()}-01-01T00:00:00Z`;
-/** Was due a moment ago, and is not due again within the test. */
+/** A schedule that was due a moment ago, and is not due again during the test. */
 const justDue = (): string => `${new Date().getUTCMinutes()} * * * *`;
-/** Ends when there is a file called so, with what that says. */
+/** Waits for the file `$0`, and exits with the code in it. */
 const command = `echo "due $HERALD_DUE"; while ! [ -s "$0" ]; do sleep 0.1; done; exit "$(cat "$0")"`;
 
 describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => {
@@ -51,7 +51,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     return { begun, elector, file, once, runs };
   };
 
-  test('runs on one of them, with its exit code; the others end with 0, and without a word', async () => {
+  test('runs on one machine with its exit code, and the others exit silently with 0', async () => {
     const { begun, file, once, runs } = newJob('three');
     await using a = once('a');
     await using b = once('b');
@@ -97,7 +97,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.match(a.stderr, /^herald once: nightly was not run: .*--timezone/);
   });
 
-  test('that is started a little early runs the due time that is about to come', async () => {
+  test('runs the upcoming due time if it is started a little early', async () => {
     const clock = `globalThis.Date = class extends Date {
       constructor(...given) { super(...(given.length > 0 ? given : ['2030-12-31T23:59:59Z'])); }
     }`;
@@ -118,7 +118,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.deepEqual([await b.ended(), b.stderr], [0, '']);
   });
 
-  test('does not wait for etcd if the record of its runs cannot be read', async () => {
+  test('fails at once if the record of its runs cannot be read', async () => {
     const { once } = newJob('later');
     const key = jobKey('herald/later', parseElectionName('nightly'));
     await etcdctl(etcd.endpoint, 'put', key, '{"herald":2}');
@@ -127,7 +127,7 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     assert.match(a.stderr, /^herald once: nightly: \S+ holds no record of runs .* --forget$/);
   });
 
-  test('that is killed is reported by the next run, which begins all the same', async () => {
+  test('reports a killed run in the next run, which begins anyway', async () => {
     const { begun, file, once, runs } = newJob('killed');
     await using first = once('a');
     await begun(first);

@@ -11,7 +11,7 @@ import { RunScene, skip } from '../testing/run-scene.ts';
 
 const schedule = '0 0 1 1 *';
 const record = formatJob({ schedule, timezone: 'UTC', lineage: 0, sinceMs: 0, runs: [] });
-/** Ends with the code in a file, when there is one. `$1` is what it does on SIGTERM. */
+/** Waits for a file, and exits with the code in it. `$1` is what it does on SIGTERM. */
 const command = `trap "echo asked; $1" TERM; echo begun
   while ! [ -s "$0" ]; do sleep 0.1; done; exit "$(cat "$0")"`;
 
@@ -109,7 +109,7 @@ describe('P12: a planned change during a run', { skip, concurrency: 3 }, () => {
       await using only = start(kind, 'a', '1h', ':');
       const pid = Number((await only.logged('command starts'))['pid']);
       await only.logged('begun');
-      // One that follows the first at once counts as the same.
+      // A signal that follows the first immediately counts as the same signal.
       await eventually('a second signal to count', () => {
         only.signal('SIGTERM');
         return only.stderr.includes('second signal');

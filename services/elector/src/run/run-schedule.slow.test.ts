@@ -1,6 +1,6 @@
 /**
- * `herald run --schedule` with real commands. The record of each job says that it counts from long ago, and its schedule is due
- * once a year: so there is one due time, and it has come.
+ * `herald run --schedule` with real commands. Each job's record starts long ago, and its schedule
+ * is due once a year, so exactly one run is due.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -18,7 +18,9 @@ const due = `${new Date().getUTCFullYear()}-01-01T00:00:00Z`;
 const record = formatJob({ schedule, timezone: 'UTC', lineage: 0, sinceMs: 0, runs: [] });
 const skip = process.platform === 'linux' ? false : 'the commands use flock of Linux';
 
-/** Says so if another one runs. Ends when there is a file called so, with what that says. */
+/**
+ * Prints "overlap" if another copy runs. Waits for the file `$0`, and exits with the code in it.
+ */
 const command = `exec 9>"$0.lock"; flock -n 9 || { echo overlap; exit 1; }
   echo "due $HERALD_DUE, attempt $HERALD_ATTEMPT, epoch $HERALD_EPOCH"
   while ! [ -s "$0" ]; do sleep 0.1; done
@@ -61,7 +63,7 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
       process.lines.some(({ msg = '' }) => msg.startsWith(`due ${due}, attempt ${attempt}, `)),
     );
 
-  test('runs once, and its elector leads on, whatever its exit code', async () => {
+  test('runs once, and its elector keeps leading, whatever its exit code', async () => {
     const { file, inLine, runs, start } = await newJob('once');
     await using first = start('a');
     await begun(first);
@@ -77,7 +79,7 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
     assert.deepEqual([others, (await runs()).length], [[], 1], 'the next leader had nothing to do');
   });
 
-  test('is cut off with "herald run", before the next leader reports it and goes on', async () => {
+  test('is cut off with "herald run", before the next leader reports it and continues', async () => {
     const { inLine, runs, start } = await newJob('killed');
     await using first = start('a');
     await begun(first);
@@ -93,7 +95,7 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
     );
   });
 
-  test('with --retry it runs again when nothing of it is left', async () => {
+  test('runs again with --retry, once all its processes have ended', async () => {
     const { file, inLine, start } = await newJob('retried');
     await using first = start('a', '--retry');
     await begun(first);

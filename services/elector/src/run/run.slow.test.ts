@@ -27,7 +27,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
   });
   after(() => scene[Symbol.asyncDispose]());
 
-  test('its guardian stands still for longer than a lease: the command runs on', async () => {
+  test('the command keeps running if its guardian is stalled for longer than a lease', async () => {
     await using only = scene.newElection(shell).run('a', '--restart');
     await runs(only);
     const guardian = await guardianOf(only);
@@ -89,7 +89,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     assert.ok(!next.lines.some(({ msg }) => msg === 'leads'));
   });
 
-  test('several run on one machine: each finds a port, and has a name by it', async () => {
+  test('several copies on one machine each find a port, and are named after it', async () => {
     const start = (election: string): Program =>
       startHerald([
         ...['run', '--etcd', scene.etcd.endpoint, '--cluster', 'ports', '--election', election],
@@ -105,9 +105,9 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     assert.notEqual(a, b);
   });
 
-  test('etcd does not answer: the command is asked to end while its leadership still holds', async () => {
+  test('if etcd does not answer, the command gets SIGTERM while its leadership still holds', async () => {
     await using own = await startEtcd();
-    // It is asked a fifth of its lease before the end.
+    // It gets SIGTERM a fifth of the lease before the deadline.
     await using only = scene.newElection(polite, own).run('a', '--ttl', '15s');
     await runs(only);
     await own.stop('SIGKILL');

@@ -1,4 +1,4 @@
-/** `herald run` with real commands, through the end of each part. */
+/** `herald run` with real commands, and what happens when each of its parts ends. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -24,7 +24,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
   });
   after(() => scene[Symbol.asyncDispose]());
 
-  test('"herald run" is killed, and the next one runs when nothing of the command is left', async () => {
+  test('if "herald run" is killed, the next command runs only after all processes of the first have ended', async () => {
     const { inLine, run, runOther } = scene.newElection(shell);
     await using first = run('a');
     await runs(first);
@@ -49,7 +49,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     noneOverlapped(first, second, third, fourth);
   });
 
-  test('"herald run" is stopped: its command ends in time, and runs again when it leads again', async () => {
+  test('if "herald run" is stopped, its command ends in time, and runs again when it leads again', async () => {
     const { inLine, run } = scene.newElection(shell);
     await using first = run('a');
     await runs(first);
@@ -66,13 +66,13 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     noneOverlapped(first, next);
   });
 
-  test('a signal is passed on; the command ends, with what it left behind; its exit code is that of "herald run"', async () => {
+  test('"herald run" forwards a signal, ends what the command left behind, and exits with its exit code', async () => {
     const { inLine, run } = scene.newElection(shell);
     await using first = run('a');
     await runs(first);
     await using next = run('b');
     await inLine(2);
-    // It also means certificates, and the command would end of it.
+    // SIGHUP also reloads certificates, and it would end this command.
     first.signal('SIGHUP');
     await first.logged('signal not passed on');
     first.signal('SIGUSR1');
@@ -81,7 +81,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     noneOverlapped(first, next);
   });
 
-  test('with --no-wait it ends at once if another one leads, and runs if none does', async () => {
+  test('with --no-wait it exits at once if another elector leads, and runs if none does', async () => {
     const { run } = scene.newElection(shell);
     await using first = run('a', '--no-wait');
     await runs(first);
@@ -90,7 +90,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     assert.equal(lives(next), 0);
   });
 
-  test('a command that does not end when asked is killed before the next one leads', async () => {
+  test('a command that ignores SIGTERM is killed before the next elector leads', async () => {
     const { inLine, run } = scene.newElection(stubborn);
     await using first = run('a', '--stop-timeout', '200ms');
     await runs(first);
@@ -105,7 +105,7 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     noneOverlapped(first, next);
   });
 
-  test('with --standby it runs before it leads, and a signal or a file says when', async () => {
+  test('with --standby it starts early, and a signal or a file tells it when it leads', async () => {
     const file = join(scene.folder, 'leads');
     const waiting = [
       'sh',

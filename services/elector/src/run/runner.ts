@@ -10,8 +10,9 @@
  * | this process is killed              | by its guardian: SIGTERM, SIGKILL at the deadline  |
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
  *
- * When the command ends by itself, its leadership is given up. That of a job goes on: its command runs again when it is due.
- * What a job's command has left in the background belongs to the run, and gets the stop timeout to end by itself.
+ * When the command ends by itself, its leadership is given up. A job keeps its leadership, and its
+ * command runs again when it is due. What a job's command has left in the background belongs to the
+ * run, and gets the stop timeout to end by itself.
  */
 import { assert } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';
@@ -39,18 +40,24 @@ export interface RunnerOptions {
   readonly command: readonly string[];
   /** Between SIGTERM and SIGKILL, when the leadership is given up on purpose. */
   readonly stopTimeoutMs: number;
-  /** Whether to stand again when the command has ended by itself. */
+  /** Whether to become a candidate again after the command has ended by itself. */
   readonly restart: boolean;
   /** How the command learns that it leads, if it runs before that. */
   readonly standby: Standby | undefined;
-  /** Applies from the moment at which the command leads: on standby it need not serve. Not to runs of a job. */
+  /**
+   * Applies once the command leads, because it need not serve on standby. It does not apply to runs
+   * of a job.
+   */
   readonly check?: CommandCheck | undefined;
   readonly logger: Logger;
-  /** Told which background processes had to be ended. Default: a warning in the log. */
+  /**
+   * Called with a message that names the background processes that had to be ended. Default: a
+   * warning in the log.
+   */
   readonly report?: (text: string) => void;
 }
 
-/** With one election and a last will. */
+/** An elector with one election and a last will. */
 export type RunningElector = Pick<Elector, 'elections' | 'includeInLastWill'>;
 
 export class Runner {
@@ -63,8 +70,9 @@ export class Runner {
   }
 
   /**
-   * Passes a signal on to the command, if it runs. Not the one of `--standby`, which means that it leads. And not SIGHUP if
-   * that would end the command: operators also send it to let this process read its certificates again.
+   * Forwards a signal to the command, if it runs. The `--standby` signal is not forwarded, because
+   * it would tell the command that it leads. SIGHUP is not forwarded if it would end the command,
+   * because operators also send it to make this process reload its certificates.
    */
   passOn(signal: NodeJS.Signals): void {
     const { logger, standby } = this.#options;
@@ -78,12 +86,12 @@ export class Runner {
     group.signal(signal);
   }
 
-  /** SIGKILL to all of the command, if it runs. */
+  /** Sends SIGKILL to the command and its child processes, if it runs. */
   kill(): void {
     this.#group?.kill();
   }
 
-  /** Of the last run of a job; undefined before its end. */
+  /** The exit code of the job's last run; undefined until a run has ended. */
   get exitCode(): number | undefined {
     return this.#exitCode;
   }
@@ -91,7 +99,7 @@ export class Runner {
   /**
    * Runs the command whenever the elector leads, until the command ends by itself.
    *
-   * @param stopping Ends the command and this.
+   * @param stopping Stops the command, and makes this call return.
    * @returns the command's exit code; 0 if it did not run
    */
   async run(elector: RunningElector, stopping: AbortSignal): Promise<number> {
@@ -134,7 +142,7 @@ export class Runner {
    */
   async runDue(elector: RunningElector, run: DueRun): Promise<RunRemark | undefined> {
     const candidacy = candidacyOf(elector);
-    // Of an earlier leadership, which was ended with it.
+    // Wait for the command of an earlier leadership, which is already being ended.
     await this.#group?.ended;
     const group = await this.#create(elector, {
       ...variablesOf(candidacy, run),
@@ -187,7 +195,10 @@ export class Runner {
     return exitCode;
   }
 
-  /** Tells a command on standby that it leads. Resolves when no file says so any more. */
+  /**
+   * Tells a command on standby that it leads. Resolves when the standby file, if any, has been
+   * removed again.
+   */
   async #announce(elector: RunningElector, term: Term, group: CommandGroup): Promise<void> {
     const { logger, standby } = this.#options;
     if (standby === undefined) return;
@@ -204,7 +215,10 @@ export class Runner {
   }
 }
 
-/** Makes the command the work of that term until `cleared`. It ends in time, however the term ends. */
+/**
+ * Registers the command as that term's work until `cleared` settles. The command is ended in time,
+ * however the term ends.
+ */
 function bind(
   candidacy: Candidacy,
   term: Term,
@@ -243,7 +257,7 @@ async function nextTerm(candidacy: Candidacy, signal: AbortSignal): Promise<Term
   return (await candidacy.terms(signal).next()).value ?? undefined;
 }
 
-/** When renewals fail, the command gets the last part of the lease to end in good order. */
+/** When renewals fail, the command gets the last part of the lease to exit gracefully. */
 async function stepDownInTime(
   candidacy: Candidacy,
   leadership: Leadership,

@@ -53,7 +53,7 @@ describe('a script behind Herald', { skip, concurrency: 2 }, () => {
     ]);
   });
 
-  test('background work does not get a finished run cut off by a hand-over', async () => {
+  test('background work does not make a hand-over cut off a finished run', async () => {
     const script = '(while kill -0 $$ 2>/dev/null; do sleep 0.1; done; echo alone; sleep 600) &';
     const limits = ['--stop-timeout', '10m', '--finish-timeout', '2s'];
     await using job = once('deploy', ['sh', '-c', script], ...limits);
@@ -63,7 +63,7 @@ describe('a script behind Herald', { skip, concurrency: 2 }, () => {
     assert.equal((await results('deploy'))[0]?.[0], 'ok');
   });
 
-  test('if it is missing, "herald once" leaves the run to others, and "herald run" says so at its start', async () => {
+  test('if it is missing, "herald once" leaves the run to others, and "herald run" reports that at its start', async () => {
     await using job = once('missing', ['./no-such.sh']);
     assert.equal(await job.ended(), 127);
     assert.match(job.stderr, /no-such\.sh does not exist/);
@@ -72,7 +72,7 @@ describe('a script behind Herald', { skip, concurrency: 2 }, () => {
     await resident.logged('the command cannot be started');
   });
 
-  test("--standby with somebody else's file is refused at the start", async () => {
+  test("--standby with another program's file is refused at the start", async () => {
     const file = join(scene.folder, 'service.env');
     await writeFile(file, 'A=b\n');
     await using refused = scene.newElection(['true']).run('a', '--standby', file);

@@ -24,7 +24,10 @@ export function parseStandby(given: string): Standby {
   throw new Error('must be a file, or a signal that a program can take, such as SIGUSR1');
 }
 
-/** As `kill` takes it. In lower case, most names of signals are also likely names of files, such as `stop`. */
+/**
+ * Recognizes the short forms that `kill` accepts. Most lower-case names are excluded, because they
+ * are also likely file names, such as `stop`.
+ */
 function looksLikeSignal(given: string): boolean {
   const name = given.replace(/^-/, '');
   const isFull = name.toUpperCase() in constants.signals;

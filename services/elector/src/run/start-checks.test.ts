@@ -36,12 +36,12 @@ describe('before a command starts', () => {
     assert.doesNotMatch(withoutUnpacking, /HERALD/);
   });
 
-  test('its name may hold "=", and a script needs no first line', async () => {
+  test('its name may contain "=", and a script needs no shebang line', async () => {
     const script = fileWith('day=1', 'echo "ran $1"');
     assert.equal(await outputOf(await throughShell([script, 'a=b'], process.env)), 'ran a=b\n');
   });
 
-  test('one that cannot be started is known, with the exit code of a shell', () => {
+  test('a program that cannot be started is detected, with the exit code of a shell', () => {
     const problemOf = (name: string): string => {
       const problem = programProblem(name, { PATH: folder });
       return problem === undefined ? 'none' : `${problem.exitCode} ${problem.message}`;
@@ -68,7 +68,7 @@ describe('before a command starts', () => {
       assert.equal(parseStandby(given).kind, 'file');
   });
 
-  test("--standby neither deletes nor replaces somebody else's file", async () => {
+  test("--standby neither deletes nor replaces another program's file", async () => {
     const path = fileWith('service.env', 'HERALD_ELECTION=billing\n');
     fileWith('draft.part', 'mine');
     symlinkSync(path, join(folder, 'link'));
