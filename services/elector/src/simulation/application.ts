@@ -1,4 +1,7 @@
-/** The program around an elector: it has a job and loops that work, changes its metadata, and remembers what it asked for last. */
+/**
+ * The simulated program around an elector. It has a job and leadership loops, changes its metadata,
+ * and remembers its last request.
+ */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
@@ -17,17 +20,17 @@ export interface ApplicationOptions {
   readonly retry: boolean;
   /** How long a run takes. */
   readonly runMs: () => number;
-  /** How long a piece of work takes in its loops. Default: it has none. */
+  /** How long a piece of work takes in its loops. Default: no loops. */
   readonly pieceMs?: (() => number) | undefined;
-  /** That of its elector. */
+  /** The stop timeout of its elector. */
   readonly stopTimeoutMs?: number;
 }
 
 export class Application {
   readonly machine: Machine;
-  /** What this life has proclaimed last. */
+  /** The values that this process has proclaimed last. */
   readonly loads = new Map<ElectionName, string>();
-  /** All that were begun here, in any life. */
+  /** All runs that were begun on this machine, across restarts. */
   readonly runs: DueRun[] = [];
   readonly #world: World;
   readonly #options: ApplicationOptions;
@@ -60,7 +63,7 @@ export class Application {
     }, delayMs);
   }
 
-  /** As an operator who asks this elector. */
+  /** Gives an order through this elector, as an operator would. */
   order(order: JobOrderRequest['order'], delayMs = 0): void {
     const { election } = this.#options;
     this.machine.call((runtime) => runtime.orderJob({ election, order }, 'operator'), delayMs);
@@ -71,7 +74,7 @@ export class Application {
     this.machine.call((runtime) => this.#checks?.during(patience, () => act(runtime)), delayMs);
   }
 
-  /** Ends its schedule, and sets it again after that time; 0: in the same turn. */
+  /** Ends its schedule, and sets it again after `gapMs`. With 0 that happens in the same turn. */
   reschedule(gapMs: number): void {
     this.machine.call((runtime) => {
       const ended = this.#schedule;

@@ -1,4 +1,7 @@
-/** Calls of an application that meet each other, or a fault. Beside its assertions, each test has all checks of `checks.ts`. */
+/**
+ * An application's calls that overlap with each other, or with a fault. In addition to its
+ * assertions, each test runs all checks of `checks.ts`.
+ */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
@@ -10,7 +13,7 @@ import type { Call, Fate } from './network.ts';
 import { candidacyOf, election, join, reads, threeInLine, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
-/** Befalls the next write of the machine, and no other. */
+/** Applies the fate to the machine's next write only. */
 function disturbNextWrite({ network }: Machine, fate: Fate): void {
   const end = network.disturb((call) => {
     if (!writes(call)) return undefined;
@@ -52,7 +55,7 @@ describe('proclaim', () => {
     assert.match(world.lines.of(election)[0]!.value.toString(), /"load":"new"/);
   });
 
-  test('a value that somebody has damaged is written again', async () => {
+  test('a value that another client has damaged is written again', async () => {
     const { world } = await threeInLine();
     const { key, leaseId, value } = world.lines.of(election)[0]!;
     world.etcd.put(key, 'damaged', leaseId);
@@ -64,7 +67,7 @@ describe('proclaim', () => {
   });
 });
 
-test('of a pause and a resume at the same time, the last counts in etcd too', async () => {
+test('if a pause and a resume overlap, the last one wins in etcd too', async () => {
   const { world, c } = await threeInLine();
   disturbNextWrite(c, { requestMs: 100 });
   c.call((runtime) => Promise.all([runtime.pause(), runtime.resume()]));
@@ -89,13 +92,13 @@ test('an unhealthy leader steps down, and stays out of the election until it is 
   assert.equal(candidacyOf(a).trouble, '');
 });
 
-test('a leader of low priority leads on while the preferred one is killed again and again', async () => {
+test('a low-priority leader keeps leading while the preferred elector is crash-looping', async () => {
   const world = new World();
   const a = await join(world, 'a', { preemptDelayMs: 6_000 });
   const b = await join(world, 'b', { priority: 10 });
   const { isLeader } = candidacyOf(a).currentLeadership()!;
   for (let count = 0; count < 10; count++) {
-    // Each life is shorter than the delay, though the key that it leaves outlives it.
+    // Each process lives for less than the delay, although the key that it leaves lasts longer.
     await world.run(2_000);
     b.crash(100);
   }
@@ -113,7 +116,7 @@ describe('a schedule', () => {
     return { world, a, application };
   }
 
-  test('P11: set again, it does not begin a run again whose end was not written', async () => {
+  test('P11: if set again, it does not repeat a run whose result was not written', async () => {
     const { world, a, application } = await running(100);
     disturbNextWrite(a, lost);
     application.reschedule(3_000);
@@ -122,7 +125,7 @@ describe('a schedule', () => {
     assert.equal(candidacyOf(a).job?.runs.at(-1)?.result, 'ok');
   });
 
-  test('P11: set again in the same turn, it waits for the run that goes on', async () => {
+  test('P11: if set again in the same turn, it waits for the run in progress', async () => {
     const { world, application } = await running(30_000);
     application.reschedule(0);
     await world.run(29_000);
@@ -169,7 +172,7 @@ describe('a schedule', () => {
     assert.match(candidacyOf(a).trouble, /etcd shows an earlier record/);
   });
 
-  test('P11.1: a claim whose answer is lost is begun all the same', async () => {
+  test('P11.1: a claim whose answer is lost is begun anyway', async () => {
     const { world, a, application } = await running(100);
     await world.run(1_000);
     disturbNextWrite(a, { replyMs: Infinity });
@@ -191,7 +194,7 @@ describe('a schedule', () => {
     assert.equal(application.runs.length, 1);
   });
 
-  test('ended during a run, it claims nothing that became due meanwhile', async () => {
+  test('if ended during a run, it claims nothing that became due meanwhile', async () => {
     const { world, application } = await running(30_000);
     application.reschedule(Infinity);
     await world.run(60_000);

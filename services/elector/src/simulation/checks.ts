@@ -1,6 +1,7 @@
 /**
- * The promises of `docs/SPEC.md`, checked from outside after every step. Each compares what an elector claims with what etcd
- * holds, so a rule that is broken shows at once, and not only in the rare run in which two lead because of it.
+ * The promises of `docs/SPEC.md`, checked from outside after every step. Each compares what an
+ * elector claims with what etcd holds, so a rule that is broken shows at once, and not only in the
+ * rare run in which it causes two leaders.
  */
 import { formatVersion } from '@herald/core';
 import type { ElectionName, FencingToken, LeaderRecord, NodeId } from '@herald/core';
@@ -13,7 +14,7 @@ import type { Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 
-/** P6.1. At rest an elector makes ten calls in that time, and a few dozen while much goes wrong. */
+/** P6.1. At rest an elector makes ten calls in that time, and a few dozen during heavy faults. */
 export const callBound = { windowMs: 5_000, callsMax: 250 } as const;
 /** How far the rate of a clock may be from 1. */
 export const driftMax = 0.03;
@@ -24,7 +25,7 @@ export class Checks {
   readonly #around: Pick<Surroundings, 'etcd' | 'report' | 'time'>;
   readonly #lines: Lines;
   readonly #ttlMs: number;
-  /** Each leadership that there has been, by election and token. */
+  /** All leaderships so far, by election and token. */
   readonly #leaderships = new Map<string, AbortSignal>();
   readonly #highest = new Map<ElectionName, FencingToken>();
   readonly #contents = new Map<string, string>();
@@ -39,7 +40,7 @@ export class Checks {
   afterStep(machines: readonly Machine[]): void {
     for (const machine of machines) {
       const { runtime } = machine;
-      // To ask a paused process would wake it.
+      // Querying a paused process would wake it.
       if (runtime === undefined || !machine.life.process.isRunning) continue;
       const { refusedLineage } = runtime.history;
       if (refusedLineage !== undefined && refusedLineage >= this.#lines.leastLineage) {
@@ -53,7 +54,7 @@ export class Checks {
     }
   }
 
-  /** P4.3, and that records of equal version have equal content. */
+  /** Checks P4.3, and that records of equal version have equal content. */
   published({ id, life: { process } }: Machine, record: LeaderRecord): void {
     if (record.kind !== 'leader') return;
     const { election, leader, validityMs, version } = record;
@@ -110,7 +111,7 @@ export class Checks {
       fail('P1', 'with another deadline than its guardian');
     const endMs = process.virtualMs(untilMs);
     if (takenAtMs !== undefined) {
-      // P1.11: no elector can tell that a read is stale which shows all that it knew before.
+      // P1.11: an elector cannot detect a stale read that shows everything it knew before.
       const shownAtMs = Math.max(takenAtMs, this.#around.etcd.staleReadAtMs);
       if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
       return;
@@ -121,7 +122,10 @@ export class Checks {
       fail('P1', 'until after its lease');
   }
 
-  /** P2.4. A leader whose key was taken can begin late, after its successor: its token is the lower one then. */
+  /**
+   * P2.4. A leader whose key was removed can begin late, after its successor. Its token is then the
+   * lower one.
+   */
   #checkToken(
     election: ElectionName,
     { signal, token }: Leadership,

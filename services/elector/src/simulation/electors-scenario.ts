@@ -34,9 +34,10 @@ export const electorsScenario: GuestScenario = {
 };
 
 /**
- * How soon after the last late message somebody leads. Leases of the dead and of foreign candidates run out, and etcd may have
- * prolonged them. After a restore the operator waits for the last record. A refused password is tried only now and then.
- * A planned change can wait twice.
+ * The time within which an elector must lead after the last delayed message. Leases of dead and
+ * foreign candidates have to expire, and etcd may have extended them. After a restore the operator
+ * waits for the last record. A refused password is retried with back-off. A planned change can wait
+ * twice.
  */
 function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
   const passwordMs = wasPasswordRefused ? pace.signInBackoff.capMs : 0;
@@ -50,7 +51,10 @@ function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
   );
 }
 
-/** How much longer all else may take: a run of the job ends, and the next one is due. */
+/**
+ * How much longer everything else may take to settle: the job's run ends, and the next one becomes
+ * due.
+ */
 const settleMsMax = 20_000;
 
 class Run {
@@ -100,7 +104,8 @@ class Run {
       const machine = world.add(id, elector, clock);
       return new Application(world, machine, job);
     });
-    // A run with a few kinds strikes often with each, and finds what a run with all of them does not.
+    // A run with only a few kinds of faults repeats each often, so it finds bugs that a run with
+    // all kinds misses.
     const share = pick(world, [0.15, 0.3, 1]);
     const kinds = (Object.keys(faults) as FaultName[]).filter(() => chance(share));
     this.#kinds = [...kinds, 'stepDown'];
@@ -128,7 +133,7 @@ class Run {
     const backupAt = Math.floor((strikeCount / 2) * random());
     let calmAtMs = 0;
     for (let count = 0; count < strikeCount; count++) {
-      // Some strike within the same call to etcd.
+      // Some faults strike during the same call to etcd.
       await world.run(pick(world, [5, 300, ttlMs, 2 * ttlMs]) * random());
       if (count === backupAt) this.#makeBackup();
       const forMs = faultLeasesMax * ttlMs * random();
@@ -166,7 +171,7 @@ class Run {
     };
   }
 
-  /** The operator, who follows the advice of an elector that refuses etcd. */
+  /** Simulates the operator, who follows the advice of an elector that refuses etcd. */
   #raiseWhenNeeded(): void {
     const { world } = this;
     const machine = pick(world, world.machines);

@@ -5,7 +5,7 @@ import { EtcdModel } from './etcd-model/index.ts';
 import type { EtcdModelOptions } from './etcd-model/index.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
-/** As often as etcd looks for leases that are over. */
+/** How often etcd looks for expired leases. */
 const expiryIntervalMs = 500;
 
 export const connectionDropped = (): Error => new Error('14 UNAVAILABLE: Connection dropped');
@@ -16,7 +16,10 @@ export function isRead({ success = [], failure = [] }: ITxnRequest): boolean {
 
 export class EtcdCluster {
   readonly model: EtcdModel;
-  /** How far the next read lies back, in revisions. Older etcd can answer a linearizable read with old data. */
+  /**
+   * How many revisions the next read lags behind. Older etcd can answer a linearizable read with
+   * old data.
+   */
   staleRevisions = 0;
   /** When such a read was answered last. */
   staleReadAtMs = -Infinity;
@@ -29,7 +32,8 @@ export class EtcdCluster {
   constructor(time: VirtualTime, options: Omit<EtcdModelOptions, 'nowMs'>) {
     this.#time = time;
     this.model = new EtcdModel({ ...options, nowMs: () => time.nowMs });
-    // As an etcd that has been in use: a restore shows in the length of its log.
+    // Start with a long log, like an etcd that has been in use, so that a restore shows in the
+    // log's length.
     this.model.addLogEntries(10_000);
     // Herald must not ask for a serializable read.
     this.model.lagRevisions = 3;
@@ -45,7 +49,7 @@ export class EtcdCluster {
     return this.#state === 'up';
   }
 
-  /** Until when etcd has promised the lease, also if it was given back before. */
+  /** Until when etcd has promised the lease, even if it was revoked earlier. */
   leaseEndMs(leaseId: bigint): number {
     return this.model.leaseEndsAtMs(leaseId) ?? this.#formerEnds.get(leaseId) ?? -Infinity;
   }
@@ -66,7 +70,7 @@ export class EtcdCluster {
     return calls[method](request, token);
   }
 
-  /** @returns ends the watches */
+  /** @returns a function that ends the watches */
   watch(
     requests: readonly IWatchCreateRequest[],
     token: string,
@@ -119,7 +123,7 @@ export class EtcdCluster {
     this.model.asRoot(() => this.model.leaseRevoke({ ID: String(leaseId) }));
   }
 
-  /** As another user of etcd. Without `leaseId` the key hangs on no lease. */
+  /** Writes as another user of etcd. Without `leaseId` the key has no lease. */
   put(key: Buffer, value: string, leaseId = 0n): void {
     const put = { key, value: Buffer.from(value), lease: String(leaseId) };
     this.#write({ success: [{ request_put: put }] });

@@ -1,4 +1,7 @@
-/** All that can happen to electors, and all that their applications can do. Each fault ends by itself. */
+/**
+ * The faults that can hit electors, and the actions of their applications. Each fault ends by
+ * itself.
+ */
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { Manner } from '../term/manner.ts';
@@ -89,7 +92,7 @@ const ofEtcd = {
     if (backup === undefined) return;
     const { clusterId, snapshot } = backup;
     const options = clusterId === undefined ? {} : { clusterId };
-    // Sometimes no elector runs that remembers.
+    // Sometimes crash all electors, so that no running one remembers the old history.
     if (world.random() < 0.3) for (const each of world.machines) each.crash(forMs);
     etcd.stop(forMs, () => lines.endHistory(() => etcd.model.restore(snapshot, options)));
   },
@@ -99,7 +102,7 @@ const ofEtcd = {
     const before = world.password;
     world.etcd.model.setPassword(password);
     world.time.after(forMs, () => {
-      // The electors get the new one, or etcd the old one again.
+      // Either the electors get the new password, or etcd gets the old one back.
       world.password = world.random() < 0.5 ? password : before;
       world.etcd.model.setPassword(world.password);
     });
@@ -176,7 +179,7 @@ export const faults = { ...ofProcesses, ...ofNetwork, ...ofEtcd, ...ofKeys, ...o
 
 export type FaultName = keyof typeof faults;
 
-/** Whether it can happen while etcd is down. */
+/** Whether the fault needs a running etcd. */
 export function needsEtcd(name: FaultName): boolean {
   return name in ofEtcd || name in ofKeys;
 }

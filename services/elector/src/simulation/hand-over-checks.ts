@@ -1,6 +1,7 @@
 /**
- * P12, checked from the side of one program: it notes the work that it does and the calls that it makes, and compares them with
- * the moments at which its leaderships end. Since P1 holds until then, work that has ended by then overlaps nothing.
+ * Checks P12 from one program's point of view. It records the program's work and calls, and
+ * compares them with the moments at which its leaderships end. P1 holds until those moments, so
+ * work that has ended by then overlaps no other leader's.
  */
 import { BrokenPromise } from '@herald/simulator';
 import type { Ending } from '../campaign/lease.ts';
@@ -54,7 +55,7 @@ export class HandOverChecks {
     }
   }
 
-  /** Step 2 has come, or the ticket has ended without it. */
+  /** Called when step 2 has begun, or the ticket has ended without it. */
   #told(term: Term): void {
     const { held, ticket } = term;
     const toldAtMs = this.#clock.nowMs();

@@ -138,7 +138,7 @@ export class JobChecks {
   }
 }
 
-/** With its lineage, because a restore loses the record of what has run. */
+/** The name includes the lineage, because a restore loses the record of what has run. */
 function nameOf({ attempt, dueMs }: Pick<Run, 'attempt' | 'dueMs'>, lineage: number): string {
   return `attempt ${attempt} at ${formatTime(dueMs)} in lineage ${lineage}`;
 }

@@ -1,4 +1,7 @@
-/** Leases and records under faults whose timing matters. Beside its assertions, each test has all checks of `checks.ts`. */
+/**
+ * Leases and records under faults whose timing matters. In addition to its assertions, each test
+ * runs all checks of `checks.ts`.
+ */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { clusterPath } from './lines.ts';
@@ -51,7 +54,7 @@ describe('a lease', () => {
     assert.deepEqual([answer, world.leaderOf(election)], [false, b]);
   });
 
-  test('a lease that is over when its grant is answered is given back, and another one is taken', async () => {
+  test('a lease that has expired when its grant is answered is revoked, and a new one is requested', async () => {
     const world = new World();
     const a = world.add('a');
     const end = a.network.disturb(({ method }) => {
@@ -70,7 +73,7 @@ describe('a lease', () => {
     await world.until('a leads no more', () => !candidacyOf(a).isLeader(), 2_700);
   });
 
-  test('P1.4: a member of etcd without a quorum keeps nobody leading', async () => {
+  test('P1.4: an etcd member without a quorum cannot keep an elector leading', async () => {
     const { world, a, b } = await threeInLine();
     a.isolatedUntilMs = Infinity;
     world.etcd.model.changeLeader();
@@ -105,7 +108,7 @@ describe('a lease', () => {
   });
 
   for (const dead of endpoints) {
-    test(`an endpoint that swallows all is given up before the deadline: ${dead}`, async () => {
+    test(`an endpoint that drops all traffic is abandoned before the deadline: ${dead}`, async () => {
       const { world, a } = await threeInLine();
       const { isLeader } = candidacyOf(a).currentLeadership()!;
       a.network.disturb(({ endpoint }) => (endpoint === dead ? lost : undefined));
@@ -114,7 +117,7 @@ describe('a lease', () => {
     });
   }
 
-  test('nobody leads past the lease while etcd is away, and one leads soon after it is back', async () => {
+  test('no elector leads past its lease while etcd is down, and one leads soon after it is back', async () => {
     const { world, a, b } = await threeInLine();
     const { epoch } = candidacyOf(a);
     world.etcd.stop(10_000);
@@ -127,7 +130,7 @@ describe('a lease', () => {
     );
   });
 
-  test('an etcd that is back within the lease costs no leadership', async () => {
+  test('the leader stays if etcd is back within the lease', async () => {
     const { world, a } = await threeInLine({ ttlSeconds: 10 });
     const { isLeader } = candidacyOf(a).currentLeadership()!;
     world.etcd.stop(4_000);
@@ -187,7 +190,7 @@ describe('a record', () => {
     assert.ok(record.kind === 'leader' && record.issuer === 'a' && record.validityMs <= 2_500);
   });
 
-  test('renewals keep it current, one higher each time', async () => {
+  test('renewals keep it current, and each increments its renewal number', async () => {
     const { world, b } = await threeInLine();
     await assert.rejects(
       world.until('it expires', () => newsAt(b) !== 'a current', 10_000),
@@ -197,7 +200,7 @@ describe('a record', () => {
     assert.deepEqual(renewals.slice(-4), [8, 9, 10, 11]);
   });
 
-  test('P4.3: a leader that is cut off from the gossip is vouched for, but not by everybody each time', async () => {
+  test('P4.3: a leader that is cut off from the gossip is vouched for, but not by every elector each time', async () => {
     const { world, a, b } = await threeInLine({ ttlSeconds: 6 });
     await world.run(15_000);
     a.isolatedUntilMs = Infinity;
@@ -211,7 +214,7 @@ describe('a record', () => {
     assert.ok(count >= 3 && count <= 7, `${count} were published`);
   });
 
-  test('P4.3: who vouches subtracts the time that the answer of etcd took', async () => {
+  test('P4.3: an elector that vouches subtracts the time that etcd took to answer', async () => {
     const { world, a, b, c } = await threeInLine({ ttlSeconds: 10 });
     await world.run(25_000);
     a.isolatedUntilMs = Infinity;
@@ -241,7 +244,7 @@ describe('a record', () => {
     });
   });
 
-  test('P4.3: a leader that steps down while its etcd hangs is named by nobody, long before its lease ends', async () => {
+  test('P4.3: a leader that steps down while its etcd hangs is no longer named, long before its lease ends', async () => {
     const { world, a, b } = await threeInLine({ ttlSeconds: 60 });
     const mend = a.network.disturb(() => lost);
     a.call(() => candidacyOf(a).stepDown());
@@ -257,7 +260,7 @@ describe('a record', () => {
     );
   });
 
-  test('a deletion that etcd compacted while the watch was cut off is seen all the same', async () => {
+  test('a deletion that etcd compacted while the watch was cut off is still noticed', async () => {
     const world = new World();
     const key = Buffer.from(`${clusterPath}/${election}/by-hand`);
     const a = await join(world, 'a');

@@ -1,4 +1,4 @@
-/** The candidates in etcd, read from outside, and whose keys were taken from them by a fault. */
+/** An outside view of the candidates in etcd, and of the keys that a fault has removed. */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { markKey, readMark } from '../history/index.ts';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
@@ -9,9 +9,9 @@ export class Lines {
   readonly #model: EtcdModel;
   readonly #elections: readonly ElectionName[];
   readonly #nowMs: () => number;
-  /** The lease of each key that there has been, by election and token. */
+  /** The lease of every key so far, by election and token. */
   readonly #leases = new Map<string, bigint>();
-  /** When a fault took a key. P1.11 lets its elector lead on until it learns of that. */
+  /** When a fault removed each key. P1.11 lets its elector keep leading until it notices. */
   readonly #takenAtMs = new Map<string, number>();
   #lines = new Map<ElectionName, readonly StoredKey[]>();
   #lineage = 0;
@@ -24,7 +24,7 @@ export class Lines {
     model.onChange(() => this.#read());
   }
 
-  /** The lineage that nobody may begin to lead below: a restore raises it. */
+  /** No leadership may begin below this lineage. A restore raises it. */
   get leastLineage(): number {
     return this.#leastLineage;
   }

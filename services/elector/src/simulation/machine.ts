@@ -1,4 +1,7 @@
-/** One machine of a simulation: a program with the product's own elector, which is started again after each end. */
+/**
+ * One machine of a simulation. It runs a program with the real elector, and restarts it whenever it
+ * ends.
+ */
 import { parseAddress, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -17,13 +20,13 @@ import type { ClockErrors } from './virtual-process.ts';
 
 export const endpoints = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'];
 
-/** From the start of its process to its end. */
+/** One process, from its start to its end. */
 export interface Life {
   readonly process: VirtualProcess;
   readonly gossip: MemoryGossip;
   /** Undefined until etcd has answered. */
   runtime: ElectorRuntime | undefined;
-  /** What its guardian was told last, on the clock of the process. */
+  /** The last deadline that was sent to its guardian, on the process's clock. */
   guardedUntilMs: number;
   /** Calls of the application that have not ended. */
   openCalls: number;
@@ -72,7 +75,10 @@ export class Machine {
     return this.runtime?.candidacies.get(election);
   }
 
-  /** Calls the elector as its application does: in its process. An `ElectorError` is an answer, any other error a fault. */
+  /**
+   * Calls the elector as its application does: in its process. An `ElectorError` is expected, and
+   * any other error is a bug.
+   */
   call(act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
     const life = this.#life;
     life.process.receive(delayMs, () => {
@@ -135,7 +141,7 @@ export class Machine {
     const { log, report } = this.#around;
     const write = (fields: Readonly<Record<string, unknown>> | string, text?: string): void => {
       if (typeof fields === 'string') return log?.(`${this.id}: ${fields}`);
-      // The elector catches its own faults, and logs them so.
+      // The elector catches its own bugs, and logs them with this code.
       if (fields['code'] === 'INTERNAL')
         report(fields['err'] ?? new Error(String(fields['trouble'])));
       log?.(

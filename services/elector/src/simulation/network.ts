@@ -13,15 +13,18 @@ export interface Call {
   readonly endpoint: string;
 }
 
-/** What befalls a call: by how much its request and its reply are late. Infinity: lost. */
+/** How long a call's request and its reply are delayed. Infinity means lost. */
 export interface Fate {
   readonly requestMs?: number;
   readonly replyMs?: number;
-  /** It reaches a member that leads a minority: that one renews leases, but the others do not learn of it. */
+  /**
+   * The call reaches a member that leads a minority. That member renews leases, but the others do
+   * not learn of it.
+   */
   readonly isInMinority?: boolean;
 }
 
-/** Asked when a call is sent, and for each answer of a watch. */
+/** Called when a call is sent, and for each answer of a watch. */
 export type Disturbance = (call: Call) => Fate | undefined;
 
 export interface NetworkOptions {
@@ -39,7 +42,7 @@ export class Network {
     this.#options = options;
   }
 
-  /** @returns ends it early */
+  /** @returns a function that ends the disturbance early */
   disturb(disturbance: Disturbance, forMs = Infinity): () => void {
     const end = (): void => void this.#disturbances.delete(disturbance);
     this.#disturbances.add(disturbance);

@@ -22,7 +22,7 @@ async function running(runMs: number) {
 const jobAt = ({ machine }: Application) => candidacyOf(machine).job;
 const nowAt = ({ machine }: Application): number => machine.life.process.dayMs();
 
-test('P11.5: a hold lets the run finish, is not overdue anywhere, and its due times are not made up for', async () => {
+test('P11.5: a hold lets the run finish, is not overdue anywhere, and its due times are skipped', async () => {
   const { world, a, b } = await running(10_000);
   b.order('hold');
   await world.until('both know', () => [a, b].every((each) => jobAt(each)?.hold), 3_000);

@@ -82,7 +82,7 @@ const changes: Record<string, (runtime: ElectorRuntime) => unknown> = {
 };
 
 for (const [name, change] of Object.entries(changes)) {
-  test(`P12: ${name} lets the run finish, then stops the loop, and hands over when that is back`, async () => {
+  test(`P12: ${name} lets the run finish, then stops the loop, and hands over when the loop has returned`, async () => {
     const { world, a, b, results, sleep, successionMs } = await running((_, { sleep }) =>
       sleep(5_000),
     );
@@ -118,7 +118,7 @@ test('P12: a hand-over by priority waits for the loop', async () => {
 });
 
 describe('P12.1: a run', () => {
-  test('has as long as its option says, and no other is claimed meanwhile', async () => {
+  test('gets the time that finishTimeoutMs allows, and no other run is claimed meanwhile', async () => {
     const { a, results, successionMs } = await running((_, { sleep }) => sleep(60_000), {
       finishTimeoutMs: 3_600_000,
     });
@@ -150,7 +150,7 @@ describe('P12.1: a run', () => {
     assert.deepEqual(results(), ['ok']);
   });
 
-  test('goes on under the same leader if the pause is taken back', async () => {
+  test('continues under the same leader if the elector is resumed', async () => {
     const { world, a, runs } = await running((_, { sleep }) => sleep(5_000));
     a.call((runtime) => runtime.pause());
     a.call((runtime) => runtime.resume(), 1_000);
@@ -160,7 +160,7 @@ describe('P12.1: a run', () => {
     assert.ok(runs[0]!.isLeader());
   });
 
-  test('is not waited for if the successor that is named is no candidate', async () => {
+  test('is not waited for if the named successor is not a candidate', async () => {
     const { world, a, runs } = await running((_, { sleep }) => sleep(5_000));
     await assert.rejects(candidacyOf(a).handOver('', planned, 'x'), { code: 'HAND_OVER_REFUSED' });
     await world.run(10_000);
@@ -191,7 +191,7 @@ describe('P12.4: the wait', () => {
     await world.until('it has ended', () => held.signal.aborted, 3_000);
   });
 
-  test('is skipped by a second signal, also that for a run', async () => {
+  test('is skipped by a second signal, and so is the wait for a run', async () => {
     const { world, a, successionMs } = await running(forEver);
     loop(a, forEver);
     a.call(changes['a signal']!);
@@ -200,7 +200,7 @@ describe('P12.4: the wait', () => {
     assertAbout(await successionMs(), 0);
   });
 
-  test('goes on beyond its limit for work that it has killed', async () => {
+  test('continues beyond its limit for work that it has killed', async () => {
     const { a, sleep, successionMs } = await pair();
     const work = candidacyOf(a).term!.begin('command', {
       kill: () => void sleep(500).then(work.end),
@@ -233,7 +233,7 @@ describe('P12.4: the wait', () => {
     });
   }
 
-  test('holds up only the election whose work goes on', async () => {
+  test('delays only the election whose work is in progress', async () => {
     const { world, a, b, sleep } = await pair({}, ['payments', 'reports']);
     loop(a, () => sleep(5_000));
     a.call(changes['a signal']!);
@@ -301,7 +301,7 @@ describe("P12.5: the program's own", () => {
     assertAbout(await successionMs(), 100);
   });
 
-  test('call from the body of a loop waits for itself until the limit, and the log says so', async () => {
+  test('call from the body of a loop waits for itself until the limit, and a warning is logged', async () => {
     const { a, logged, successionMs } = await pair();
     loop(a, () => a.runtime!.close(undefined, own));
     a.call(changes['a signal']!, 1);
@@ -309,7 +309,7 @@ describe("P12.5: the program's own", () => {
     assert.ok(logged('it waits for itself'));
   });
 
-  test('call of next() is no loop, and is not waited for', async () => {
+  test('call of next() is not a loop, and is not waited for', async () => {
     const { a, successionMs } = await pair();
     await candidacyOf(a).leadership().next();
     a.call(changes['a signal']!);
@@ -329,7 +329,7 @@ describe('a program that leaves its loop', () => {
     return { ...scene, isWarned: scene.logged('has left its leadership() loop') };
   }
 
-  test('is warned, leads on, and is not waited for', async () => {
+  test('is warned, keeps leading, and is not waited for', async () => {
     const { a, isWarned, successionMs } = await leave(() => undefined);
     assert.ok(isWarned && candidacyOf(a).isLeader());
     a.call(changes['a signal']!);

@@ -8,7 +8,7 @@ import type { World } from './world.ts';
 /** Two due times of the job, and the errors of two clocks. */
 const lastRunAgeMsMax = 3 * 60_000;
 
-/** The first thing that is not as it has to be; undefined: all is well. */
+/** Describes the first expectation that does not hold; undefined if all do. */
 export function findUnrest(world: World, applications: readonly Application[]): string | undefined {
   for (const { id, life, runtime } of world.machines) {
     if (runtime === undefined) return `${id} has not started`;

@@ -100,7 +100,7 @@ test('P2.4: an elector that refuses etcd publishes nothing', async () => {
   await never(world, 'a publishes', () => recordAt(a) !== record);
 });
 
-test('P2.4: a stale read from before a raise is no loss for an elector that has missed the raise', async () => {
+test('P2.4: a stale read from before a raise does not count as a loss for an elector that has missed the raise', async () => {
   const { world, a, b } = await threeInLine();
   const { model } = world.etcd;
   const mend = b.network.disturb(() => lost);

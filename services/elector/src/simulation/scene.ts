@@ -19,7 +19,7 @@ export async function join(world: World, id: string, elector: GivenOptions = {})
   return machine;
 }
 
-/** `a` leads, `b` is next, and `c` is last. All know that. */
+/** Sets up `a` as the leader, followed by `b` and `c`, and waits until all know that. */
 export async function threeInLine(
   options: WorldOptions = {},
 ): Promise<Readonly<Record<'a' | 'b' | 'c', Machine>> & { readonly world: World }> {

@@ -4,7 +4,10 @@ import { fileURLToPath } from 'node:url';
 
 const main = fileURLToPath(new URL('main.js', import.meta.url));
 
-/** @returns what it has printed; rejects with the broken runs, and the commands that repeat them */
+/**
+ * @returns the simulator's output. It rejects with the broken runs, and the commands that repeat
+ *   them.
+ */
 export function simulate(...options: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [main, '--scenario', 'electors', ...options], (error, stdout) => {

@@ -9,10 +9,10 @@ export interface Surroundings {
   readonly etcd: EtcdCluster;
   /** Ends the run as broken. */
   readonly report: (error: unknown) => void;
-  /** Takes a line about what happens; undefined: nobody reads it. */
+  /** Logs an event; undefined if logging is off. */
   readonly log: ((line: string) => void) | undefined;
-  /** An elector calls etcd. */
+  /** Called when an elector calls etcd. */
   readonly onCall: (id: NodeId) => void;
-  /** An elector has published news. */
+  /** Called when an elector has published a new record. */
   readonly onPublish: (id: NodeId, record: LeaderRecord) => void;
 }

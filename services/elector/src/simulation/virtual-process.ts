@@ -1,10 +1,13 @@
-/** One life of a process, as its clock: it drifts, it can be paused and killed, and it notices a loop that never yields. */
+/**
+ * The clock of one simulated process. It drifts, can be paused and killed, and detects a loop that
+ * never yields.
+ */
 import { BrokenPromise } from '@herald/simulator';
 import { Clock } from '../clock.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 export interface ClockErrors {
-  /** Of the monotonic clock; 1 is right. */
+  /** The rate of the monotonic clock; 1 is exact. */
   readonly rate: number;
   /** What the monotonic clock shows when the simulation begins. */
   readonly originMs: number;
@@ -63,12 +66,12 @@ export class VirtualProcess extends Clock {
     return this.#enqueue(virtualMs, then, true);
   }
 
-  /** Something arrives from outside. */
+  /** Delivers an event from outside the process. */
   receive(delayMs: number, then: () => void): void {
     this.#enqueue(delayMs, then, false);
   }
 
-  /** The virtual time at which its clock shows that. */
+  /** The virtual time at which this clock shows that reading. */
   virtualMs(readingMs: number): number {
     return (readingMs - this.#errors.originMs) / this.#errors.rate;
   }

@@ -1,4 +1,7 @@
-/** Virtual time for code that uses promises: after each event, all that it has set off runs before the next one. */
+/**
+ * Virtual time for code that uses promises. All callbacks that an event triggers run before the
+ * next event.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { EventQueue } from '@herald/simulator';
 
@@ -25,7 +28,7 @@ export class VirtualTime {
     return this.#steps;
   }
 
-  /** @returns cancels the event */
+  /** @returns a function that cancels the event */
   after(delayMs: number, run: () => void): () => void {
     const event: Event = { run };
     this.#events.push(this.#nowMs + Math.max(0, delayMs), event);
@@ -35,14 +38,14 @@ export class VirtualTime {
   }
 
   /**
-   * Runs the events of that time.
+   * Runs all events of the next `forMs`.
    *
-   * @param isDone Asked after each event; true ends the run there.
+   * @param isDone Called after each event; true ends the run there.
    * @returns whether it ended that way
    */
   async run(forMs: number, isDone: () => boolean): Promise<boolean> {
     const endMs = this.#nowMs + forMs;
-    // What the caller has set off comes first.
+    // Callbacks that the caller has triggered run first.
     await nextTurn();
     while (this.#events.nextMs <= endMs) {
       const next = this.#events.pop();

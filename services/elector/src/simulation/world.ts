@@ -25,10 +25,10 @@ export interface WorldOptions {
   readonly elections?: readonly string[];
   /** Default: 3. */
   readonly ttlSeconds?: number;
-  /** Default: etcd wants no user. */
+  /** Default: authentication is off. */
   readonly password?: string | undefined;
   readonly etcd?: Omit<EtcdModelOptions, 'nowMs'>;
-  /** Takes a line about what happens, with its virtual time. */
+  /** Logs an event with its virtual time. */
   readonly log?: ((atMs: number, line: string) => void) | undefined;
 }
 
@@ -47,7 +47,7 @@ export class World implements Surroundings {
   readonly ttlMs: number;
   readonly log: Surroundings['log'];
   readonly machines: Machine[] = [];
-  /** What electors show etcd. */
+  /** The password that electors send to etcd. */
   password: string | undefined;
   #broken: { readonly error: unknown } | undefined;
 

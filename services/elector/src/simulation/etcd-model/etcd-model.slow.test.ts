@@ -9,7 +9,10 @@ import type { Call, Token, TwinOptions } from './testing/twins.ts';
 
 const user = { username: 'elector', password: 'first' };
 
-/** A real lease or token ended because the machine was busy, so the run says nothing about the model. */
+/**
+ * A real lease or token ended because the machine was busy, so the run proves nothing about the
+ * model.
+ */
 class TooSlow extends Error {}
 
 /** Repeats the scenario on a new etcd for as long as it is too slow. */

@@ -87,7 +87,7 @@ const memberId = '10276657743932975437';
 const newLog = { index: 4, term: 2 } as const;
 
 export class EtcdModel {
-  /** How far the member that answers serializable reads is behind. */
+  /** How many revisions the member that answers serializable reads lags behind. */
   lagRevisions = 0;
 
   readonly #options: EtcdModelOptions;
@@ -106,7 +106,7 @@ export class EtcdModel {
     this.#auth = new Auth(options.nowMs, options.tokenTtlMs ?? 300_000);
   }
 
-  // Calls. The token is empty if the caller has none.
+  // The calls of etcd's API. The token is empty if the caller has none.
 
   txn(request: ITxnRequest, token = ''): ITxnResponse {
     if (isReadOnly(request)) {
@@ -201,7 +201,7 @@ export class EtcdModel {
     return () => undefined;
   }
 
-  // What happens to etcd.
+  // Events that happen to etcd.
 
   /** Revokes the leases whose time is over. etcd does so every 500 ms. */
   expireLeases(): void {
@@ -226,7 +226,7 @@ export class EtcdModel {
     this.#watchers.dropAll();
   }
 
-  /** Up to the present revision. */
+  /** Compacts up to the current revision. */
   compact(): void {
     this.addLogEntries(1);
     this.#store.compact();
@@ -256,7 +256,7 @@ export class EtcdModel {
     this.#auth.setPassword(password);
   }
 
-  // For checks and faults, without authentication.
+  // The members below are for checks and faults, and need no authentication.
 
   get revision(): bigint {
     return BigInt(this.#store.revision);
@@ -277,7 +277,7 @@ export class EtcdModel {
     return this.#leases.all().map(({ id }) => BigInt(id));
   }
 
-  /** By `nowMs`. Undefined if there is no such lease. */
+  /** On the clock of `nowMs`. Undefined if there is no such lease. */
   leaseEndsAtMs(leaseId: bigint): number | undefined {
     return this.#leases.get(String(leaseId))?.endsAtMs;
   }

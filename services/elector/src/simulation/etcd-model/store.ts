@@ -25,7 +25,7 @@ export interface Change {
 
 export class Store {
   #entries: Entry[] = [];
-  /** Since the compaction, oldest first. */
+  /** The changes since the compaction, oldest first. */
   #history: Change[] = [];
   #uncommitted: Change[] = [];
   #revision = 1;

@@ -1,4 +1,4 @@
-/** Seeded requests over so few keys and leases that they meet each other all the time. */
+/** Seeded requests that use so few keys and leases that they constantly collide. */
 import type { ICompare, IRangeRequest, IRequestOp, ITxnRequest } from 'etcd3';
 import { seededRandom } from '@herald/core';
 import type { Random } from '@herald/core';
@@ -83,7 +83,7 @@ class RandomCalls {
     return { key, range_end: this.#pick([...later, bytes('\0')]) };
   }
 
-  /** None, or one from some way back to just ahead of the present. */
+  /** No revision, or one between some way back and just ahead of the current one. */
   revision(): string {
     const back = this.#pick([-1, 0, 1, 2, 3, 5, 8, 13, 21]);
     return this.chance(0.2) ? '0' : String(Math.max(1, Number(this.#model.revision) - back));
@@ -126,7 +126,7 @@ class RandomCalls {
     };
   }
 
-  /** Mostly with what the key holds, so that both branches are taken. */
+  /** Usually compares with the key's real state, so that both branches are taken. */
   #compare(): ICompare {
     const range = this.chance(0.8) ? { key: this.#pick(keys) } : this.range();
     const like = this.chance(0.8) ? range.key : this.#pick(keys);

@@ -41,7 +41,7 @@ export class RealEtcd extends Etcd3 {
     });
   }
 
-  /** On a stream of its own. Resolves with the function that ends it. */
+  /** Opens a watch on its own stream. Resolves with the function that ends it. */
   async openWatch(
     request: IWatchCreateRequest,
     send: (response: IWatchResponse) => void,

@@ -21,7 +21,7 @@ export type Call = {
   [Name in Method]: [Name, NonNullable<Parameters<EtcdModel[Name]>[0]>];
 }[Method];
 
-/** Each side makes its own. */
+/** etcd and the model each issue their own token. */
 export interface Token {
   readonly real: string;
   readonly model: string;
@@ -107,7 +107,7 @@ export class Twins implements AsyncDisposable {
     this.model.compact();
   }
 
-  /** After etcd was started again. */
+  /** Call this after etcd was restarted. */
   async reconnect(): Promise<void> {
     this.#real.close();
     this.#real = new RealEtcd(this.server.endpoint);
