@@ -20,7 +20,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  /** Joins the line, and is known to the leader as the last in it. */
+  /** Starts an elector, and waits until the leader knows it as the last candidate. */
   const joinLine = async (
     name: string,
     gossip: MemoryGossip,
@@ -36,7 +36,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     eventually(`the leader knows ${name}`, () => leader.candidacy.line.at(-1) === name);
   const newTier = (): MemoryGossip => new MemoryGossip(parseNodeId('tier'));
 
-  test('P1: the one that is named leads next; whoever stood before it stands behind it', async () => {
+  test('P1: the named candidate leads next, and the candidates that were ahead of it move behind it', async () => {
     const [gossip, prefix] = [newTier(), 'named'];
     gossip.reachable = ['d'];
     await using a = await joinLine('a', gossip, prefix);
@@ -57,7 +57,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     assert.equal(watch.overlaps, 0);
   });
 
-  test('it is refused if the one that is named cannot lead next, and nothing changes', async () => {
+  test('is refused without any change if the named candidate cannot lead next', async () => {
     const [gossip, prefix] = [newTier(), 'refused'];
     gossip.reachable = ['a', 'c'];
     await using a = await joinLine('a', gossip, prefix);
@@ -89,7 +89,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     assert.ok([b, c].every(({ candidacy }) => candidacy.state === 'waiting'));
   });
 
-  test('if the one that is named fails just then, the first standby leads, and the caller is told', async () => {
+  test('goes to the first standby if the named candidate fails just then, and the caller is told', async () => {
     const [gossip, prefix] = [newTier(), 'failing'];
     gossip.reachable = ['ghost'];
     const granted = await etcdctl(etcd.endpoint, 'lease', 'grant', '600');
@@ -109,7 +109,7 @@ describe('a leadership that is handed over', { concurrency: 4 }, () => {
     await etcdctl(etcd.endpoint, 'put', key, ghost, `--lease=${lease}`);
     await untilKnown(a, 'ghost');
     await using b = await joinLine('b', gossip, prefix, a);
-    // The lease ends after the leader has found the named one fit, and before it steps down.
+    // The lease ends after the leader has checked the named candidate, and before it steps down.
     void (async () => {
       for await (const { signal } of a.candidacy.leadership()) {
         await once(signal, 'abort');

@@ -1,4 +1,7 @@
-/** The reasons for which an elector gives a leadership up: a step-down, a pause, its end. `term.ts` waits for the work. */
+/**
+ * The ways in which an elector gives up a leadership: a step-down, a pause, or closing. `term.ts`
+ * waits for the work.
+ */
 import type { NodeId } from '@herald/core';
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
 import { candidateKey } from '../campaign/candidate.ts';
@@ -13,7 +16,7 @@ import { successorOf } from './successor.ts';
 export interface EndedLeadership {
   /** Epoch of the leadership that ended. */
   readonly epoch: bigint;
-  /** The elector that leads now, if a successor was named; undefined: none yet. */
+  /** The elector that leads now. Set only if `to` was given and a successor is already known. */
   readonly successor?: NodeId | undefined;
 }
 
@@ -39,7 +42,7 @@ export async function stepDown(
   if (term === undefined) return undefined;
   const { epoch, lease } = term.ticket;
   const own = { key: candidateKey(options.clusterPath, election, lease.id), createRevision: epoch };
-  // The caller learns of a wrong name now, and not after a run of an hour.
+  // Check the name first, so that the caller does not get the error only after an hour-long run.
   if (to !== undefined) candidatesBefore(campaign.candidates, own, to);
   const prepare =
     to === undefined ? undefined : () => moveToFront(options, campaign.candidates, own, to);
@@ -50,8 +53,8 @@ export async function stepDown(
 }
 
 /**
- * Applies a pause or its end. After a pause this resolves when the key was given back and, if this elector led and has a
- * standby, when a successor leads.
+ * Applies a pause or a resume. After a pause this resolves when the key has been released and, if
+ * this elector led and has a standby, when a successor leads.
  */
 export async function applyPause(
   campaign: Campaign,
@@ -74,7 +77,10 @@ export async function applyPause(
   }
 }
 
-/** Hands over if this elector leads, and leaves the election for good. Resolves before its key is given back. */
+/**
+ * Hands over if this elector leads, and leaves the election permanently. Resolves before its key is
+ * released.
+ */
 export async function leave(campaign: Campaign, manner: Manner): Promise<void> {
   const { term } = campaign;
   if (term !== undefined) await term.handOver({ ...term.join(manner), ending: 'closing' });
@@ -86,8 +92,9 @@ export async function leave(campaign: Campaign, manner: Manner): Promise<void> {
  * keys and create new ones. The leader deletes those keys while its own still exists, so none of these candidates can lead.
  * They notice it as they notice every loss of their key.
  *
- * @param leader The own key, which is the lowest.
- * @throws ElectorError `HAND_OVER_REFUSED` that says why `to` cannot follow; then nothing was changed
+ * @param leader This elector's key, which is the lowest.
+ * @throws ElectorError `HAND_OVER_REFUSED` with the reason why `to` cannot lead next. Nothing has
+ *   changed then.
  */
 async function moveToFront(
   { etcd, gossip }: CampaignOptions,
@@ -109,7 +116,8 @@ function candidatesBefore(
   leader: Pick<EtcdKey, 'createRevision'>,
   to: string,
 ): readonly CandidateKey[] {
-  // One that was killed and started again can have two keys. The last one is the living one's.
+  // An elector that was killed and restarted can have two keys. The last one belongs to the running
+  // process.
   const place = line.findLastIndex(({ proposal }) => proposal.leader.id === to);
   const named = line[place];
   if (named === undefined) throw refused(`${to} is not on standby`);

@@ -17,8 +17,9 @@ export class LeadershipLoops {
   }
 
   /**
-   * Only `for await` has a body that comes back. A program that calls `next()` itself may never call it again, and every
-   * hand-over would wait in vain. They differ in that `for await` asks for the iterator.
+   * Only the body of a `for await` loop counts as work. A program that calls `next()` itself may
+   * never call it again, so every hand-over would wait until its limit. The two can be told apart
+   * because only `for await` asks for the iterator.
    */
   over(terms: AsyncIterable<Term>): Leaderships {
     const use = { isLoop: false };
@@ -54,7 +55,10 @@ export class LeadershipLoops {
     }
   }
 
-  /** Not at once: a program often leaves its loop in order to step down or to close. */
+  /**
+   * Waits a moment first, because a program often leaves its loop in order to step down or to
+   * close.
+   */
   async #warnIfIdle(term: Term): Promise<void> {
     await this.#clock.sleep(pace.leftLoopMs, term.open.signal);
     if (!term.open.isLeader() || term.isHandingOver || this.#count > 0) return;

@@ -1,27 +1,33 @@
-/** One leadership, as a program holds it. */
+/** The public view of one leadership: its token, its signal and its deadline. */
 import { fieldsToJson, printableToken } from '@herald/core';
 import type { FencingToken } from '@herald/core';
 import type { Ticket } from '../campaign/lease.ts';
 
 /** One leadership, from its start to its end. */
 export interface Leadership {
-  /** Grows with every leadership. Write it with all that the leader writes, behind a `fence`. As text it is `0:17`. */
+  /**
+   * The fencing token, which grows with every leadership. Send it with each of the leader's writes,
+   * and check it with a `fence`. As text it looks like `0:17`.
+   */
   readonly token: FencingToken;
   /** The token's epoch, for display. */
   readonly epoch: bigint;
   /**
-   * Aborts when the work has to stop: the leadership has ended, or is being handed over. Its reason is an `ElectorError` that
-   * says why. In a process that was paused it has not aborted yet when the process wakes up: ask `isLeader()` before each
-   * piece of work.
+   * Aborts when the work has to stop, because the leadership has ended or is being handed over. Its
+   * reason is an `ElectorError` with the cause. If the process was paused, the signal has not
+   * aborted yet when the process wakes up, so check `isLeader()` before each piece of work.
    */
   readonly signal: AbortSignal;
-  /** Whether it goes on now, by the clock. Once false, always false. */
+  /** Whether this leadership still holds, according to the clock. Once false, it stays false. */
   readonly isLeader: () => boolean;
-  /** How long it goes on if no more renewal succeeds, in milliseconds; 0 when it is over. */
+  /**
+   * How much longer this leadership lasts if no further renewal succeeds, in milliseconds; 0 once
+   * it is over.
+   */
   readonly leadingForMs: () => number;
 }
 
-/** @param signal Ends it, at the latest with the ticket. */
+/** @param signal Ends the leadership. It must abort no later than the ticket ends. */
 export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
   const { epoch, lease, lineage } = ticket;
   const isLeader = (): boolean => ticket.isLeader() && !signal.aborted;

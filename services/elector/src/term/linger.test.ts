@@ -70,7 +70,7 @@ test('P12: a former leader stays until callers can have heard of its successor',
   assert.equal(await lingerMs({ successorAtMs: 400 }), 400 + newsMs);
 });
 
-test('P12: it stays while callers take it for the leader, but not for ever', async () => {
+test('P12: a former leader stays while callers treat it as the leader, but not for ever', async () => {
   assert.equal(await lingerMs({ successorAtMs: 100, calledUntilMs: 500 }), 500 + callerSilenceMs);
   assert.equal(await lingerMs({ successorAtMs: 0, calledUntilMs: Infinity }), lingerMsMax);
 });
@@ -89,7 +89,7 @@ test('a successor that does not come delays the exit by a bounded time', async (
   assert.equal(await lingerMs({}), successorWaitMs + newsMs);
 });
 
-test('a standby does not stay, and a second signal ends the stay', async () => {
+test('a standby does not linger, and a second signal ends the lingering', async () => {
   assert.equal(await lingerMs({ led: false }), 0);
   assert.equal(await lingerMs({ hurryAtMs: 35 }), 35);
 });

@@ -1,6 +1,7 @@
 /**
- * Keeps a former leader's process until its callers have gone to the successor (P12). While it lives they get a refusal, and
- * repeat the call. A connection that closes under a request leaves them in doubt whether the call ran.
+ * Keeps a former leader's process alive until its callers have moved to the successor (P12). While
+ * it is alive, they get a refusal and can safely retry. If a connection closes during a request,
+ * they cannot tell whether the call ran.
  *
  * No fixed time is enough on a busy machine, because the successor, a caller or this process may stall for longer.
  */
@@ -10,21 +11,30 @@ import type { Surroundings } from './successor.ts';
 
 /** A standby takes over in milliseconds. One that has died must not hold up the exit. */
 export const successorWaitMs = 1_000;
-/** For the news to reach callers, and for two checks of a load balancer such as the shipped HAProxy. */
+/**
+ * The time for the update to reach callers, and for two checks by a load balancer such as the
+ * shipped HAProxy.
+ */
 export const newsMs = 250;
 /** A caller that has not heard of the successor calls again within its longest back-off, which is 500 ms by default. */
 export const callerSilenceMs = 750;
-/** For all of these together, without stalls. With the limits for etcd and for the member's end, it makes the 5 s of docs/HANDOVER.md. */
+/**
+ * The limit for all these waits together, not counting stalls. With the limits for etcd and for
+ * closing the member, it adds up to the 5 s in docs/HANDOVER.md.
+ */
 export const lingerMsMax = 1_500;
 
 const stepMs = 25;
-/** A step that takes longer shows that this process has stalled. It has sent no news meanwhile, and read no request. */
+/**
+ * A step that takes longer shows that this process has stalled. It has sent no updates meanwhile,
+ * and read no request.
+ */
 const stalledStepMs = 100;
 
 export interface FormerLeadership {
   readonly election: ElectionName;
   readonly token: FencingToken;
-  /** When a caller last took it for the present one. */
+  /** When a caller last named this leadership as the current one. */
   readonly calledAtMs: () => number;
 }
 

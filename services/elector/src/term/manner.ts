@@ -4,7 +4,7 @@
  * What a hand-over waits for.
  *
  * - `all`: a planned change.
- * - `work`: the same, but a run is not let finish, because the lease is running out.
+ * - `work`: the same, but a run gets no time to finish, because the lease is running out.
  * - `none`: only for the record of a run that has just returned, and for work that it kills.
  */
 export type Patience = 'all' | 'work' | 'none';
@@ -13,7 +13,9 @@ export interface Manner {
   readonly patience: Patience;
   /** With `none`: how long etcd may take to record a result. */
   readonly resultMs?: number | undefined;
-  /** Whether the program asks, perhaps from the very work that is waited for. */
+  /**
+   * Whether the program itself asks, possibly from within the work that the hand-over waits for.
+   */
   readonly isOwn?: boolean;
 }
 

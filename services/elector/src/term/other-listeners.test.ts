@@ -41,7 +41,7 @@ for (const [title, listeners, isLeft] of [
   });
 }
 
-test('P12.6: the clean-up of a handler that counts is waited for', async () => {
+test('P12.6: the clean-up of a handler that counts the listeners is waited for', async () => {
   let finish = (): void => undefined;
   const cleanUp = new Promise<void>((resolve) => (finish = resolve));
   const isLeft = await emitTo(async () => {

@@ -14,7 +14,8 @@ const countingMethods = ['listenerCount', 'listeners', 'rawListeners'] as const;
  * Call it at the end of the signal's first listener.
  *
  * @param others The listeners that Node is about to call.
- * @param then Called if each of them has counted the listeners, as soon as they have finished what they began.
+ * @param then Called if each of them has counted the listeners, as soon as they have finished the
+ *   promises that they created.
  */
 export function whenLeftToHerald(
   signal: NodeJS.Signals,
@@ -51,7 +52,7 @@ function untilRemoved(signal: NodeJS.Signals, listeners: readonly unknown[]): Pr
   });
 }
 
-/** @returns ends the watch, and tells how many listeners have counted */
+/** @returns a function that ends the watch, and returns how many listeners have counted */
 function watchCounting(signal: NodeJS.Signals): () => number {
   const counters = new Set<string>();
   const restorers = countingMethods.map((name) => {
@@ -73,8 +74,9 @@ function watchCounting(signal: NodeJS.Signals): () => number {
 }
 
 /**
- * Identifies the listener that has called `method`, so that one which counts twice does not speak for another. Undefined
- * if Node itself counts, as it does in its own listener of `removeListener`.
+ * Identifies the listener that has called `method`, so that one which counts twice is not taken for
+ * two listeners. Undefined if Node itself counts, as it does in its own listener of
+ * `removeListener`.
  */
 function callingListener(method: (...args: unknown[]) => unknown): string | undefined {
   const frames = framesBelow(method);
@@ -98,7 +100,7 @@ function framesBelow(method: (...args: unknown[]) => unknown): readonly NodeJS.C
     stackTraceLimit: Error.stackTraceLimit,
   };
   const holder: { stack?: unknown } = {};
-  // With `--frozen-intrinsics` these fail, and no listener is taken for one that counts.
+  // With `--frozen-intrinsics` these fail, and no listener is detected as counting.
   Reflect.set(Error, 'prepareStackTrace', (_: Error, frames: NodeJS.CallSite[]) => frames);
   Reflect.set(Error, 'stackTraceLimit', Infinity);
   Error.captureStackTrace(holder, method);
@@ -108,7 +110,7 @@ function framesBelow(method: (...args: unknown[]) => unknown): readonly NodeJS.C
 }
 
 interface PromiseWatch {
-  /** Takes in no more promises. Resolves when those so far have settled. */
+  /** Stops tracking new promises. Resolves when the tracked ones have settled. */
   readonly seal: () => Promise<void>;
   readonly stop: () => void;
 }

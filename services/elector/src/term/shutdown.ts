@@ -1,24 +1,27 @@
-/** How an elector ends, whether by a signal (`signals.ts`), by `close()` or with its command. */
+/**
+ * The shutdown sequence of an elector, whether it is triggered by a signal (`signals.ts`), by
+ * `close()`, or by the end of its command.
+ */
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
 import { isPlanned } from './manner.ts';
 import type { Manner } from './manner.ts';
 
-/** What callers reach of an elector. `herald once` and the simulation have none. */
+/** The elector's server. `herald once` and the simulation have none. */
 export interface Listener {
-  /** Lets load balancers go elsewhere. Calls are still answered. */
+  /** Makes load balancers go elsewhere. Calls are still answered. */
   reportNotServing(): void;
   close(): Promise<void>;
 }
 
-/** All that a shutdown ends. */
+/** The parts that a shutdown closes. */
 export interface ElectorParts extends Pick<
   CampaignOptions,
   'clock' | 'etcd' | 'gossip' | 'logger'
 > {
   readonly campaigns: readonly Campaign[];
-  /** Resolves when all keys were given back, or etcd did not answer. */
+  /** Resolves when all keys have been released, or etcd has failed to answer. */
   readonly loop: { close(): Promise<void> };
   readonly lastWill: AsyncDisposable | undefined;
   readonly listener: Listener | undefined;
@@ -26,7 +29,7 @@ export interface ElectorParts extends Pick<
   readonly hurry: AbortSignal;
 }
 
-/** @param timeoutMs For etcd. It counts from the end of a planned change's waits. */
+/** @param timeoutMs How long to wait for etcd, counted from the end of a planned change's waits. */
 export async function shutDown(
   parts: ElectorParts,
   manner: Manner,
@@ -57,7 +60,8 @@ export async function shutDown(
     if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
   }
 
-  // 3. etcd takes the keys back, so successors lead. A call that is late ends by its own deadline, and changes nothing.
+  // 3. The keys are released in etcd, so successors lead. A late call ends at its own deadline, and
+  //    changes nothing.
   if (!(await closesWithin(parts, leftMs))) {
     logger.warn({ timeoutMs }, 'etcd was not told in time: leases will run out by themselves');
   }

@@ -67,7 +67,7 @@ describe('P12: signals', { concurrency: 2 }, () => {
     });
   }
 
-  test('a second signal skips the wait, and the lease is still given back', async () => {
+  test('a second signal skips the wait, and the lease is still revoked', async () => {
     await using leader = await startLeader('elector signal-exit-4');
     const { program, holdsKey } = leader;
     await eventually('it ends', () => !program.signal('SIGINT'), { pollMs: 600 });

@@ -7,13 +7,16 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
 import { whenLeftToHerald } from './other-listeners.ts';
 
-/** Copies of Herald in one process call each other through this, so it can only grow by optional members. */
+/**
+ * Copies of Herald in one process call each other through this interface, so only optional members
+ * may be added.
+ */
 interface Closable {
   stop(): Promise<void>;
   hurry(): void;
 }
 
-/** What the signals so far have asked for. */
+/** The state of a shutdown that a signal has started. */
 interface Shutdown {
   readonly sinceMs: number;
   /** Resolves when all electors have closed. */
@@ -35,7 +38,7 @@ const shared = process as unknown as Record<symbol, typeof register | undefined>
  * All electors of the process share one listener, even those of another copy of Herald, so that the process ends after the
  * last of them.
  *
- * @returns stops that; call it when the elector has closed.
+ * @returns a function that unregisters the elector. Call it when the elector has closed.
  */
 export function closeOnSignal(elector: Closable): () => void {
   return (shared[sharedKey] ??= register)(elector);
@@ -55,7 +58,10 @@ function register(elector: Closable): () => void {
   };
 }
 
-/** A listener before Herald's could not be observed. Node reports a new one before it adds it. */
+/**
+ * Keeps Herald's listener first, because it cannot observe listeners that run before it. Node emits
+ * `newListener` before it adds the listener.
+ */
 function stayFirst(event: unknown): void {
   const signal = signals.find((each) => each === event);
   if (signal === undefined) return;
@@ -66,14 +72,15 @@ function stayFirst(event: unknown): void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  // Looked at before the others are called: those added with `once` are gone afterwards.
+  // List them before they are called, because those added with `once` are gone afterwards.
   const others = process.listeners(signal).filter((listener) => listener !== onSignal);
   const nowMs = monotonicNowMs();
   const asked = (shutdown ??= { sinceMs: nowMs, closed: stopAll(), isPassedOn: false });
   if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
     for (const elector of open) elector.hurry();
   }
-  // Also for a repeat: a handler may end the program by removing itself and sending the signal again.
+  // Do this for a repeated signal too, because a handler may end the program by removing itself and
+  // sending the signal again.
   whenLeftToHerald(signal, others, () => {
     if (asked.isPassedOn) return;
     asked.isPassedOn = true;

@@ -1,4 +1,4 @@
-/** The wait for the leader that follows a leadership. */
+/** Waits until the successor of a leadership is known. */
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
 import type { Clock } from '../clock.ts';

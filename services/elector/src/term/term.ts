@@ -4,9 +4,9 @@
  *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
  *                                `open` ends here                                       `held` ends here
  *
- * The ticket leads throughout, so its lease and its record are renewed, and whatever ends a ticket ends all waits at once.
- * Each request for a hand-over walks these steps by itself. The most impatient one therefore decides, and a later request never
- * extends a limit.
+ * The ticket leads throughout, so its lease and its record are renewed, and whatever ends a ticket
+ * ends all waits at once. Each request for a hand-over goes through these steps on its own. The one
+ * with the shortest wait therefore decides, and a later request never extends a limit.
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -26,7 +26,7 @@ export interface HandOverRequest extends Manner {
   readonly reason?: string;
   /** Called before step 2. If it rejects, the request is withdrawn. */
   readonly prepare?: (() => Promise<void>) | undefined;
-  /** Withdraws the request, unless step 2 has come. */
+  /** Withdraws the request, unless step 2 has begun. */
   readonly signal?: AbortSignal;
 }
 
@@ -34,9 +34,9 @@ export interface HandOverRequest extends Manner {
 export interface HandOverProgress {
   /** `finishing`: step 1, in which it leads as usual. `stopping`: step 3. */
   readonly step: 'finishing' | 'stopping';
-  /** For people. */
+  /** A human-readable description of the work. */
   readonly waitingFor: string;
-  /** Until the limit of this step. */
+  /** The time left until the limit of this step. */
   readonly leftMs: number;
 }
 
@@ -63,13 +63,13 @@ export class Term {
   readonly #options: TermOptions;
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
-  /** Requests that are under way, each with the end of its present wait. */
+  /** The requests in progress, each with the deadline of its current wait. */
   readonly #requests = new Map<HandOverRequest, number>();
-  /** Cancel the timers of abandoned work. */
+  /** The functions that cancel the timers of abandoned work. */
   readonly #abandoned = new Set<() => void>();
   #calledAtMs = -Infinity;
 
-  /** @param ticket One that leads. */
+  /** @param ticket Must already lead. */
   constructor(ticket: Ticket, options: TermOptions) {
     this.ticket = ticket;
     this.#options = options;
@@ -124,7 +124,10 @@ export class Term {
     return this.#work.has(({ kind }) => kinds.length === 0 || kinds.includes(kind));
   }
 
-  /** Notes work that a hand-over has to wait for. Ask `open.isLeader()` first, unless it continues other work. */
+  /**
+   * Registers work that a hand-over has to wait for. Check `open.isLeader()` first, unless it
+   * continues other work.
+   */
   begin(kind: WorkKind, options?: WorkOptions): Work {
     return this.#work.begin(kind, options);
   }

@@ -24,7 +24,7 @@ export interface WorkOptions {
 /** One piece of work. */
 export interface Work extends WorkOptions {
   readonly kind: WorkKind;
-  /** Can be called again. */
+  /** Safe to call more than once. */
   readonly end: () => void;
 }
 
@@ -74,7 +74,10 @@ export class WorkInProgress {
 const context = new AsyncLocalStorage<Work>();
 let contextUsers = 0;
 
-/** Lets `callingWork` return `work` in `act` and in all that `act` starts. What `act` throws is a rejection. */
+/**
+ * Makes `callingWork` return `work` inside `act` and everything that `act` starts. If `act` throws,
+ * the promise rejects.
+ */
 export async function runAs<T>(work: Work, act: () => T): Promise<Awaited<T>> {
   contextUsers++;
   try {
