@@ -32,8 +32,8 @@ export interface Contestant extends AsyncDisposable {
 }
 
 /**
- * Longer than any test waits: what happens at once does not happen because a lease has ended, and no machine is
- * so busy that it costs a leader its lease. Tests that wait for an end say a shorter one.
+ * Longer than any test waits. So nothing happens merely because a lease expired, and a busy machine
+ * cannot cost a leader its lease. Tests that wait for an expiry set a shorter TTL.
  */
 const ttlSecondsDefault = 60;
 

@@ -9,10 +9,10 @@ import { election, newContestant } from './contest.ts';
 import type { Contestant, ContestantOptions } from './contest.ts';
 import { MemoryGossip } from './memory-gossip.ts';
 
-/** To raise the lineage where that is needed. */
+/** A request to raise the lineage if that is needed. */
 export const order = { dryRun: false, knownLineage: 0, atLeast: 0 };
 
-/** An etcd of its own for each test, since each does harm to it; and a tier in memory. */
+/** Each test gets its own etcd, because it damages it, and an in-memory tier. */
 export class Scene implements AsyncDisposable {
   readonly etcd: EtcdServer;
   gossip = new MemoryGossip(parseNodeId('tier'));
@@ -42,7 +42,7 @@ export class Scene implements AsyncDisposable {
     return contestant;
   }
 
-  /** Until there is a leader whose key is newer than that, and the tier knows it. */
+  /** Steps down until the leader's epoch is above `epoch`, and the tier knows that. */
   async stepDownPast(epoch: bigint): Promise<void> {
     await eventually(`a leader above epoch ${epoch}`, async () => {
       const { candidacy } = await this.leader();
@@ -84,7 +84,7 @@ export class Scene implements AsyncDisposable {
     }
   }
 
-  /** As the command does it: again, once the last leader cannot live any more. */
+  /** Raises the lineage as the command does, retrying until the last leader must have ended. */
   raise(contestant: Contestant): Promise<RaiseAnswer> {
     return eventually('the lineage is raised', async () => {
       const answer = await contestant.runtime.raiseLineage(order);
@@ -92,7 +92,7 @@ export class Scene implements AsyncDisposable {
     });
   }
 
-  /** All electors end, and the tier with them, unless it is kept: it is the one that remembers then. */
+  /** Ends all electors. The tier ends too, unless `keepTier` keeps it to remember the history. */
   async endAll({ keepTier = false } = {}): Promise<void> {
     await Promise.all(this.all.splice(0).map((each) => each[Symbol.asyncDispose]()));
     if (!keepTier) this.gossip = new MemoryGossip(parseNodeId('tier'));

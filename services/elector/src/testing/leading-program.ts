@@ -1,7 +1,7 @@
 /**
- * A program that leads, as its authors would write it; for tests of what becomes of it on a signal. Prints a line
- * when a leadership begins and when it ends. With `--own-handler` it ends itself, with exit code 7. With `--child` it
- * has a child process that outlives it for a while.
+ * A typical program that leads, for tests of its behaviour on a signal. It prints a line when a
+ * leadership begins and when it ends. With `--own-handler` it exits by itself, with code 7. With
+ * `--child` it has a child process that outlives it for a while.
  */
 import { spawn } from 'node:child_process';
 import { parseArgs } from 'node:util';

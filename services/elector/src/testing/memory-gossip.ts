@@ -28,11 +28,11 @@ export class MemoryGossip implements Gossip {
   readonly #held = new Map<ElectionName, HeldRecord>();
   readonly #nodeId: NodeId;
   readonly #clock: LeaseClock;
-  /** Everything that was news, in order. */
+  /** All published records that were new, in order. */
   readonly published: LeaderRecord[] = [];
   /** Addresses that were introduced, and are not gone. */
   introduced: readonly Address[] = [];
-  /** What its records say that they are signed with. */
+  /** The key id that its records carry. */
   signingKeyId = '';
   /** Ids of the members that answer. */
   reachable: readonly string[] = [];
@@ -43,10 +43,10 @@ export class MemoryGossip implements Gossip {
   /** Why the cluster refuses the elector that it belongs to. */
   refusal: string | undefined;
   readonly acceptance = new Acceptance();
-  /** Records that are not let in: the tier is cut off from whoever issues them. */
+  /** Selects records to drop, as if the tier were cut off from their issuer. */
   isDeafTo: (record: LeaderRecord) => boolean = () => false;
 
-  /** Called with the news that its own elector publishes. */
+  /** Called with each new record that its own elector publishes. */
   onPublish: (record: LeaderRecord) => void = () => undefined;
 
   constructor(nodeId: NodeId, clock: LeaseClock = processClock) {
@@ -69,7 +69,10 @@ export class MemoryGossip implements Gossip {
     return !this.isDeafTo(record) && isNewer(record.version, before);
   }
 
-  /** As from another member. @returns whether it was news */
+  /**
+   * Receives a record as if from another member.
+   * @returns whether it was new
+   */
   receive(sealed: HeldRecord['sealed'], ageMs: number): boolean {
     const { record } = sealed;
     if (!this.isNews(record)) return false;

@@ -52,7 +52,7 @@ export interface RealCron extends AsyncDisposable {
   visit(atMs: number): Promise<void>;
 }
 
-/** @param folder Is the home of the jobs. Its `bin` is their /usr/local/bin. */
+/** @param folder The jobs' home folder. Its `bin` is their /usr/local/bin. */
 export async function startCron(
   folder: string,
   crontab: string,

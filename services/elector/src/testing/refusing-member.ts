@@ -9,7 +9,7 @@ export interface RefusingMember extends AsyncDisposable {
   readonly refused: readonly string[];
 }
 
-/** @param code Of gRPC. */
+/** @param code A gRPC status code. */
 export async function startRefusingMember(code: number, message: string): Promise<RefusingMember> {
   const refused: string[] = [];
   const status = { 'grpc-status': String(code), 'grpc-message': message };

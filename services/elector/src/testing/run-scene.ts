@@ -1,6 +1,7 @@
 /**
- * Commands for tests of `herald run`, and where they run. Each command holds a lock of the system while anything of it
- * lives, and says "overlap" if another one has it: so no two ever run at once.
+ * Commands for tests of `herald run`, and the environment in which they run. Each command holds a
+ * file lock while any of its processes lives, and prints "overlap" if another one holds it. So
+ * tests can check that no two ever run at once.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -9,7 +10,7 @@ import { join } from 'node:path';
 import { childrenOf, eventually, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 
-/** Why these tests do not run here; false: they do. */
+/** The reason to skip these tests here; false if they can run. */
 export const skip = process.platform === 'linux' ? false : 'the commands use flock of Linux';
 
 export const shell = [
@@ -28,7 +29,7 @@ export const polite = [
    echo "runs $HERALD_EPOCH"
    while :; do sleep 0.1; done`,
 ];
-/** Says what it was told by signals. */
+/** Prints the signals that it receives. */
 export const listening = [
   'sh',
   '-c',
@@ -36,7 +37,7 @@ export const listening = [
    echo "runs \${HERALD_EPOCH:-0}"
    while :; do sleep 0.1; done`,
 ];
-/** Takes its time to end, longer than any lease lives here. */
+/** Takes longer to end than any lease in these tests lasts. */
 export const stubborn = [
   'sh',
   '-c',
@@ -105,7 +106,7 @@ export class RunScene implements AsyncDisposable {
 
 export interface RunElection {
   readonly run: (id: string, ...options: readonly string[]) => Program;
-  /** With another command than the election's usual one. */
+  /** Runs a command other than the election's usual one. */
   readonly runOther: (
     command: readonly string[],
     id: string,

@@ -1,6 +1,6 @@
 /**
- * Asks electors of one process the same question over and over, on one clock: who leads now? Counts
- * the moments at which more than one said yes.
+ * Polls the electors of one process for `isLeader()`, on one clock. Counts the moments at which
+ * more than one leads.
  */
 import type { Contestant } from './contest.ts';
 
@@ -8,7 +8,7 @@ const sampleIntervalMs = 1;
 
 export interface LeaderCheck extends AsyncDisposable {
   readonly overlaps: number;
-  /** How often one that said yes said no afterwards. */
+  /** How often that elector stopped leading. */
   interruptions(name: string): number;
 }
 
