@@ -1,4 +1,4 @@
-/** One election, as a program holds it: whether this elector leads, since when and for how long. */
+/** The public API of one election: whether this elector leads, since when, and for how long. */
 import {
   hostOf,
   ifAny,
@@ -38,21 +38,22 @@ import { ownManner, planned } from './term/manner.ts';
 import type { Manner } from './term/manner.ts';
 import type { Term } from './term/term.ts';
 
-/** What `proclaim` can change. */
+/** The fields that `proclaim` can change. */
 export type ProfileChange = Partial<Pick<Profile, 'address' | 'metadata'>>;
 
 /** How the program gives up a leadership. */
 export interface GracefulOptions {
   /**
-   * Makes it a planned change, as on SIGTERM: a run finishes first, and the bodies of `leadership()` loops and guarded
-   * calls end before a successor begins. Do not await it in such a body or call, because that waits for itself until
-   * `stopTimeoutMs`. Default: false.
+   * Makes this a planned change, as on SIGTERM. A job's run finishes first, and the bodies of
+   * `leadership()` loops and guarded calls end before a successor begins. Do not await the call
+   * inside such a body or guarded call, because it would wait for itself until `stopTimeoutMs`.
+   * Default: false.
    */
   readonly graceful?: boolean | undefined;
 }
 
 export interface StepDownOptions extends GracefulOptions {
-  /** The elector that shall lead next. Default: the first standby. */
+  /** The id of the elector that should lead next. Default: the first standby. */
   readonly to?: string | undefined;
 }
 
@@ -124,17 +125,23 @@ export class Candidacy {
     return this.#campaign.state;
   }
 
-  /** The epoch with which it leads or would lead; 0 while it neither leads nor is on standby. */
+  /**
+   * The epoch with which this elector leads or would lead; 0 while it is neither leader nor
+   * standby.
+   */
   get epoch(): bigint {
     return this.#campaign.ticket?.epoch ?? 0n;
   }
 
-  /** Ids of all candidates that it knows of, the leader's first. */
+  /** The ids of all known candidates, with the leader first. */
   get line(): readonly NodeId[] {
     return this.#campaign.candidates.map(({ proposal }) => proposal.leader.id);
   }
 
-  /** Its position in `line`: 1 leads, 2 is the first standby; 0 if it has none. */
+  /**
+   * This elector's position in `line`: 1 for the leader, 2 for the first standby, and 0 if it is
+   * not a candidate.
+   */
   get place(): number {
     const { epoch } = this;
     return (
@@ -146,7 +153,7 @@ export class Candidacy {
   get trouble(): string {
     return (
       this.#loop.troubleIn(this.election) ||
-      // A service that stops closes its port.
+      // A failed health check is expected during a hand-over, because the service closes its port.
       (this.term?.isHandingOver === true ? '' : this.#healthTrouble.text) ||
       (this.#job.current?.trouble ?? '')
     );
@@ -157,7 +164,10 @@ export class Candidacy {
     return this.#campaign.duplicate;
   }
 
-  /** Version of the record that names it as the leader, without renewals; undefined while it does not lead. */
+  /**
+   * The version of the record that names this elector as the leader, without renewals. Undefined
+   * while it does not lead.
+   */
   get version(): Version | undefined {
     return withJson(this.#campaign.openTerm?.ticket.version);
   }
@@ -168,29 +178,32 @@ export class Candidacy {
   }
 
   /**
-   * Whether it leads now. This is true for at most one elector of an election at any moment. It only reads the clock.
-   * It turns false when a hand-over lets nothing new begin. To write safely, also use the leadership's token.
+   * Whether this elector leads now. At any moment this is true for at most one elector of an
+   * election. The call only reads the clock. During a hand-over it turns false as soon as no new
+   * work may begin. To write safely, also use the leadership's token.
    */
   isLeader(): boolean {
     return this.currentLeadership() !== undefined;
   }
 
   /**
-   * Time left if no further renewal succeeds, in milliseconds; 0 while it does not lead. `ledForMs` is the time so far.
+   * How much longer this elector leads if no further renewal succeeds, in milliseconds; 0 while it
+   * does not lead. For the time that it has already led, see `ledForMs`.
    */
   leadingForMs(): number {
     return this.currentLeadership()?.leadingForMs() ?? 0;
   }
 
-  /** For how long it has led, in milliseconds; 0 while it does not lead. */
+  /** How long this elector has been the leader, in milliseconds; 0 while it does not lead. */
   ledForMs(): number {
     return this.term?.ticket.ledForMs() ?? 0;
   }
 
   /**
-   * Each leadership of this elector, one after the other. Do the leader's work in the body of a `for await` loop, until
-   * the leadership's signal aborts: a planned change waits for the body. The loop ends when the elector closes, or
-   * `signal` aborts. A leadership that began and ended while the loop was busy is left out.
+   * Yields each leadership of this elector in turn. Do the leader's work in the body of a
+   * `for await` loop, and stop when the leadership's signal aborts. A planned change waits for the
+   * body to return. The loop ends when the elector closes or `signal` aborts. A leadership that
+   * began and ended while the loop was busy is skipped.
    */
   leadership(
     options: { readonly signal?: AbortSignal } = {},
@@ -202,49 +215,53 @@ export class Candidacy {
   }
 
   /**
-   * Runs `work` on schedule, on the elector that leads at that time. All electors of the election need the schedule.
-   * Each due time starts at most one run. If nobody leads or the last run is still going, the run starts as soon as
-   * possible. Of several missed times only the latest is run.
+   * Runs `work` on a schedule, on the elector that leads at that time. Set the schedule on all
+   * electors of the election. Each due time starts at most one run. If there is no leader, or the
+   * last run is still in progress, the run starts as soon as possible. If several due times were
+   * missed, only the latest is run.
    *
    * @param when Five fields, as in a crontab: `0 3 * * *`.
-   * @param work Ends with a promise. Ask `isLeader()` before each piece of work: see `Leadership.signal`.
+   * @param work If it returns a promise, the run lasts until that settles. Check `isLeader()`
+   *   before each piece of work: see `Leadership.signal`.
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions = {}): void {
     this.#job.schedule(when, work, checkNames.schedule(options));
   }
 
-  /** The last run of its job and the next one, as far as is known; undefined without a schedule. */
+  /** The job's last and next run, as far as this elector knows; undefined without a schedule. */
   get job(): JobInfo | undefined {
     return this.#job.current?.info((epoch) => {
       return this.#campaign.candidates.some(({ createRevision }) => createRevision === epoch);
     });
   }
 
-  /** The present leadership; undefined while it does not lead. */
+  /** The current leadership; undefined while this elector does not lead. */
   currentLeadership(): Leadership | undefined {
     return this.#campaign.openTerm?.open;
   }
 
   /**
-   * Ends its leadership, so that the first standby takes over. This elector becomes the last standby. It waits for the
-   * leader's work only with `graceful`.
+   * Ends the leadership, so that the first standby takes over. This elector becomes the last
+   * standby. The call waits for the leader's work only if `graceful` is set.
    *
-   * @param reason For the log.
-   * @returns undefined when it did not lead
-   * @throws ElectorError `HAND_OVER_REFUSED` when `to` cannot lead next: then this one leads on
+   * @param reason Written to the log.
+   * @returns undefined if this elector did not lead
+   * @throws ElectorError `HAND_OVER_REFUSED` if `to` cannot lead next. This elector then remains
+   *   the leader.
    */
   async stepDown(reason = '', options: StepDownOptions = {}): Promise<EndedLeadership | undefined> {
     const given = checkNames.stepDown(options);
     const to = checked(() => ifGiven(given.to, 'to', takeText));
-    // Programs pass on what they have caught, and no reason may keep them from stepping down.
+    // Programs pass caught errors as the reason, so accept any value rather than fail to step down.
     return this.handOver(ifAny(reason, 'reason', messageOf) ?? '', mannerOf(given), to);
   }
 
   /**
-   * Changes address or metadata. While it leads, all clients learn the change.
+   * Changes the address or the metadata. If this elector leads, all clients receive the update.
    *
-   * @throws WireError when they break a limit; ElectorError when etcd does not take them now: the next renewal writes them
+   * @throws WireError if the new values exceed a limit; ElectorError if etcd does not accept the
+   *   write now, in which case the next renewal writes them
    */
   async proclaim(change: ProfileChange): Promise<void> {
     const given = checkNames.proclaim(change);
@@ -255,9 +272,12 @@ export class Candidacy {
     await this.#campaign.proclaim(profile);
   }
 
-  // What follows is for the programs that Herald ships, such as `herald run`, and for the guard.
+  // The members below are for Herald's own commands, such as `herald run`, and for the guard.
 
-  /** @internal Names a candidate that the cluster refuses; empty if there is none. It keeps nobody from leading. */
+  /**
+   * @internal Describes a candidate that the cluster refuses; empty if there is none. This is only
+   *   a warning, and does not stop any elector from leading.
+   */
   get stranger(): string {
     return this.#loop.strangerIn?.(this.#campaign) ?? '';
   }
@@ -272,12 +292,14 @@ export class Candidacy {
     return this.#campaign.lastTerm;
   }
 
-  /** @internal Each leadership, for work that tells the term what a hand-over has to wait for. */
+  /**
+   * @internal Yields each term, for callers that register work that a hand-over has to wait for.
+   */
   terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
     return this.#campaign.terms(signal);
   }
 
-  /** @internal `stepDown`, in any manner. */
+  /** @internal Like `stepDown`, but the caller chooses what the hand-over waits for. */
   async handOver(
     reason: string,
     manner: Manner,
@@ -291,15 +313,16 @@ export class Candidacy {
     return this.#job.current?.progress;
   }
 
-  /** @internal Sees to one due time: for a process that ends then. */
+  /** @internal Handles a single due time, for a process that exits afterwards. */
   runOnce(options: OnceOptions): Promise<void> {
     return this.#job.runOnce(options);
   }
 
   /**
-   * @internal Changes the address of its elector, and that of its service if it has the same host.
+   * @internal Changes the elector's address, and also the service's address if it has the same
+   *   host.
    *
-   * @throws ElectorError when etcd does not take it now: the next renewal writes it
+   * @throws ElectorError if etcd does not accept the write now. The next renewal then writes it.
    */
   async move(before: Address, electorAddress: Address): Promise<void> {
     const { profile } = this;
@@ -309,14 +332,17 @@ export class Candidacy {
     await this.#campaign.proclaim({ ...profile, address, electorAddress });
   }
 
-  /** @internal For a check that is made outside of the elector. It stays out of the election while there is a problem. */
+  /**
+   * @internal Takes the result of a health check that runs outside the elector. The elector stays
+   *   out of the election while there is a problem.
+   */
   reportHealth(problem: ElectorError | undefined): void {
     if (problem === undefined) this.#healthTrouble.clear();
     else this.#healthTrouble.report(problem);
     this.#campaign.setHealth(problem);
   }
 
-  /** @internal Starts to campaign; it goes on until `close`. */
+  /** @internal Starts the campaign, which runs until `close`. */
   start(): void {
     void this.#keepCheckingHealth();
     const candidacy = {
@@ -334,17 +360,20 @@ export class Candidacy {
 
   // Herald does not call the next three. They stay because released builds had them.
 
-  /** @internal Applies a pause or its end. */
+  /** @internal Applies a pause or a resume. */
   reconsider(manner: Manner = planned): Promise<void> {
     return applyPause(this.#campaign, this.#options, manner);
   }
 
-  /** @internal Hands over if it leads, and leaves this election for good. */
+  /** @internal Hands over if it leads, and leaves this election permanently. */
   leave(manner: Manner): Promise<void> {
     return leave(this.#campaign, manner);
   }
 
-  /** @internal Steps down at once if it leads, and leaves this election for good. Resolves when its key was given back. */
+  /**
+   * @internal Steps down at once if it leads, and leaves this election permanently. Resolves when
+   *   its key has been released.
+   */
   close(): Promise<void> {
     return this.#campaign.close();
   }

@@ -1,30 +1,37 @@
 /**
- * All time that an elector reads or waits for. No other file of the campaign, of etcd's client, of the history or of jobs has a
- * timer of its own, so the simulator runs them in virtual time as they are shipped.
+ * The source of all time in an elector. The campaign, the etcd client, the history and the jobs
+ * have no timers of their own, so the simulator can run them unchanged in virtual time.
  */
 import { systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
 import { startProcessTimer, timeLimit } from '@herald/program/clock';
 import type { Timeout } from '@herald/program/clock';
 
-/** How long this process may be kept from everything else. */
+/** How long `inSlices` may block the event loop at a time. */
 const sliceMs = 5;
 
 export abstract class Clock implements LeaseClock {
-  /** Milliseconds, monotonic, counting suspension. */
+  /** Monotonic time in milliseconds, including time during which the machine was suspended. */
   abstract nowMs(): number;
 
-  /** The time of day, in milliseconds since 1970. It can jump, so only due times of jobs go by it. */
+  /**
+   * The time of day, in milliseconds since 1970. It can jump, so it is used only for the due times
+   * of jobs.
+   */
   abstract dayMs(): number;
 
   /**
-   * Calls `then` after the delay; without one, in the next turn of the event loop.
+   * Calls `then` after the delay. With a delay of 0, it is called in the next turn of the event
+   * loop.
    *
-   * @returns cancels the call
+   * @returns a function that cancels the call
    */
   abstract after(delayMs: number, then: () => void): () => void;
 
-  /** Resolves after the delay, or as soon as `signal` aborts; the caller looks at the signal. */
+  /**
+   * Resolves after the delay, or as soon as `signal` aborts. It never rejects, so the caller must
+   * check the signal.
+   */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted === true) return Promise.resolve();
     return new Promise((resolve) => {
@@ -43,7 +50,7 @@ export abstract class Clock implements LeaseClock {
     return timeLimit(delayMs, signal, (ms, then) => this.after(ms, then));
   }
 
-  /** Does it for each, and lets others have their turn in between. */
+  /** Calls `act` for each item, and yields to the event loop after each time slice. */
   async inSlices<Item>(items: Iterable<Item>, act: (item: Item) => void): Promise<void> {
     let sinceMs = this.nowMs();
     for (const item of items) {

@@ -1,4 +1,4 @@
-/** The elector as a library: plain values in, one leader out, and a clean end. */
+/** The elector as a library: its options, its leadership, and a clean shutdown. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
@@ -35,7 +35,7 @@ test('a state folder that cannot be used is reported at the start, also without 
   assert.match(warnings.join('\n'), /^state: \S+leading-program\.js is not a folder/m);
 });
 
-test('an option that breaks its rule is refused by its name', async () => {
+test('an invalid option is refused by its name', async () => {
   const plain = { insecure: true, elections };
   const refused: readonly (readonly [ElectorOptions, RegExp])[] = [
     [{ elections }, /^keys: must be given/],
@@ -64,7 +64,7 @@ test('an option that breaks its rule is refused by its name', async () => {
   }
 });
 
-test('an elector must say where others on other machines reach it, unless it listens there', async () => {
+test('an elector needs an advertised address if others are on other machines, unless it listens on one', async () => {
   for (const listen of ['0.0.0.0:7400', '127.0.0.1:7400']) {
     const message = new RegExp(`^advertise: is required, since others cannot .* at ${listen};`);
     for (const others of [{ join: ['10.0.0.8:7400'] }, { etcd: 'http://10.0.0.2:2379' }]) {
@@ -94,7 +94,7 @@ describe('with etcd', () => {
       ...more,
     });
 
-  test('a leadership has the token that a fence takes; nothing is left after the end', async () => {
+  test("a leadership's token passes a fence, and nothing is left after close", async () => {
     const listeners = process.listenerCount('SIGTERM');
     {
       await using elector = await start('a');
@@ -121,7 +121,7 @@ describe('with etcd', () => {
     assert.ok(monotonicNowMs() - sinceMs >= newsMs - 5);
   });
 
-  test('P1: clusters on one etcd never meet: each elects its own leader', async () => {
+  test('P1: clusters that share an etcd each elect their own leader', async () => {
     await using prod = await start('p', { cluster: 'prod' });
     await using dev = await start('d', { cluster: 'dev' });
     await eventually('both lead', () =>

@@ -1,6 +1,6 @@
 /**
- * `createElector`: an elector as a library. Decides in what order its parts start: one member, and what stands for
- * election on it.
+ * `createElector`, the entry point of the library. Starts the parts of an elector in order: first
+ * the gossip member, then the runtime that campaigns through it.
  */
 import { takeObject } from '@herald/core';
 import type { Warn } from '@herald/core';
@@ -27,23 +27,24 @@ import type { ElectorExtras, ElectorSettings, GivenOptions } from './settings.ts
 import { warnOfTwin } from './warn-of-twin.ts';
 
 /**
- * Starts an elector, which campaigns in its elections and publishes the leader to all nodes. Resolves when it listens,
- * etcd has answered, and it leads or is on standby, unless it is paused.
+ * Starts an elector, which campaigns in its elections and publishes the leader to all nodes.
+ * Resolves when the elector is listening, etcd has answered, and the elector is leader or standby
+ * (unless it is paused).
  *
- * @throws ElectorError `INVALID_ARGUMENT` when an option breaks its rule; `LISTEN_FAILED` when it cannot listen;
- *   `ETCD_UNREACHABLE` when etcd does not answer in time
+ * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid; `LISTEN_FAILED` if it cannot
+ *   listen; `ETCD_UNREACHABLE` if etcd does not answer in time
  */
 export function createElector(options: ElectorOptions): Promise<Elector> {
   return startElector(options);
 }
 
-/** The same, with what only Herald's own commands and tests give. */
+/** Like `createElector`, with extra settings for Herald's own commands and tests. */
 export async function startElector(
   options: GivenOptions,
   extras: ElectorExtras = {},
 ): Promise<Elector> {
   const { access, endpoints } = checked(() => takeEtcd(takeObject(options, 'options').etcd));
-  // Certificates for an etcd in plain text are not used, and need not be good.
+  // If etcd is reached in plain text, its certificates are unused and need not be valid.
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
   const etcdTls = usesTls && access.tls !== undefined ? checkedEtcdTls(access.tls) : undefined;
   const protection = openProtection(options, usesTls && etcdTls === undefined);
@@ -84,7 +85,7 @@ export async function startElector(
   }
 }
 
-/** If the member's address changes, so does the one in its keys. */
+/** Wraps the member so that a change of its address also updates the elector's keys in etcd. */
 function asMovable({ elections, member }: Elector): MovableMember {
   return {
     closing: member.closing,
@@ -95,14 +96,17 @@ function asMovable({ elections, member }: Elector): MovableMember {
       const before = member.address;
       member.move(address);
       for (const candidacy of elections) {
-        // If etcd does not take it now, the next renewal writes it.
+        // If this write fails, the next renewal repeats it.
         candidacy.move(before, address).catch(() => undefined);
       }
     },
   };
 }
 
-/** No refusal, because an elector leads even if its disk fails. A logger is told by the first write. */
+/**
+ * This only warns, because an elector leads even if its disk fails. If there is a logger, the first
+ * write logs the problem instead.
+ */
 function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
   const problem = state === undefined || logger ? undefined : whyNotWritable(state, true);
   if (problem !== undefined) warn('state', `${problem}, so a restarted elector remembers nothing`);
@@ -137,7 +141,7 @@ async function joinGossip(
     facts: { zone: '', build: heraldVersion, metadata: {} },
     addServices: (server, answering) => {
       services.addTo(server);
-      // An elector is a member and knows first: nodes that are behind send callers here.
+      // An elector gets updates first, so nodes that are behind redirect their callers here.
       addNodeService(server, nodeServiceHandlers(answering));
     },
     ...(advertise && { advertise }),
@@ -159,12 +163,12 @@ async function joinGossip(
   }
 }
 
-/** How often a starting elector looks whether it is linked. */
+/** How often a starting elector checks whether it has a link. */
 const linkPollMs = 10;
 
 /**
- * What the gossip tier knows shows that an etcd was wiped. So an elector that joins others waits for their records; for a
- * moment only, since it has to lead even if they are away.
+ * An elector that joins others waits for their records, because these can reveal that etcd was
+ * wiped. The wait is short, since the elector must be able to lead even if the others are down.
  */
 async function waitForRecords(member: Member, { join, signal }: ElectorSettings): Promise<void> {
   if (join.length === 0) return;
@@ -175,7 +179,7 @@ async function waitForRecords(member: Member, { join, signal }: ElectorSettings)
   await processClock.sleep(defaults.linkSyncMs, either);
 }
 
-/** The one error of this package, for what its parts refuse with errors of their own. */
+/** Converts the member's errors to `ElectorError`, the only error class of this package. */
 function asElectorError(error: unknown): unknown {
   if (!(error instanceof MemberError)) return error;
   if (error.code === 'WRONG_CERTIFICATE') return invalidArgument('tls', error.message, error);

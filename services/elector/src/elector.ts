@@ -1,4 +1,4 @@
-/** An elector: a member of the gossip tier that campaigns in elections on behalf of the service it stands beside. */
+/** An elector is a member of the gossip tier that campaigns in elections on behalf of a service. */
 import { takeNumber, takeText, tryRead } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
@@ -45,32 +45,32 @@ export class Elector implements AsyncDisposable {
     };
   }
 
-  /** Its name, unique in the cluster. */
+  /** The elector's name, which is unique in the cluster. */
   get id(): NodeId {
     return this.member.nodeId;
   }
 
-  /** `host:port` where others reach it. */
+  /** The `host:port` at which others reach this elector. */
   get address(): Address {
     return this.member.address;
   }
 
-  /** The lineage of etcd's history, and why this elector refuses that history, if it does. */
+  /** The lineage of etcd's history and, if this elector refuses that history, the reason. */
   get history(): Pick<History, 'lineage' | 'refusal'> {
     return this.#runtime.history;
   }
 
   /**
-   * @internal Names a command that must not outlive this elector's leases: if this process dies, it is ended before the
-   * leases are given back. Needs `lastWill`.
+   * @internal Registers a command that must not outlive this elector's leases. If this process
+   *   dies, the command is terminated before the leases are revoked. Requires `lastWill`.
    *
-   * @param group undefined when it has ended
+   * @param group undefined once the command has ended
    */
   includeInLastWill(group: GuardedGroup | undefined): void {
     this.#runtime.lastWill?.include(group);
   }
 
-  /** All elections that it campaigns in. */
+  /** All elections that this elector campaigns in. */
   get elections(): readonly Candidacy[] {
     return [...this.#runtime.candidacies.values()];
   }
@@ -87,16 +87,18 @@ export class Elector implements AsyncDisposable {
     throw new ElectorError('UNKNOWN_ELECTION', `${this.id} does not campaign in ${name}`);
   }
 
-  /** Whether it is paused. */
+  /** Whether this elector is paused: see `pause`. */
   get isPaused(): boolean {
     return this.#runtime.isPaused;
   }
 
   /**
-   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, this waits until a
-   * standby has taken over, and with `graceful` for the leader's work. The pause survives a restart with the same id.
+   * Keeps this elector out of all its elections until `resume`, for maintenance. If it leads, the
+   * call waits until a standby has taken over. With `graceful` it also waits for the leader's work.
+   * The pause survives a restart with the same id.
    *
-   * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: nothing has changed, and the call can be repeated
+   * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. Nothing has changed, and the
+   *   call can be repeated.
    */
   async pause(options: GracefulOptions = {}): Promise<void> {
     return this.#runtime.pause(undefined, mannerOf(checkPauseNames(options)));
@@ -105,38 +107,42 @@ export class Elector implements AsyncDisposable {
   /**
    * Ends a pause. This elector becomes the last standby.
    *
-   * @throws ElectorError `PAUSE_REFUSED` when etcd does not take it: it is still paused, and the call can be repeated
+   * @throws ElectorError `PAUSE_REFUSED` if the write to etcd fails. The elector is still paused,
+   *   and the call can be repeated.
    */
   resume(): Promise<void> {
     return this.#runtime.resume();
   }
 
   /**
-   * Steps down everywhere, so that successors lead at once, and leaves the cluster. It waits for the leader's work with
-   * `graceful`, and during a planned change such as that on SIGTERM. Can be called again; never rejects.
+   * Steps down in all elections, so that successors lead at once, and leaves the cluster. The call
+   * waits for the leader's work if `graceful` is set, or if a planned change is under way, as after
+   * SIGTERM. It is safe to call again, and never rejects.
    *
-   * @param options A number is `timeoutMs`.
+   * @param options A number is taken as `timeoutMs`.
    */
   close(options?: number | CloseOptions): Promise<void> {
     checkCloseNames(options);
     const { graceful, timeoutMs }: CloseOptions =
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
-    // It never rejects, so a time that is no number counts as not given.
+    // `close` never rejects, so an invalid timeout is ignored.
     const ms = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
     return this.#close(ownManner(graceful === true), ms);
   }
 
-  /** @internal Leaves all elections in a planned change, and goes on answering calls until `close`. */
+  /**
+   * @internal Leaves all elections in a planned change, and keeps answering calls until `close`.
+   */
   leave(): Promise<void> {
     return this.#runtime.leave(planned);
   }
 
-  /** @internal `close` as a planned change, for a signal. */
+  /** @internal Closes the elector in a planned change. Called on SIGTERM and SIGINT. */
   stop(): Promise<void> {
     return this.#close(planned);
   }
 
-  /** @internal Ends the waits of planned changes, for a second signal. */
+  /** @internal Cuts short the waits of planned changes. Called on a second signal. */
   hurry(): void {
     this.#runtime.hurry();
   }
@@ -146,7 +152,7 @@ export class Elector implements AsyncDisposable {
   }
 
   #close(manner: Manner, timeoutMs?: number): Promise<void> {
-    // The first call may be waiting for the run that makes this one.
+    // The first `close` may be waiting for the very run that makes this call.
     if (this.#closing !== undefined) void this.#runtime.leave(manner);
     return (this.#closing ??= this.#runtime.close(timeoutMs, manner, this.#listener));
   }

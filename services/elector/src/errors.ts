@@ -3,20 +3,20 @@ import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
 import { WireError } from '@herald/wire';
 
 /**
- * - `ETCD_UNREACHABLE`: no connection, no quorum, a member that cannot serve (a learner, for one), or the connection
- *   broke; whether a write was done is unknown.
- * - `ETCD_TIMEOUT`: no answer in time; whether a write was done is unknown.
+ * - `ETCD_UNREACHABLE`: there is no connection or no quorum, the member cannot serve (for example,
+ *   a learner), or the connection broke. A write may or may not have been applied.
+ * - `ETCD_TIMEOUT`: etcd did not answer in time. A write may or may not have been applied.
  * - `ETCD_REFUSED`: etcd rejected the request (permission, space, a bad request).
  * - `WATCH_ENDED`: a watch of etcd ended, so changes may have been missed.
  * - `LEASE_LOST`: etcd does not know the lease: it expired or was revoked.
  * - `FENCED`: this elector's key is gone or was replaced, so etcd rejected the write.
  * - `HISTORY_LOST`: etcd was restored, wiped or replaced since the cluster's records were made.
- * - `LEADERSHIP_ENDED`: reason of the signal of a leadership that is over.
+ * - `LEADERSHIP_ENDED`: the leadership is over. Its signal aborts with this reason.
  * - `UNHEALTHY`: the health check failed, so this elector is not on standby.
  * - `UNKNOWN_ELECTION`: this elector does not take part in that election.
- * - `HAND_OVER_REFUSED`: the candidate that was named cannot lead next; nothing was changed.
+ * - `HAND_OVER_REFUSED`: the named candidate cannot lead next; nothing was changed.
  * - `PAUSE_REFUSED`: the pause or resume could not be written to etcd.
- * - `STALE_EPOCH`: a fence has admitted a later leadership, so this one's write is refused.
+ * - `STALE_EPOCH`: a fence has admitted a later leadership, so it refuses writes with this token.
  * - `JOB_REFUSED`: the record of a job's runs cannot be continued; the message has the reason and the remedy.
  * - `LINEAGE_EXHAUSTED`: no higher lineage can be written.
  * - `CLOSED`: the elector was closed.
@@ -57,7 +57,7 @@ export class ElectorError extends Error {
   }
 }
 
-/** Whether `error` is this package's, with one of `codes` (any, when none is named). */
+/** Whether `error` is an `ElectorError` with one of `codes`, or with any code if none is given. */
 export function isElectorError(
   error: unknown,
   ...codes: readonly ElectorErrorCode[]
@@ -73,7 +73,10 @@ export function invalidArgument(field: string, rule: string, cause?: unknown): E
   );
 }
 
-/** What `read` refuses of what was given is `INVALID_ARGUMENT`. `field` is for those who do not name theirs. */
+/**
+ * Calls `read`, and converts its validation errors to `INVALID_ARGUMENT`. `field` is used if the
+ * error names no field.
+ */
 export function checked<T>(read: () => T, field = 'options'): T {
   try {
     return read();
@@ -83,7 +86,7 @@ export function checked<T>(read: () => T, field = 'options'): T {
   }
 }
 
-/** What went wrong, in one line for logs and `Status`. */
+/** The error's message on one line, for logs and `Status`. */
 export function describeTrouble(error: unknown): string {
   return messageOf(error).replace(/\s*\n\s*/g, ' ');
 }

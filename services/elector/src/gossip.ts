@@ -1,5 +1,6 @@
 /**
- * What an elector needs of the gossip tier: a running member is one, and tests have one in memory.
+ * The part of a gossip member that an elector uses. `Member` implements it, and tests have an
+ * in-memory version.
  */
 import type { Acceptance, Member, MemberObserver } from '@herald/member';
 

@@ -1,4 +1,4 @@
-/** The public surface: an elector as a library. */
+/** The public API of the elector library. */
 export { createElector } from './create-elector.ts';
 export type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 export { Elector } from './elector.ts';

@@ -1,4 +1,4 @@
-/** What is counted as it happens; what can be asked for is asked for when metrics are read. */
+/** Counts events as they happen. All other metrics are read from the elector at each scrape. */
 import type { ElectionName } from '@herald/core';
 import type { MemberObserver } from '@herald/member';
 

@@ -12,10 +12,13 @@ import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';
 import type { Meter } from './meter.ts';
 
-/** From a loopback round trip to the timeout of a renewal. */
+/** The buckets range from a loopback round trip to the timeout of a renewal. */
 const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
 
-/** Counts from before the elector's start. Everything else is read at each scrape. */
+/**
+ * Counts events, including those during the elector's start. Everything else is read at each
+ * scrape.
+ */
 export class ElectorMeter implements Meter {
   readonly #metrics = new Metrics();
   readonly #leaders = new LeaderMeter(this.#metrics);

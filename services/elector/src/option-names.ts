@@ -1,4 +1,4 @@
-/** The options of `createElector`, so that it can warn of others. */
+/** The known options of `createElector`, so that it can warn about unknown ones. */
 import type { Warn } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { EtcdTls } from './etcd/channel.ts';

@@ -1,4 +1,4 @@
-/** What `createElector` is given. `settings.ts` reads it. */
+/** The options of `createElector`. `settings.ts` validates them and fills in the defaults. */
 import type { MetricsRegistry } from '@herald/gossip-node/metrics';
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
@@ -11,9 +11,11 @@ import type { ProtectionOptions } from './protection.ts';
 export interface ElectionOptions {
   /** Name of the election, such as `payments`. */
   readonly name: string;
-  /** Where others reach the service while it leads. Default: the address of the elector. */
+  /**
+   * The address at which others reach the service while it leads. Default: the elector's address.
+   */
   readonly address?: string;
-  /** Shown to clients while it leads, e.g. a zone or a version. */
+  /** Shown to clients while this elector leads, for example a zone or a version. */
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
@@ -29,41 +31,46 @@ export interface EtcdOptions {
   readonly user?: EtcdUser | (() => EtcdUser);
   /** How long one call may take, in milliseconds. Default: 2000. */
   readonly callTimeoutMs?: number;
-  /** How long the start waits for etcd, in milliseconds. Default: 10000. */
+  /** How long `createElector` waits for etcd, in milliseconds. Default: 10000. */
   readonly waitMs?: number;
 }
 
 export interface ElectorOptions extends ProtectionOptions {
   /**
-   * The elections to campaign in, each with the address of the service that leads: `{ payments: '10.0.0.7:8080' }`; or a list
-   * of names, if the leader is not called, or of `{ name, address, metadata }`.
+   * The elections to campaign in. Give each name with the address of the service, as in
+   * `{ payments: '10.0.0.7:8080' }`. If the leader takes no calls, a list of names is enough. To
+   * add metadata, give a list of `{ name, address, metadata }`.
    */
   readonly elections: Readonly<Record<string, string>> | readonly (string | ElectionOptions)[];
   /**
-   * Name of this elector: unique in the cluster, the same after a restart. Default: the name in its certificate,
-   * else host name and port.
+   * The name of this elector. It must be unique in the cluster, and stay the same after a restart.
+   * Default: the name in its certificate, or else the host name and port.
    */
   readonly id?: string;
-  /** Members of other clusters are refused. Default: the cluster in its certificate; `default` with `insecure`. */
+  /**
+   * The name of the cluster. Members of other clusters are refused. Default: the cluster in the
+   * elector's certificate, or `default` with `insecure`.
+   */
   readonly cluster?: string;
   /** One or more URLs of etcd, or an object with further options. Default: `http://127.0.0.1:2379`. */
   readonly etcd?: string | readonly string[] | EtcdOptions;
   /**
-   * `host:port` to listen on, for other members and clients; port 0 takes a free one.
-   * Default: `[::]:7400`, all addresses of IPv4 and IPv6; `127.0.0.1:7400` with `insecure`. If that port is in
-   * use and `advertise` names no port, the next free one up to 7499.
+   * The `host:port` to listen on for other members and clients. Port 0 picks a free port. Default:
+   * `[::]:7400` (all IPv4 and IPv6 addresses), or `127.0.0.1:7400` with `insecure`. If the default
+   * port is in use and `advertise` has no port, the next free port up to 7499 is used.
    */
   readonly listen?: string;
   /**
-   * `host` or `host:port` where others reach it; the host may be `own-address`. A host alone gets the port on which the
-   * elector listens. Default: `listen`. Required where that is `0.0.0.0` or `[::]` and others are on other machines.
+   * The `host` or `host:port` at which others reach this elector. The host may be `own-address`.
+   * Without a port, the listening port is used. Default: `listen`. Required if `listen` is
+   * `0.0.0.0` or `[::]` and other members run on other machines.
    */
   readonly advertise?: string;
   /** `host:port` of some members to join. Electors of one election also find each other through etcd. */
   readonly join?: readonly string[];
   /** Prefix of the keys in etcd: `PREFIX/CLUSTER/ELECTION/`. Default: `herald`. */
   readonly prefix?: string;
-  /** Lease time in whole seconds. A crashed leader is replaced after it. Default: 3. */
+  /** The lease time in whole seconds. A crashed leader is replaced after this time. Default: 3. */
   readonly ttlSeconds?: number;
   /**
    * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once that has been on
@@ -76,15 +83,16 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly preemptDelayMs?: number;
   /**
-   * Health check, `({ election, address, signal }) => …`, called every second. False or an error ends the leadership at
-   * once, and so do three checks in a row that take longer than 1 s. After three good checks the elector is on standby
-   * again.
+   * A health check, `({ election, address, signal }) => …`, which is called every second. If it
+   * returns false or throws, the leadership ends at once. It also ends if three checks in a row
+   * take longer than 1 s. After three good checks the elector is on standby again.
    */
   readonly health?: HealthCheck;
   /**
-   * Candidates that are not Herald's (`etcdctl elect`) can hold an election. True: this elector signs and names
-   * them as leaders. False: clients learn that an unknown candidate holds it. All electors need the same value.
-   * Default: false; with `insecure` they are always named.
+   * Candidates that are not Herald's, such as `etcdctl elect`, can win an election. If true, this
+   * elector signs records that name them as the leader. If false, clients learn only that an
+   * unknown candidate holds the election. Use the same value on all electors. Default: false, but
+   * with `insecure` such candidates are always named.
    */
   readonly allowForeign?: boolean;
   /**
@@ -93,9 +101,10 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly stopTimeoutMs?: number;
   /**
-   * On SIGTERM and SIGINT: lets the leader's work end, and then closes the elector, so that a successor leads within
-   * milliseconds. A second signal skips the wait. Then the signal ends the process, unless the program listens for it
-   * too: then the program must end itself. Default: true.
+   * Handles SIGTERM and SIGINT: waits for the leader's work to end and then closes the elector, so
+   * that a successor leads within milliseconds. A second signal skips the wait. Afterwards the
+   * signal terminates the process. If the program has its own listener for the signal, it must exit
+   * by itself. Default: true.
    */
   readonly handleSignals?: boolean;
   /**
@@ -105,8 +114,8 @@ export interface ElectorOptions extends ProtectionOptions {
    */
   readonly lastWill?: boolean;
   /**
-   * Folder that records etcd's latest revision, so that a restarted elector notices if etcd's data was set back. It is
-   * created if necessary, and electors may share it. Default: none.
+   * Folder that records etcd's latest revision, so that a restarted elector notices if etcd's data
+   * was rolled back. It is created if necessary, and electors may share it. Default: none.
    */
   readonly state?: string;
   /** Aborts the start. To stop the elector later, call `close`. */
@@ -114,10 +123,10 @@ export interface ElectorOptions extends ProtectionOptions {
   /** A pino logger. Default: none. */
   readonly logger?: Logger;
   /**
-   * A registry of prom-client 14 or 15. It shows the metrics of `herald elector` until `close`, with this elector's id as
-   * the label `elector`. Default: none.
+   * A prom-client registry (version 14 or 15). Until `close`, it exposes the same metrics as
+   * `herald elector`, with this elector's id in the label `elector`. Default: none.
    */
   readonly metrics?: MetricsRegistry;
-  /** Called as records and members change; it must be quick and must not throw. */
+  /** Called when records and members change. It must return quickly and must not throw. */
   readonly observer?: MemberObserver;
 }

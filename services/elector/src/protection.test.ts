@@ -1,4 +1,4 @@
-/** P10: an elector is in plain text only where that was said. */
+/** P10: an elector uses plain text only if that is set explicitly. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPair } from '@herald/wire';
@@ -8,12 +8,12 @@ import type { ProtectionOptions } from './protection.ts';
 
 const tls = { ca: '', cert: '', key: '' };
 
-test('P10: without keys an elector must be said to be insecure', () => {
+test('P10: an elector without keys requires insecure', () => {
   assert.equal(openProtection({ insecure: true }, false).tls, undefined);
   const missing = { code: 'INVALID_ARGUMENT', message: /^keys: must be given.*insecure: true/ };
   assert.throws(() => openProtection({}, false), missing);
   assert.throws(() => openProtection({ insecure: false }, false), missing);
-  // As programs without a compiler take it from the environment.
+  // As a JavaScript program would take it from the environment.
   const fromText = (insecure: string): unknown =>
     openProtection({ insecure } as unknown as ProtectionOptions, false).tls;
   assert.throws(() => fromText('false'), missing);
@@ -22,7 +22,7 @@ test('P10: without keys an elector must be said to be insecure', () => {
   assert.equal(fromText('true'), undefined);
 });
 
-test('P10: what is missing is named, and so is what does not go together', () => {
+test('P10: missing and conflicting options are named', () => {
   assert.throws(() => openProtection({ tls }, false), /trustedKeys, signingKey: must be given/);
   assert.throws(
     () => openProtection({ insecure: true, trustedKeys: '' }, false),
@@ -38,7 +38,7 @@ test('P10: what is missing is named, and so is what does not go together', () =>
   );
 });
 
-test('certificates for etcd have to be good at the start; later the last good ones stay in use', () => {
+test('certificates for etcd must be valid at the start, and later the last valid ones stay in use', () => {
   const { trustedKey, signingKey } = generateKeyPair();
   const refusal = {
     code: 'INVALID_ARGUMENT',

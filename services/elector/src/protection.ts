@@ -12,19 +12,28 @@ export interface ProtectionOptions {
    * certificates can be replaced while the elector runs; new connections use the new ones.
    */
   readonly keys?: string | undefined;
-  /** Certificate, private key and accepted authorities as PEM texts, or a `TlsKeeper` to replace them later. */
+  /**
+   * The certificate, the private key and the trusted CAs as PEM text. To rotate them later, pass a
+   * `TlsKeeper`.
+   */
   readonly tls?: TlsMaterial | TlsKeeper | undefined;
-  /** Public keys of all electors as one PEM text, or what `createTrustSet` returned, to replace them later. */
+  /**
+   * The public keys of all electors as one PEM text. To rotate them later, pass the result of
+   * `createTrustSet`.
+   */
   readonly trustedKeys?: string | RecordCheck | undefined;
-  /** Own private key (Ed25519) as a PEM text, or what `createRecordSigner` returned, to replace it later. */
+  /**
+   * This elector's private key (Ed25519) as PEM text. To rotate it later, pass the result of
+   * `createRecordSigner`.
+   */
   readonly signingKey?: string | RecordSigner | undefined;
-  /** Plain text, and signatures are not checked. For trials on one machine. */
+  /** Connections are not encrypted, and signatures are not checked. For trials on one machine. */
   readonly insecure?: boolean | undefined;
 }
 
 /**
- * @param usesEtcdTls Whether the folder's files for etcd are wanted.
- * @throws ElectorError `INVALID_ARGUMENT` that names what is missing, or does not go together
+ * @param usesEtcdTls Whether to load the etcd certificates from the `keys` folder.
+ * @throws ElectorError `INVALID_ARGUMENT` that names the missing or conflicting options
  */
 export function openProtection(options: ProtectionOptions, usesEtcdTls: boolean): Credentials {
   const keys = ['tls', 'trustedKeys', 'signingKey'] as const;
@@ -32,8 +41,8 @@ export function openProtection(options: ProtectionOptions, usesEtcdTls: boolean)
 }
 
 /**
- * What a program gives for etcd, checked whenever it is another. At the start it has to be good. Later the last that was
- * good stays in use: a leader has to get back to etcd.
+ * Validates the program's certificates for etcd whenever they change. Invalid ones fail the start.
+ * Later, the last valid ones stay in use, because a leader must be able to reconnect to etcd.
  */
 export function checkedEtcdTls(given: () => EtcdTls): () => EtcdTls {
   let inUse: { readonly given: EtcdTls; readonly checked: EtcdTls } | undefined;

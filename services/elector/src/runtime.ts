@@ -57,7 +57,6 @@ export class ElectorRuntime implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Begins to campaign, until `close`. */
   start(): void {
     this.#loop.start();
     for (const candidacy of this.candidacies.values()) candidacy.start();
@@ -116,8 +115,8 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /**
-   * Leaves all elections for good, each as soon as its own work has ended. A manner without patience joins a planned change
-   * that is under way.
+   * Leaves all elections permanently, each as soon as its own work has ended. If a planned change
+   * is under way, this joins it even if `manner` would not wait.
    */
   async leave(manner: Manner): Promise<void> {
     await Promise.all(this.#campaigns.map((each) => leave(each, manner)));
@@ -160,7 +159,8 @@ export class ElectorRuntime implements AsyncDisposable {
 /**
  * Waits for etcd, and starts to campaign.
  *
- * @param gossip If it has others to join, an etcd without a mark is taken for new only a moment later: members may know better.
+ * @param gossip If there are members to join, an unmarked etcd counts as new only after a delay,
+ *   because their records may show that it was wiped.
  */
 export async function startRuntime(
   settings: ElectorSettings,

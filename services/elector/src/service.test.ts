@@ -1,4 +1,4 @@
-/** What an elector answers over gRPC, with a real member and a real etcd. */
+/** The elector's gRPC API, with a real member and a real etcd. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { credentials, makeClientConstructor, status } from '@grpc/grpc-js';
@@ -45,7 +45,7 @@ function start(id: string, prefix: string, more: Partial<ElectorOptions> = {}): 
     etcd: { endpoints: etcd.endpoints, waitMs: patienceMs },
     listen: '127.0.0.1:0',
     elections: { [election]: `10.0.0.1:${id.charCodeAt(0)}` },
-    // Longer than any test waits: no successor comes by the end of a lease.
+    // Longer than any test waits, so no successor leads because a lease expired.
     ttlSeconds: 60,
     ...more,
   });
@@ -76,7 +76,7 @@ const stepDown = (address: string, reason: string): Promise<StepDownResponse> =>
 const statusOf = (address: string): Promise<StatusResponse> =>
   ask(address, (client, done) => client.status({ election: undefined }, done));
 
-test('Confirm: the leader says yes, to whoever knows nothing newer; the others say who', async () => {
+test('Confirm: the leader confirms unless the caller knows a newer leadership, and the others name the leader', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());
@@ -111,7 +111,7 @@ test('Confirm: the leader says yes, to whoever knows nothing newer; the others s
   assert.equal(carried.sealed.record.leader.id, 'a');
 });
 
-test('orders of operators are logged with who gave them', async () => {
+test("operators' orders are logged with the operator's name", async () => {
   const lines: Record<string, unknown>[] = [];
   const destination = {
     write: (line: string) => void lines.push(JSON.parse(line) as Record<string, unknown>),
@@ -139,9 +139,10 @@ test('orders of operators are logged with who gave them', async () => {
   }
 });
 
-test('Status tells of another elector with the same id, and not of what a former life left behind', async () => {
+test('Status reports another elector with the same id, but not a key left from before a restart', async () => {
   const prefix = newPrefix();
-  // The test waits for a lease to pass. A call to etcd may take a fifth of it, and is trouble if it takes longer.
+  // The test waits for a lease to expire. A call to etcd may take a fifth of it before it times
+  // out.
   const short = { ttlSeconds: 10 };
   await using first = await start('a', prefix, short);
   await eventually('it leads', () => first.election(election).isLeader());
@@ -161,7 +162,7 @@ test('Status tells of another elector with the same id, and not of what a former
   }
 });
 
-test('StepDown hands over, and is told of by Status', async () => {
+test('StepDown hands over, and Status reports it', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());
@@ -189,7 +190,7 @@ test('StepDown hands over, and is told of by Status', async () => {
   assert.equal((await statusOf(a.address)).elections[0]?.ledForMs, 0);
 });
 
-test('a vacancy is told with when to ask again', async () => {
+test('a vacancy is reported with a retry delay', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
   await eventually('a leads', () => a.election(election).isLeader());
@@ -230,7 +231,7 @@ test('health and reflection are served on the same port', async () => {
   client.close();
 });
 
-test('it answers the questions of clients as every member does', async () => {
+test("an elector answers clients' queries like any other member", async () => {
   await using a = await start('a', newPrefix());
   await eventually('a leads', () => a.election(election).isLeader());
   const client = new NodeClient(a.address, credentials.createInsecure());

@@ -1,4 +1,7 @@
-/** What programs without a compiler give an elector: taken as meant, or refused by the option's name. */
+/**
+ * Options from JavaScript programs, which no compiler has checked. They are either converted, or
+ * refused by the option's name.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseClusterName, parseNodeId } from '@herald/core';
@@ -11,7 +14,7 @@ function settingsOf(options: Readonly<Record<string, unknown>>): ElectorSettings
   return takeSettings({ ...plain, ...options });
 }
 
-test('texts, numbers and single values mean the same as in TypeScript', () => {
+test('strings, numbers and single values are converted to the declared types', () => {
   const typed = settingsOf({
     id: '7',
     ttlSeconds: 5,
@@ -41,7 +44,7 @@ test('texts, numbers and single values mean the same as in TypeScript', () => {
   assert.deepEqual(given, typed);
 });
 
-test('elections: by name, as a list, or as on the command line', () => {
+test('elections can be given by name, as a list, or as on the command line', () => {
   const forms = [
     { a: '10.0.0.7:1', b: null },
     ['a=10.0.0.7:1', 'b'],
@@ -55,7 +58,7 @@ test('elections: by name, as a list, or as on the command line', () => {
   for (const elections of forms) assert.deepEqual(settingsOf({ elections }).elections, meant);
 });
 
-test('what has no one meaning is refused, with option, rule and value', () => {
+test('an ambiguous value is refused, with option, rule and value', () => {
   for (const [options, message] of [
     [{ insecure: 'fasle' }, 'insecure: must be true or false, got "fasle"'],
     [{ ttlSeconds: '2.5' }, 'ttlSeconds: must be a whole number from 1 to 86400, got "2.5"'],
@@ -74,19 +77,19 @@ test('what has no one meaning is refused, with option, rule and value', () => {
   }
 });
 
-test('own-address is never told to others as it stands', () => {
+test('own-address is never advertised literally', () => {
   let address: string | undefined;
   try {
     const { elections } = settingsOf({ elections: { a: 'own-address:80' } });
     [address] = [...elections.values()].map((each) => each.address);
   } catch (error) {
-    // Where the machine has several, or none.
+    // The machine may have several addresses, or none.
     address = String(error).replace(/^.*elections\.a: own-address: this machine has /, '');
   }
   assert.ok(address !== undefined && !address.includes('own-address'), address);
 });
 
-test('what the certificate says counts where nothing else is said', () => {
+test('the certificate supplies the defaults for options that are not given', () => {
   const name = parseNodeId('elector-1');
   const identity = { cluster: parseClusterName('prod'), role: 'elector', name } as const;
   const { cluster, id } = takeSettings({ elections: ['a'] }, identity);
@@ -94,7 +97,7 @@ test('what the certificate says counts where nothing else is said', () => {
   assert.equal(takeSettings({ elections: ['a'], id: 'b' }, identity).id, 'b');
 });
 
-test('addresses for listening are this machine, with a warning, where all are on it', () => {
+test('a listening address means this machine, with a warning, if all members are on it', () => {
   const warnings: string[] = [];
   const addresses = { advertise: '0:7400', join: ['0.0.0.0:7401'], elections: { a: '[::]:80' } };
   const settings = takeSettings({ ...plain, ...addresses }, undefined, (field, text) => {

@@ -1,6 +1,6 @@
 /**
- * The settings of an elector: the given options, checked, and defaults for the rest. Programs and commands come through here,
- * so that both accept and refuse the same.
+ * Validates an elector's options, and fills in the defaults. Both the library and the commands use
+ * this, so they accept and refuse the same values.
  */
 import { harmlessLogger } from '@herald/wire';
 import {
@@ -52,7 +52,7 @@ import type { Meter } from './meter.ts';
 import { isPlainObject } from './stored-json.ts';
 import { checkOptionNames } from './option-names.ts';
 
-/** As programs hand it in: each field may be undefined. */
+/** The options as programs pass them, so any field may be undefined. */
 export type GivenOptions = {
   readonly [Field in keyof ElectorOptions]?: ElectorOptions[Field] | undefined;
 };
@@ -60,7 +60,7 @@ export type GivenOptions = {
 type Defaulted =
   'allowForeign' | 'handleSignals' | 'lastWill' | 'logger' | 'prefix' | keyof typeof ranges;
 
-/** `ElectorOptions` where nothing is left open. */
+/** `ElectorOptions` after validation, with all defaults filled in. */
 export interface ElectorSettings
   extends
     Required<Pick<ElectorOptions, Defaulted>>,
@@ -80,7 +80,7 @@ export interface ElectorSettings
   readonly join: readonly Address[];
 }
 
-/** What only Herald's own commands and tests give. */
+/** Extra settings for Herald's own commands and tests. */
 export interface ElectorExtras {
   readonly connectionsPerAddressMax?: number;
   /** Whether `health` only checks that the service's port is open. `herald status` reports that. Default: false. */
@@ -90,13 +90,16 @@ export interface ElectorExtras {
   /** See `StateFileOptions.waitMs`. */
   readonly stateWaitMs?: number | undefined;
   readonly meter?: Meter;
-  /** The simulator's time, chance, etcd, disk and guardian, in the place of this process's. */
+  /** The simulator replaces the clock, randomness, etcd, the disk and the guardian with these. */
   readonly clock?: Clock;
   readonly random?: Random;
   readonly openChannel?: OpenChannel;
   readonly stateDisk?: StateDisk;
   readonly leaseObserver?: LeaseObserver;
-  /** Called with options that were corrected, and with mistakes of the program. Default: the logger, else a warning of the process. */
+  /**
+   * Reports corrected options and mistakes in the program. Default: the logger, or else a process
+   * warning.
+   */
   readonly warn?: Warn;
 }
 
@@ -115,7 +118,7 @@ export function takeSettings(
   const insecure = takeYesNo(options.insecure, 'insecure');
   const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${port}`;
   const listen = takeName(options.listen ?? defaultListen, 'listen', parseListenAddress);
-  // To dial a wildcard reaches this machine, wherever the others are.
+  // A wildcard address dials this machine, so it is accepted even if other members are elsewhere.
   const join = takeList(options.join ?? [], 'join', (each, field) =>
     takeDestination(each, field, { isLocal: true, warn }),
   );
@@ -182,7 +185,7 @@ function takeInRange(options: GivenOptions, field: keyof typeof ranges): number 
   return takeWholeNumber(options[field] ?? defaults[field], field, ranges[field]);
 }
 
-/** By name, as a list, or as on the command line. */
+/** Accepts an object by name, a list, or the command line's `name=address` form. */
 function takeElections(given: unknown, takeService: Take<Address>): ElectorSettings['elections'] {
   const list = isPlainObject(given)
     ? Object.entries(given).map(([name, address]) => ({ name, address }))
@@ -247,7 +250,7 @@ function takeUser(given: NonNullable<EtcdOptions['user']>): NonNullable<EtcdAcce
       password: takeText(password, 'etcd.user.password'),
     };
   };
-  // A function is asked when etcd wants a password.
+  // Validate a fixed value now. A function is called only when etcd needs the password.
   if (typeof given !== 'function') user();
   return user;
 }

@@ -7,7 +7,7 @@ import { isText } from './etcd/bytes.ts';
 /** @throws Error unless `text` is a JSON object */
 export function readFields(text: string): Readonly<Record<string, unknown>> {
   if (!isText(text)) throw new Error('must be UTF-8');
-  // No field is called so, and in an object of JavaScript the name means something else.
+  // Drop `__proto__`. No field has that name, and it is special in JavaScript objects.
   const value: unknown = JSON.parse(text, (name, field: unknown) =>
     name === '__proto__' ? undefined : field,
   );
@@ -42,14 +42,14 @@ const secondsLength = '2026-01-31T00:00:00'.length;
 export function timeIn(value: unknown): number {
   const text = textIn(value, /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z$/);
   const time = new Date(text);
-  // It takes 30 February for 2 March.
+  // `Date` would silently read 30 February as 2 March.
   if (time.toISOString().slice(0, secondsLength) === text.slice(0, secondsLength)) {
     return time.getTime();
   }
   throw new Error('must be a day and a time of day that exist');
 }
 
-/** No list, set or the like. */
+/** Whether `value` is an object that is not iterable, so not an array or a set. */
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !(Symbol.iterator in value);
 }

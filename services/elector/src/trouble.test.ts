@@ -4,7 +4,7 @@ import { createLogger } from '@herald/program/log';
 import { ElectorError } from './errors.ts';
 import { TroubleLog } from './trouble.ts';
 
-test('an etcd that is away is one line for each kind of error, however many retries', () => {
+test('an etcd outage logs one line for each kind of error, however many retries there are', () => {
   const lines: string[] = [];
   const destination = {
     write: (line: string) => {

@@ -1,6 +1,7 @@
 /**
- * What is wrong at present, for `Status` and the log. Retries repeat an error many times, so each kind is logged once, and then
- * that all is over. Trouble that comes and goes is logged now and then.
+ * Tracks the current problem for `Status` and the log. Retries repeat an error many times, so each
+ * kind is logged once, and so is the recovery. Logging of a problem that comes and goes is
+ * rate-limited.
  */
 import { LogThrottle } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
@@ -33,7 +34,7 @@ export class TroubleLog {
     const wasLogged = this.#present.get(code) === true;
     const isWorthLogging = !wasLogged && this.#throttle.admit(code) !== undefined;
     this.#present.set(code, wasLogged || isWorthLogging);
-    // Any other error is a fault in this program: only then the stack helps.
+    // Any other error is a bug in Herald, and only then is the stack useful.
     const isOurFault = code === 'INTERNAL';
     const level = !isWorthLogging ? 'debug' : isOurFault ? 'error' : 'warn';
     const fields = { code, trouble: this.#text, ...(isOurFault && { err: error }) };

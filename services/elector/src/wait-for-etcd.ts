@@ -1,4 +1,4 @@
-/** Decides when a starting elector may count on etcd: it has shown its history in a linearizable read. */
+/** Waits at the start until etcd has shown its history in a linearizable read. */
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -9,7 +9,7 @@ import { ElectorError, isElectorError } from './errors.ts';
 import { reasonOf } from './etcd/etcd-errors.ts';
 import { untilAborted } from './wait.ts';
 
-/** A user who looks at a program that does nothing learns within a second what it waits for. */
+/** Warn this early, so that a user learns within a second why the program seems to hang. */
 const warnAfterMs = 500;
 
 export interface WaitForEtcdOptions {
@@ -41,7 +41,7 @@ export async function waitForEtcd(
         const opened = open().then(() => true);
         if ((await untilAborted(opened, either)) === true) return;
       } catch (error) {
-        // What etcd refuses now, or holds, will be the same in ten seconds.
+        // Fail at once, because a refusal or an unreadable record will not go away by waiting.
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;
         const cause = isElectorError(error) ? (error.cause ?? error) : error;
         last = { error, reason: reasonOf(cause, endpoints[0] ?? '') };

@@ -1,6 +1,8 @@
-/** How this package waits for what is not a time: always under a signal. `clock.ts` waits for times. */
+/**
+ * Helpers that wait for events and can be aborted by a signal. `clock.ts` has the waits for time.
+ */
 
-/** The first to settle of `promise` and the abort of `signal`, which resolves to undefined. */
+/** Settles like `promise`, or resolves to undefined if `signal` aborts first. */
 export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
     const abort = (): void => {
@@ -14,7 +16,7 @@ export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promi
   });
 }
 
-/** Its state changes while it is waited for, which the compiler does not see. */
+/** Avoids TypeScript's narrowing, which does not see that a signal can abort during an `await`. */
 export function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
