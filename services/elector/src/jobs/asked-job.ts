@@ -3,7 +3,7 @@ import type { ElectionName } from '@herald/core';
 import type { Etcd } from '../etcd/etcd.ts';
 
 export interface AskedJob {
-  /** What all keys of the cluster lie under. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf' | 'readKeys' | 'readValues'>;
