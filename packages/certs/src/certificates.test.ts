@@ -263,7 +263,7 @@ describe('herald certs', () => {
       'keys/node       made     for every node: herald node --keys keys/node …',
       'keys/client     made     for every client: herald leader --keys keys/client …',
       'keys/operator   made     for operators: herald step-down --keys keys/operator …',
-      'keys/authority  made     keep it secret: whoever has it can make certificates',
+      'keys/authority  made     keep it secret, because it issues certificates',
     ]);
     const { stdout } = await run('--cluster', 'demo', '--elector', 'b');
     const outcomes = stdout

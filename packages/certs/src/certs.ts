@@ -121,6 +121,6 @@ function purposeOf({ holder, isShared, name }: HolderFolder, path: string): stri
     case 'etcd':
       return `for the member of etcd at ${name}`;
     case 'authority':
-      return 'keep it secret: whoever has it can make certificates';
+      return 'keep it secret, because it issues certificates';
   }
 }

@@ -18,7 +18,7 @@ const renewals = {
   ca: 'run "herald certs" again, and copy ca.pem to everybody before the old authority ends',
   cert: 'run "herald certs" again, and copy the new folder here; running programs read it automatically',
   etcdCa: "renew the authority of etcd's certificates, and copy it here",
-  etcdCert: 'run "herald certs" again, or ask whoever runs etcd for a new certificate',
+  etcdCert: 'run "herald certs" again, or ask the operator of etcd for a new certificate',
 } as const;
 
 export function checkFiles(paths: KeyPaths, nowMs: number): Finding[] {

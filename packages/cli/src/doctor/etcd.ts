@@ -126,7 +126,7 @@ export async function checkLocalEtcd(url: string, signal: AbortSignal): Promise<
 const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = [
   [
     /alert (?:bad certificate|certificate required|handshake failure)/,
-    'asks for a certificate, and takes none of ours',
+    'requires a client certificate, but none was given or accepted',
     'give --etcd-cert and --etcd-key, or with --keys the folder of an elector',
   ],
   [

@@ -21,7 +21,7 @@ const endings = {
   deadline: 'own deadline passed without a renewal',
   'lease-lost': 'etcd no longer knows the lease',
   'key-lost': 'the key is gone from etcd',
-  'key-stays': 'etcd does not delete keys that are over, so the lease is given up',
+  'key-stays': 'the lease was given up because deleting old keys kept failing',
   'set-aside': 'etcd refuses this election',
   'history-lost': "etcd's history was lost",
   'lineage-raised': 'the lineage was raised',

@@ -125,7 +125,7 @@ describe('the process', { concurrency: 3 }, () => {
     const handOverMs = Number(second.monotonicMs) - Number(ended.monotonicMs);
     assert.ok(handOverMs > 0 && handOverMs < 30_000, 'long before its lease can have ended');
     assert.ok(BigInt(String(second['epoch'])) > BigInt(String(first['epoch'])));
-    const published = await eventually('it is published, by whoever was first', () =>
+    const published = await eventually('one of the electors has published it', () =>
       // The departing leader sees its successor in etcd before it exits, and may publish it first.
       [...leader.lines, ...other.lines].find(({ msg, epoch }) => {
         return msg === 'leader record published' && epoch === second['epoch'];

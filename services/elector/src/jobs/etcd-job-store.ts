@@ -97,7 +97,7 @@ export class EtcdJobStore implements JobStore {
           : { ...held, orders: change.orders, ordersRevision: revision };
       }
     }
-    const message = `${put.key} was not written: it, the job's orders, the leader or etcd's history was changed meanwhile`;
+    const message = `${put.key} was not written, because the job's record, its orders, the leader or etcd's history changed since the last read`;
     throw new ElectorError('FENCED', message);
   }
 }
