@@ -37,7 +37,7 @@ const values: Readonly<Record<string, unknown>> = {
   undefined,
   'a symbol': Symbol('thrown'),
   'a bigint': 1n,
-  'an object without a prototype': Object.create(null),
+  'an object without a prototype': Object.create(null) as object,
   'a toString that throws': { toString: fail },
   'a toJSON that throws': { toJSON: fail },
   ...Object.fromEntries(
@@ -156,7 +156,7 @@ describe('an elector survives any value from', () => {
       listen: '127.0.0.1:0',
       handleSignals: false,
       elections: Object.fromEntries([...all.keys()].map((name) => [name, elections.payments])),
-      health: ({ election }) => all.get(election)?.callback() ?? true,
+      health: ({ election }) => (all.get(election) ?? assert.fail(election)).callback(),
     });
     for (const [name, { title, calls }] of all) {
       await eventually(`a second check that ${title}`, () => calls() > 1);
@@ -197,7 +197,9 @@ describe('a client survives any value from', () => {
       transport: tier.network.transport(),
     };
     await using client = createClient(options);
-    const isSame = await client.withLeader(callback).then(fail, (thrown) => thrown === value);
+    const isSame = await client
+      .withLeader(callback)
+      .then(fail, (thrown: unknown) => thrown === value);
     assert.ok(isSame);
     assert.equal(await client.withLeader(() => 1), 1);
   });
@@ -249,7 +251,16 @@ describe('a node survives any value from', () => {
 
 test("wrong options are ignored, or rejected with one of Herald's errors", async (t) => {
   t.mock.method(process, 'emitWarning', () => undefined);
-  const junk = [null, false, 5, 'text', Symbol('junk'), [], Object.create(null), () => undefined];
+  const junk = [
+    null,
+    false,
+    5,
+    'text',
+    Symbol('junk'),
+    [],
+    Object.create(null) as object,
+    () => undefined,
+  ];
   const tier = createTestTier({ election: 'payments' });
   tier.elect({ address: elections.payments });
   await using client = tier.createClient();
@@ -320,7 +331,7 @@ test("wrong options are ignored, or rejected with one of Herald's errors", async
   const faults: string[] = [];
   for (const [call, ...names] of calls) {
     const inside = names.flatMap((name) => junk.map((value: unknown) => ({ [name]: value })));
-    for (const given of [...junk, ...inside] as unknown[]) {
+    for (const given of [...junk, ...inside]) {
       await using kit = createTestElector({ elections });
       await kit.grant();
       try {

@@ -8,7 +8,7 @@ import type { Role } from './electors.ts';
 import { changeOf, holds, knowledgeOf } from './knowledge.ts';
 import type { Knowledge } from './knowledge.ts';
 import { MemberTable } from './member-table.tsx';
-import { counted, formatSpan, listed } from './texts.ts';
+import { counted, listed } from './texts.ts';
 import { TreeCanvas } from './tree-canvas.tsx';
 import type { CensusQuery } from './use-census.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
