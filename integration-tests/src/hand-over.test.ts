@@ -44,7 +44,7 @@ after(async () => {
 function untilDone(...words: readonly string[]): Promise<EndedProgram> {
   return eventually(`herald ${words.join(' ')}`, async () => {
     const outcome = await runHerald([...words, ...join]);
-    return outcome.stderr === '' && outcome;
+    return outcome.exit === 0 && outcome;
   });
 }
 
