@@ -122,7 +122,7 @@ const noWallClock = {
   message: 'No wall clock is ever compared (P1): use the monotonic clock.',
 };
 
-const useClock = "Take time and timers from the elector's clock (clock.ts).";
+const useClock = "Take time and timers from the elector's clock (time/clock.ts).";
 
 const abortSignal = (name) =>
   `MemberExpression[object.name="AbortSignal"][property.name="${name}"]`;

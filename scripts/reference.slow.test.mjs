@@ -93,8 +93,8 @@ describe('the reference', () => {
     tier.elect({ address: 'one:80' });
     const fields = {
       ElectorOptions: [
-        ...declaredIn('services/elector/src/options.ts', 'ElectorOptions'),
-        ...declaredIn('services/elector/src/protection.ts', 'ProtectionOptions'),
+        ...declaredIn('services/elector/src/options/options.ts', 'ElectorOptions'),
+        ...declaredIn('services/elector/src/options/credentials.ts', 'ProtectionOptions'),
       ],
       EtcdUser: declaredIn('services/elector/src/etcd/sign-in.ts', 'EtcdUser'),
       ClientOptions: [

@@ -23,7 +23,7 @@ import type {
   OrderWatch,
   ScheduleOptions,
 } from './jobs/index.ts';
-import { TroubleLog } from './trouble.ts';
+import { TroubleLog } from './report/trouble.ts';
 import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
 import { checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';

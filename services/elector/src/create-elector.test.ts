@@ -7,7 +7,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector, startElector } from './create-elector.ts';
-import type { ElectorOptions } from './options.ts';
+import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
 import { newsMs } from './term/linger.ts';
 import { fence } from './guard/fence.ts';

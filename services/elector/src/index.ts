@@ -1,6 +1,6 @@
 /** The public API of the elector library. */
 export { createElector } from './create-elector.ts';
-export type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
+export type { ElectionOptions, ElectorOptions, EtcdOptions } from './options/options.ts';
 export { Elector } from './elector.ts';
 export type { CloseOptions } from './elector.ts';
 export { Candidacy } from './candidacy.ts';

@@ -11,8 +11,8 @@ import type { CandidacyOptions } from './candidacy.ts';
 import { ControlLoop } from './campaign/control-loop.ts';
 import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
-import { processClock } from './clock.ts';
-import { defaults } from './config.ts';
+import { processClock } from './time/clock.ts';
+import { defaults } from './options/config.ts';
 import { ElectorError } from './errors.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { History, raiseLineage } from './history/index.ts';
@@ -26,15 +26,15 @@ import {
   readJobInfo,
 } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
-import { noMeter } from './meter.ts';
-import type { ElectorExtras, ElectorSettings } from './settings.ts';
+import { noMeter } from './report/meter.ts';
+import type { ElectorExtras, ElectorSettings } from './options/settings.ts';
 import type { Gossip } from './gossip.ts';
 import { applyPause, leave } from './term/hand-over.ts';
 import { planned } from './term/manner.ts';
 import type { Manner } from './term/manner.ts';
 import { shutDown } from './term/shutdown.ts';
 import type { Listener } from './term/shutdown.ts';
-import { waitForEtcd } from './wait-for-etcd.ts';
+import { waitForEtcd } from './etcd/wait-for-etcd.ts';
 
 type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
 

@@ -17,7 +17,7 @@ import type {
 } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { createElector } from './create-elector.ts';
-import type { ElectorOptions } from './options.ts';
+import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
 import { compareTokens, fence } from './guard/fence.ts';
 import { leaderGuard } from './guard/leader-guard.ts';

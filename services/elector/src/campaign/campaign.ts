@@ -6,15 +6,15 @@
 import type { ElectionName, Leader, Random } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
 import type { Gossip } from '../gossip.ts';
 import { Term } from '../term/term.ts';
-import { Changes, Turns } from '../wait.ts';
+import { Changes, Turns } from '../time/wait.ts';
 import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
 import type { ElectionView } from './decide.ts';

@@ -7,7 +7,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram, TcpProxy } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
-import { noMeter } from '../meter.ts';
+import { noMeter } from '../report/meter.ts';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';

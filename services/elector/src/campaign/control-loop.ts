@@ -14,11 +14,11 @@
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { pace } from '../config.ts';
+import { pace } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
-import type { Meter } from '../meter.ts';
-import { TroubleLog } from '../trouble.ts';
-import { Changes } from '../wait.ts';
+import type { Meter } from '../report/meter.ts';
+import { TroubleLog } from '../report/trouble.ts';
+import { Changes } from '../time/wait.ts';
 import { Campaign } from './campaign.ts';
 import type { LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';

@@ -7,13 +7,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
-import { pace } from '../config.ts';
+import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { KeyChange } from '../etcd/watch.ts';
-import { Changes, isAborted } from '../wait.ts';
+import { Changes, isAborted } from '../time/wait.ts';
 import type { CampaignOptions } from './campaign.ts';
 import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';

@@ -5,11 +5,11 @@
  * time.
  */
 import { isInstance } from '@herald/core';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
-import type { TroubleLog } from '../trouble.ts';
-import { isAborted, untilAborted } from '../wait.ts';
+import type { TroubleLog } from '../report/trouble.ts';
+import { isAborted, untilAborted } from '../time/wait.ts';
 
 /** The service to check. */
 export interface CheckedService {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
-import { Clock, processClock } from '../clock.ts';
-import { pace } from '../config.ts';
+import { Clock, processClock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { Lease, Ticket } from './lease.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };

@@ -11,8 +11,8 @@
  */
 import { assert } from '@herald/core';
 import type { Version } from '@herald/core';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
 

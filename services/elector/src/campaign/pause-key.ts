@@ -8,7 +8,7 @@ import type { Logger } from '@herald/program/log';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
-import { Turns } from '../wait.ts';
+import { Turns } from '../time/wait.ts';
 
 export interface PauseKeyOptions {
   /** The prefix of all of the cluster's keys in etcd. */

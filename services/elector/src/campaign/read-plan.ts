@@ -5,7 +5,7 @@
  * continue. No other failure sets an election aside.
  */
 import type { ElectionName } from '@herald/core';
-import { electorLimits } from '../config.ts';
+import { electorLimits } from '../options/config.ts';
 import { describeTrouble } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { KeyRange } from '../etcd/watch.ts';

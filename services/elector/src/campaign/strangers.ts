@@ -14,7 +14,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 import type { Gossip } from '../gossip.ts';
 import type { Campaign } from './campaign.ts';
 import type { CandidateKey } from './election-cache.ts';

@@ -18,14 +18,14 @@ import type { CommandContext } from '@herald/program';
 import { processLimits } from '@herald/program/embedding';
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
-import { defaults } from '../config.ts';
+import { defaults } from '../options/config.ts';
 import { startElector } from '../create-elector.ts';
-import type { ElectionOptions } from '../options.ts';
+import type { ElectionOptions } from '../options/options.ts';
 import type { Elector } from '../elector.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { addLeaderRoute } from '../http/index.ts';
-import { ElectorMeter } from '../metrics.ts';
-import type { ElectorExtras, GivenOptions } from '../settings.ts';
+import { ElectorMeter } from '../report/metrics.ts';
+import type { ElectorExtras, GivenOptions } from '../options/settings.ts';
 import {
   checkCampaignOptions,
   electorOptions,

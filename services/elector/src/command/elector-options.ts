@@ -19,10 +19,10 @@ import {
   wholeNumber,
 } from '@herald/program';
 import type { OptionProblem, ParsedOptions } from '@herald/program';
-import { defaults, electorLimits } from '../config.ts';
-import type { ElectionOptions } from '../options.ts';
-import { parseElection, takeSettings } from '../settings.ts';
-import type { GivenOptions } from '../settings.ts';
+import { defaults, electorLimits } from '../options/config.ts';
+import type { ElectionOptions } from '../options/options.ts';
+import { parseElection, takeSettings } from '../options/settings.ts';
+import type { GivenOptions } from '../options/settings.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { parseServiceCheck } from './service-check.ts';
 

@@ -1,5 +1,5 @@
 /** The commands of this package, their limits, and how they check the service beside them. */
-export { electorLimits } from '../config.ts';
+export { electorLimits } from '../options/config.ts';
 export { electorCommand } from './elector-command.ts';
 export { askEtcdAboutJobs } from './job-from-etcd.ts';
 export type { JobsInEtcd } from './job-from-etcd.ts';

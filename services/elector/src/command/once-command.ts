@@ -20,7 +20,7 @@ import {
   readProposal,
 } from '../campaign/candidate.ts';
 import type { Proposal } from '../campaign/candidate.ts';
-import { processClock } from '../clock.ts';
+import { processClock } from '../time/clock.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../term/manner.ts';
@@ -39,9 +39,9 @@ import {
 import type { HeldJob, Order, Run } from '../jobs/index.ts';
 import { launcherProblem, programProblem, Runner } from '../run/index.ts';
 import type { RunningElector } from '../run/index.ts';
-import { takeSettings } from '../settings.ts';
-import type { ElectorSettings } from '../settings.ts';
-import { waitForEtcd } from '../wait-for-etcd.ts';
+import { takeSettings } from '../options/settings.ts';
+import type { ElectorSettings } from '../options/settings.ts';
+import { waitForEtcd } from '../etcd/wait-for-etcd.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';

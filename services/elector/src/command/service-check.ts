@@ -10,7 +10,7 @@ import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
 import { NoAnswer } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
-import type { ElectionOptions } from '../options.ts';
+import type { ElectionOptions } from '../options/options.ts';
 
 /**
  * `tcp` connects to the address of each election. A URL checks that one service for all elections.

@@ -4,7 +4,7 @@
  */
 import { aborted } from '@herald/program';
 import type { Candidacy } from '../candidacy.ts';
-import { processClock } from '../clock.ts';
+import { processClock } from '../time/clock.ts';
 
 /** The hand-over's limit must outlast the wait, whose timer starts a moment later. */
 const marginMs = 250;

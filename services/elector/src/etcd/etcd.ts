@@ -6,7 +6,7 @@
  * delays a leader's renewal.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
-import { electorLimits } from '../config.ts';
+import { electorLimits } from '../options/config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';

@@ -12,9 +12,9 @@
  */
 import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
-import { processClock } from '../clock.ts';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import { processClock } from '../time/clock.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';

@@ -9,8 +9,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
 export interface EtcdUser {

@@ -5,7 +5,7 @@
  */
 import type { IWatchResponse } from 'etcd3';
 import { ElectorError } from '../errors.ts';
-import { isAborted } from '../wait.ts';
+import { isAborted } from '../time/wait.ts';
 import { fromBytes } from './bytes.ts';
 import type { EtcdSession } from './session.ts';
 

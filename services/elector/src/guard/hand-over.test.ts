@@ -13,7 +13,7 @@ import { parseNodeId } from '@herald/core';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import Fastify from 'fastify';
-import { Clock, processClock } from '../clock.ts';
+import { Clock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
 import { election, newContestant } from '../testing/contest.ts';
 import type { ContestantOptions } from '../testing/contest.ts';

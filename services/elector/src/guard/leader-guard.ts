@@ -14,7 +14,7 @@ import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Term } from '../term/term.ts';
 import { checked } from '../errors.ts';
-import { retryAfterMs } from '../retry-after.ts';
+import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
 import type { Door } from './guarded-call.ts';

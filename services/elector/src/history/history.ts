@@ -18,7 +18,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
 import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, HistoryRead, KeyHead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';

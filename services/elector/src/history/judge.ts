@@ -25,7 +25,7 @@
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
 import type { HistoryRead } from '../etcd/etcd.ts';
-import { readFields, textIn, wholeNumberIn } from '../stored-json.ts';
+import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 
 /** Lineages are 32 bits wide on the wire. */
 export const lineageMax = 2 ** 32 - 1;

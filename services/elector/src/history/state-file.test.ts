@@ -7,7 +7,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { patienceMs } from '@herald/testbed';
-import { processClock } from '../clock.ts';
+import { processClock } from '../time/clock.ts';
 import { StateFile } from './state-file.ts';
 
 let home: string;

@@ -15,7 +15,7 @@ import { parsedBy } from '@herald/program';
 import type { HttpReply, HttpRoutes } from '@herald/program/http';
 import { z } from 'zod';
 import type { Candidacy } from '../candidacy.ts';
-import { retryAfterMs } from '../retry-after.ts';
+import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 
 /** The part of an elector that the route uses. `Elector` implements it. */

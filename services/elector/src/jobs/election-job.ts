@@ -9,9 +9,9 @@ import {
   takeWholeNumber,
 } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
-import { electorLimits } from '../config.ts';
+import { electorLimits } from '../options/config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
-import { Turns } from '../wait.ts';
+import { Turns } from '../time/wait.ts';
 import { findOlder } from './candidates.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';

@@ -2,7 +2,7 @@ import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Term } from '../term/term.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 import type { History } from '../history/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 import type { OrderWatch } from './order-watch.ts';

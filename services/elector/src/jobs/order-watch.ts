@@ -4,11 +4,11 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
-import { isAborted } from '../wait.ts';
+import { isAborted } from '../time/wait.ts';
 import { ordersKey, ordersPrefix } from './orders.ts';
 
 export interface OrderWatchOptions {

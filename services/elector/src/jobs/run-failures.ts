@@ -7,7 +7,7 @@ import { isInstance, messageOf, tryRead, visibleLines, visibleText } from '@hera
 import type { ElectionName } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 import { CommandFailed } from './command-outcome.ts';
 import type { DueRun } from './job.ts';
 import { formatTime } from './record.ts';

@@ -5,7 +5,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { Term } from '../term/term.ts';
-import { pace } from '../config.ts';
+import { pace } from '../options/config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
 import { EtcdJobStore } from './etcd-job-store.ts';
 import { refuseHeld } from './give-order.ts';

@@ -5,7 +5,7 @@ import type { Member } from '@herald/member';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
-import { Changes } from '../wait.ts';
+import { Changes } from '../time/wait.ts';
 
 type KeyValue = Pick<EtcdKey, 'key' | 'value'> & { readonly leaseId?: bigint };
 

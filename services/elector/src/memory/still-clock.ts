@@ -4,7 +4,7 @@
  */
 import { MessageChannel } from 'node:worker_threads';
 import type { Timeout } from '@herald/program/clock';
-import { Clock, processClock } from '../clock.ts';
+import { Clock, processClock } from '../time/clock.ts';
 
 export class StillClock extends Clock {
   readonly #sleepers = new Set<() => void>();

@@ -8,8 +8,8 @@ import type { Candidacy } from '../candidacy.ts';
 import { healthOf } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
 import type { Term } from '../term/term.ts';
-import { processClock } from '../clock.ts';
-import { pace } from '../config.ts';
+import { processClock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 
 /**

@@ -7,7 +7,7 @@ import { BrokenPromise } from '@herald/simulator';
 import type { Ending } from '../campaign/lease.ts';
 import type { Patience } from '../term/manner.ts';
 import type { Term } from '../term/term.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../time/clock.ts';
 
 const onPurpose: readonly (Ending | undefined)[] = ['stepped-down', 'paused', 'closing'];
 const roundingMs = 2;

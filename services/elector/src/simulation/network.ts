@@ -2,7 +2,7 @@
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Random } from '@herald/core';
 import type { EtcdChannel, Method, RequestOf, ResponseOf } from '../etcd/channel.ts';
-import { Changes } from '../wait.ts';
+import { Changes } from '../time/wait.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 import type { VirtualTime } from './virtual-time.ts';

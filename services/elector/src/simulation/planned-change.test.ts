@@ -6,7 +6,7 @@ import { planned } from '../term/manner.ts';
 import type { DueRun, ScheduleOptions } from '../jobs/index.ts';
 import { jobKey, readJob } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';
-import type { GivenOptions } from '../settings.ts';
+import type { GivenOptions } from '../options/settings.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';

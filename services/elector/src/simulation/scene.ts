@@ -1,7 +1,7 @@
 /** For tests that script what happens: electors in one election, queued in the order of their names. */
 import { assert, parseElectionName, recordStatus } from '@herald/core';
 import type { Candidacy } from '../candidacy.ts';
-import type { GivenOptions } from '../settings.ts';
+import type { GivenOptions } from '../options/settings.ts';
 import { isRead } from './etcd-cluster.ts';
 import type { Machine } from './machine.ts';
 import type { Call } from './network.ts';

@@ -3,7 +3,7 @@
  * never yields.
  */
 import { BrokenPromise } from '@herald/simulator';
-import { Clock } from '../clock.ts';
+import { Clock } from '../time/clock.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 export interface ClockErrors {

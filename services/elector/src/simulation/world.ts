@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ageMs, parseElectionName, seededRandom } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import type { GivenOptions } from '../settings.ts';
+import type { GivenOptions } from '../options/settings.ts';
 import { Checks } from './checks.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import type { EtcdModelOptions } from './etcd-model/index.ts';

@@ -1,6 +1,6 @@
 /** The `leadership()` loops of a program. While the body of one runs, it is work that a hand-over waits for. */
-import type { Clock } from '../clock.ts';
-import { pace } from '../config.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
 import type { Leadership } from './leadership.ts';
 import type { Term } from './term.ts';
 

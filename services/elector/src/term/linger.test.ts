@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
-import { Clock, processClock } from '../clock.ts';
+import { Clock, processClock } from '../time/clock.ts';
 import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 

@@ -10,9 +10,9 @@
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import type { Clock } from '../clock.ts';
-import { defaults } from '../config.ts';
-import { isAborted } from '../wait.ts';
+import type { Clock } from '../time/clock.ts';
+import { defaults } from '../options/config.ts';
+import { isAborted } from '../time/wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';
 import type { Ending, Ticket } from '../campaign/lease.ts';

@@ -1,6 +1,6 @@
 /** The work that is in progress under one leadership. A hand-over waits for it. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { Changes } from '../wait.ts';
+import { Changes } from '../time/wait.ts';
 
 /** Each kind, in the words of the log and of `herald status`: for one, and for several. */
 const kinds = {

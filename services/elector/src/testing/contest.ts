@@ -4,8 +4,8 @@ import { patienceMs } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
 import { startRuntime } from '../runtime.ts';
 import type { ElectorRuntime } from '../runtime.ts';
-import { takeSettings } from '../settings.ts';
-import type { ElectorExtras, ElectorSettings } from '../settings.ts';
+import { takeSettings } from '../options/settings.ts';
+import type { ElectorExtras, ElectorSettings } from '../options/settings.ts';
 import type { MemoryGossip } from './memory-gossip.ts';
 
 export const election = parseElectionName('payments');

@@ -21,7 +21,7 @@ import { Acceptance } from '@herald/member';
 import type { LeaseClock, MemberObserver } from '@herald/member';
 import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { LeaderAnswer, MemberList } from '@herald/wire';
-import { processClock } from '../clock.ts';
+import { processClock } from '../time/clock.ts';
 import type { Gossip } from '../gossip.ts';
 
 export class MemoryGossip implements Gossip {

@@ -38,18 +38,18 @@ import {
 } from '@herald/program/embedding';
 import type { ListenAddress } from '@herald/program/embedding';
 import type { PeerIdentity } from '@herald/wire';
-import type { ProfileChange } from './candidacy.ts';
-import { checkProfile, parsePrefix } from './campaign/candidate.ts';
-import type { LeaseObserver } from './campaign/lease-keeper.ts';
-import type { Clock } from './clock.ts';
+import type { ProfileChange } from '../candidacy.ts';
+import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
+import type { LeaseObserver } from '../campaign/lease-keeper.ts';
+import type { Clock } from '../time/clock.ts';
 import { defaults, electorLimits } from './config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
-import { describeTrouble } from './errors.ts';
-import type { OpenChannel } from './etcd/channel.ts';
-import type { EtcdAccess } from './etcd/connection.ts';
-import type { StateDisk } from './history/index.ts';
-import type { Meter } from './meter.ts';
-import { isPlainObject } from './stored-json.ts';
+import { describeTrouble } from '../errors.ts';
+import type { OpenChannel } from '../etcd/channel.ts';
+import type { EtcdAccess } from '../etcd/connection.ts';
+import type { StateDisk } from '../history/index.ts';
+import type { Meter } from '../report/meter.ts';
+import { isPlainObject } from '../etcd/stored-json.ts';
 import { checkOptionNames } from './option-names.ts';
 
 /** The options as programs pass them, so any field may be undefined. */

@@ -1,9 +1,9 @@
 /** The known options of `createElector`, so that it can warn about unknown ones. */
 import type { Warn } from '@herald/core';
 import { optionCheck } from '@herald/wire';
-import type { EtcdTls } from './etcd/channel.ts';
+import type { EtcdTls } from '../etcd/channel.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
-import { isPlainObject } from './stored-json.ts';
+import { isPlainObject } from '../etcd/stored-json.ts';
 
 const checkElector = optionCheck<ElectorOptions>('createElector', {
   elections: true,

@@ -1,6 +1,6 @@
 /** Warns if another running elector has this one's id or address, because nothing else fails visibly. */
 import type { Warn } from '@herald/core';
-import type { Elector } from './elector.ts';
+import type { Elector } from '../elector.ts';
 
 const checkEveryMs = 1_000;
 

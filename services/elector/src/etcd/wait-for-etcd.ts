@@ -2,12 +2,12 @@
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
-import { processClock } from './clock.ts';
-import type { Clock } from './clock.ts';
-import { pace } from './config.ts';
-import { ElectorError, isElectorError } from './errors.ts';
-import { reasonOf } from './etcd/etcd-errors.ts';
-import { untilAborted } from './wait.ts';
+import { processClock } from '../time/clock.ts';
+import type { Clock } from '../time/clock.ts';
+import { pace } from '../options/config.ts';
+import { ElectorError, isElectorError } from '../errors.ts';
+import { reasonOf } from './etcd-errors.ts';
+import { untilAborted } from '../time/wait.ts';
 
 /** Warn this early, so that a user learns within a second why the program seems to hang. */
 const warnAfterMs = 500;

@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { checkEtcdMaterial, openCredentials, within } from '@herald/wire';
 import type { Credentials, RecordCheck, RecordSigner, TlsKeeper, TlsMaterial } from '@herald/wire';
-import { checked, describeTrouble } from './errors.ts';
-import type { EtcdTls } from './etcd/channel.ts';
+import { checked, describeTrouble } from '../errors.ts';
+import type { EtcdTls } from '../etcd/channel.ts';
 
 /** Either `keys`; or `tls`, `trustedKeys` and `signingKey`; or `insecure`. */
 export interface ProtectionOptions {

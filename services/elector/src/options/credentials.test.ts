@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPair } from '@herald/wire';
-import type { EtcdTls } from './etcd/channel.ts';
-import { checkedEtcdTls, openProtection } from './protection.ts';
-import type { ProtectionOptions } from './protection.ts';
+import type { EtcdTls } from '../etcd/channel.ts';
+import { checkedEtcdTls, openProtection } from './credentials.ts';
+import type { ProtectionOptions } from './credentials.ts';
 
 const tls = { ca: '', cert: '', key: '' };
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger } from '@herald/program/log';
-import { ElectorError } from './errors.ts';
+import { ElectorError } from '../errors.ts';
 import { TroubleLog } from './trouble.ts';
 
 test('an etcd outage logs one line for each kind of error, however many retries there are', () => {

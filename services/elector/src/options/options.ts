@@ -2,10 +2,10 @@
 import type { MetricsRegistry } from '@herald/gossip-node/metrics';
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
-import type { HealthCheck } from './campaign/health.ts';
-import type { EtcdTls } from './etcd/channel.ts';
-import type { EtcdUser } from './etcd/sign-in.ts';
-import type { ProtectionOptions } from './protection.ts';
+import type { HealthCheck } from '../campaign/health.ts';
+import type { EtcdTls } from '../etcd/channel.ts';
+import type { EtcdUser } from '../etcd/sign-in.ts';
+import type { ProtectionOptions } from './credentials.ts';
 
 /** One election to campaign in. */
 export interface ElectionOptions {

@@ -8,8 +8,8 @@ import {
   samplesOf,
 } from '@herald/gossip-node/metrics';
 import type { Credentials, EtcdMaterial } from '@herald/wire';
-import type { Candidacy } from './candidacy.ts';
-import type { Elector } from './elector.ts';
+import type { Candidacy } from '../candidacy.ts';
+import type { Elector } from '../elector.ts';
 import type { Meter } from './meter.ts';
 
 /** The buckets range from a loopback round trip to the timeout of a renewal. */

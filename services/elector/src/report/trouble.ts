@@ -6,7 +6,7 @@
 import { LogThrottle } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
 import type { Logger } from '@herald/program/log';
-import { describeTrouble, isElectorError } from './errors.ts';
+import { describeTrouble, isElectorError } from '../errors.ts';
 
 export class TroubleLog {
   readonly #activity: string;

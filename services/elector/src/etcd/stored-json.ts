@@ -2,7 +2,7 @@
  * Reads the small JSON values that electors keep in etcd and on disk. Others may have written them, so each field is checked.
  * A library for schemas would do this, too, but a program that embeds an elector would load it for nothing else.
  */
-import { isText } from './etcd/bytes.ts';
+import { isText } from './bytes.ts';
 
 /** @throws Error unless `text` is a JSON object */
 export function readFields(text: string): Readonly<Record<string, unknown>> {
