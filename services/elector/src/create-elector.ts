@@ -73,8 +73,9 @@ export async function startElector(
     });
     warnOfTwin(elector, identity?.name !== undefined, warn);
     if (registry && meter) {
-      const metrics = meter.expose(elector, protection, etcdAccess.tls);
-      unregister = register(registry, metrics, { elector: elector.id, warn });
+      const { keyFiles } = extras;
+      const metrics = meter.expose(elector, keyFiles ?? protection, etcdAccess.tls);
+      unregister = register(registry, metrics, keyFiles ? {} : { elector: elector.id, warn });
     }
     followOwnAddress(options.advertise, asMovable(elector));
     if (handleSignals) release = closeOnSignal(elector);

@@ -19,6 +19,9 @@ export interface CloseOptions extends GracefulOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The part of its member that this class uses. */
+export type ElectorMember = Pick<Member, 'address' | 'close' | 'nodeId'>;
+
 const checkPauseNames = optionCheck<GracefulOptions>('pause', { graceful: true });
 const checkCloseNames = optionCheck<CloseOptions>('close', { graceful: true, timeoutMs: true });
 
@@ -26,18 +29,21 @@ const checkCloseNames = optionCheck<CloseOptions>('close', { graceful: true, tim
 export class Elector implements AsyncDisposable {
   /** This elector as a member of the gossip tier. */
   readonly member: Member;
+  readonly #member: ElectorMember;
   readonly #runtime: ElectorRuntime;
   readonly #listener: Listener;
   #closing: Promise<void> | undefined;
 
   /** Use `createElector`. */
   constructor(
-    member: Member,
+    member: ElectorMember,
     runtime: ElectorRuntime,
     services: Pick<ElectorServices, 'stop'>,
     onClosed: () => void = () => undefined,
   ) {
-    this.member = member;
+    // Programs expect a `Member` here. The one of `herald/testing` only knows the leaders.
+    this.member = member as Member;
+    this.#member = member;
     this.#runtime = runtime;
     this.#listener = {
       reportNotServing: () => services.stop(),
@@ -47,12 +53,12 @@ export class Elector implements AsyncDisposable {
 
   /** The elector's name, which is unique in the cluster. */
   get id(): NodeId {
-    return this.member.nodeId;
+    return this.#member.nodeId;
   }
 
   /** The `host:port` at which others reach this elector. */
   get address(): Address {
-    return this.member.address;
+    return this.#member.address;
   }
 
   /** The lineage of etcd's history and, if this elector refuses that history, the reason. */

@@ -1,7 +1,4 @@
-/**
- * The part of a gossip member that an elector uses. `Member` implements it, and tests have an
- * in-memory version.
- */
+/** The part of a gossip member that an elector uses. `Member` and `LoneGossip` implement it. */
 import type { Acceptance, Member, MemberObserver } from '@herald/member';
 
 export interface Gossip extends Pick<

@@ -56,7 +56,7 @@ export class ControlLoop implements LoopHandle {
   #signingKeyId = '';
   /** When the next pass begins, at the latest. */
   #passAtMs = 0;
-  #wake = (): void => undefined;
+  readonly #passAtChanges = new Changes();
   #renewal: Promise<unknown> | undefined;
   #running: Promise<unknown> | undefined;
 
@@ -361,11 +361,7 @@ export class ControlLoop implements LoopHandle {
       }
       const waitMs = dueAtMs - this.#options.clock.nowMs();
       if (waitMs <= 0) return;
-      const woken = new AbortController();
-      this.#wake = () => {
-        woken.abort();
-      };
-      await this.#options.clock.sleep(waitMs, woken.signal);
+      await this.#options.clock.sleep(waitMs, undefined, this.#passAtChanges);
     }
   }
 
@@ -373,7 +369,7 @@ export class ControlLoop implements LoopHandle {
     const atMs = this.#options.clock.nowMs() + delayMs;
     if (atMs >= this.#passAtMs) return;
     this.#passAtMs = atMs;
-    this.#wake();
+    this.#passAtChanges.notify();
   }
 
   async #keepWatching(): Promise<void> {

@@ -11,7 +11,6 @@ import {
   startError,
 } from '@herald/gossip-node/command';
 import { addNodeRoutes, createAskElector } from '@herald/gossip-node';
-import { register } from '@herald/gossip-node/metrics';
 import { MemberError } from '@herald/member';
 import { aborted, defineCommand, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
@@ -24,7 +23,6 @@ import type { ElectionOptions } from '../options/options.ts';
 import type { Elector } from '../elector.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { addLeaderRoute } from '../http/index.ts';
-import { ElectorMeter } from '../report/metrics.ts';
 import type { ElectorExtras, GivenOptions } from '../options/settings.ts';
 import {
   checkCampaignOptions,
@@ -92,7 +90,6 @@ export async function serveElector(
   const { health, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
   const { connectionsPerAddressMax } = options;
   const registry = new Registry();
-  const meter = new ElectorMeter();
   const { keys } = openSecurity(context, etcdPathsOf(options));
   const given = toElectorOptions(options, elections);
   const etcd = { endpoints: options.etcd, waitMs: options.etcdWaitMs };
@@ -101,6 +98,7 @@ export async function serveElector(
     health,
     lastWill,
     logger,
+    metrics: registry,
     signal,
     stopTimeoutMs,
     ...(takesAnyPort
@@ -114,7 +112,7 @@ export async function serveElector(
   const extras: ElectorExtras = {
     checksPortOnly,
     connectionsPerAddressMax,
-    meter,
+    keyFiles: keys,
     warn: (field, text) => {
       logger.warn(`${flagOf(field, options)}: ${text}`);
     },
@@ -123,7 +121,6 @@ export async function serveElector(
     throw asProcessError(error, options);
   });
   own('elector', elector);
-  register(registry, meter.expose(elector, keys));
   await serveHttp(context, registry, {
     title: 'Herald elector',
     checks: { elections: () => describeReadiness(elector) },

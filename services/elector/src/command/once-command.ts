@@ -47,7 +47,7 @@ import { campaignOptions } from './elector-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { checkJob, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
-import { LoneGossip } from './lone-gossip.ts';
+import { LoneGossip } from '../lone-gossip.ts';
 import { describeSkip, startOf } from './once-start.ts';
 import { operatorName } from './operator-name.ts';
 
@@ -166,7 +166,8 @@ export const onceCommand = defineCommand({
         ({ leader }) => leader.electorAddress ?? [],
       );
       // It joins no gossip and listens nowhere: other electors vouch for it while it leads.
-      const gossip = new LoneGossip(settings.cluster, settings.id);
+      // This process is not a member. Other electors vouch for it, as for every silent leader.
+      const gossip = new LoneGossip(settings.cluster, settings.id, processClock);
       await using runtime = await startRuntime(settings, gossip, electorAddress, {
         isMember: false,
       });

@@ -1,10 +1,11 @@
 /** In-memory replacements for etcd, its history and the gossip member. None of them can fail. */
-import { isBehind, isNewer, parseClusterName } from '@herald/core';
-import type { Address, ElectionName, HeldRecord, Leader, NodeId } from '@herald/core';
-import type { Member } from '@herald/member';
-import { answerFieldsOf, encodeRecord } from '@herald/wire';
+import { parseClusterName } from '@herald/core';
+import type { Address, NodeId } from '@herald/core';
+import type { Profile } from '../campaign/candidate.ts';
+import type { ElectorMember } from '../elector.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
+import { LoneGossip } from '../lone-gossip.ts';
 import { Changes } from '../time/wait.ts';
 
 type KeyValue = Pick<EtcdKey, 'key' | 'value'> & { readonly leaseId?: bigint };
@@ -77,53 +78,20 @@ export function intactHistory(): History {
   return history as unknown as History;
 }
 
-/** A member without links, which keeps the newest record of each election. */
-export function loneMember(nodeId: NodeId, address: Address, standbys: readonly Leader[]): Member {
-  const held = new Map<ElectionName, HeldRecord>();
-  const versionOf = (election: ElectionName) => held.get(election)?.sealed.record.version;
-  const closing = new AbortController();
-  const cluster = parseClusterName('test');
-  const members = standbys.map(({ id, electorAddress = address }) => ({
-    contact: { nodeId: id, generation: 1, role: 'elector' as const, address: electorAddress },
-    linked: true,
-    self: false,
-    roundTripMs: 0,
-    inTree: false,
-    facts: {
-      status: 'up' as const,
-      reachability: 'reachable' as const,
-      suspected: false,
-      unreachableForMs: 0,
-      zone: '',
-      build: '',
-      metadata: {},
-    },
-  }));
-  const member: Partial<Member> = {
-    nodeId,
-    address,
-    cluster,
-    closing: closing.signal,
-    nowMs: () => 0,
-    elections: () => [...held.keys()],
-    leader: (election) => held.get(election),
-    members: () => ({ cluster, members }),
-    publish: (record) => {
-      if (!isNewer(record.version, versionOf(record.election))) return false;
-      const sealed = encodeRecord(record);
-      held.set(record.election, { sealed, appliedAtMs: 0, ageAtApplyMs: 0, hops: 0 });
-      return true;
-    },
-    answer: (election, minVersion) => ({
-      ...answerFieldsOf(held.get(election), 0),
-      behind: isBehind(versionOf(election), minVersion),
-      ask: [],
-      nodeId,
-    }),
-    close: () => {
-      closing.abort();
-      return Promise.resolve();
-    },
-  };
-  return member as Member;
+/** A member without links. The standbys count as reachable, so that `stepDown` can name them. */
+export class LoneMember extends LoneGossip implements ElectorMember {
+  readonly address: Address;
+  readonly #closing = new AbortController();
+  readonly closing: AbortSignal = this.#closing.signal;
+
+  constructor(nodeId: NodeId, address: Address, standbys: readonly Profile[]) {
+    super(parseClusterName('test'), nodeId, { nowMs: () => 0 });
+    this.address = address;
+    this.peers = standbys.map((each) => ({ nodeId: each.id, address: each.electorAddress }));
+  }
+
+  close(): Promise<void> {
+    this.#closing.abort();
+    return Promise.resolve();
+  }
 }

@@ -10,7 +10,6 @@ import {
 } from '@herald/core';
 import type { NodeId } from '@herald/core';
 import { optionCheck } from '@herald/wire';
-import { toLeader } from '../campaign/candidate.ts';
 import type { Profile } from '../campaign/candidate.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { PauseKey } from '../campaign/pause-key.ts';
@@ -22,7 +21,7 @@ import type { ElectorOptions } from '../options/options.ts';
 import { JobCalls } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
-import { etcdOver, intactHistory, loneMember, MemoryKeys } from './stand-ins.ts';
+import { etcdOver, intactHistory, LoneMember, MemoryKeys } from './stand-ins.ts';
 import { StillClock } from './still-clock.ts';
 import { TestElection } from './test-election.ts';
 import type { TestRun } from './test-election.ts';
@@ -83,7 +82,7 @@ export class TestElector implements AsyncDisposable {
       throw invalidArgument('standbys', `must differ from each other, and from ${id}`);
     }
     const electorAddress = parseAddress('elector.test:7400');
-    const member = loneMember(id, electorAddress, standbys.map(toLeader));
+    const member = new LoneMember(id, electorAddress, standbys);
     const keys = new MemoryKeys();
     const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory() };
     const options = {

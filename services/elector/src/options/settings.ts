@@ -37,7 +37,7 @@ import {
   takeServiceAddress,
 } from '@herald/program/embedding';
 import type { ListenAddress } from '@herald/program/embedding';
-import type { PeerIdentity } from '@herald/wire';
+import type { Credentials, PeerIdentity } from '@herald/wire';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { LeaseObserver } from '../campaign/lease-keeper.ts';
@@ -89,6 +89,11 @@ export interface ElectorExtras {
   readonly isMember?: boolean;
   /** See `StateFileOptions.waitMs`. */
   readonly stateWaitMs?: number | undefined;
+  /**
+   * The key files of a command. Its metrics count their reloads, and have no label `elector`,
+   * because a command runs only one.
+   */
+  readonly keyFiles?: Credentials;
   readonly meter?: Meter;
   /** The simulator replaces the clock, randomness, etcd, the disk and the guardian with these. */
   readonly clock?: Clock;

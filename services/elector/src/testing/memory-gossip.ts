@@ -1,45 +1,14 @@
-/** A gossip tier of one, in memory: it keeps the newest record, as every member does. */
-import {
-  formatVersion,
-  isBehind,
-  isNewer,
-  isSameChange,
-  parseAddress,
-  parseClusterName,
-  parseNodeId,
-} from '@herald/core';
-import type {
-  Address,
-  ElectionName,
-  HeldRecord,
-  LeaderRecord,
-  NodeId,
-  Role,
-  Version,
-} from '@herald/core';
+/** The gossip in memory, with what tests need to observe it and to disturb it. */
+import { formatVersion, parseAddress, parseClusterName, parseNodeId } from '@herald/core';
+import type { ElectionName, LeaderRecord, NodeId } from '@herald/core';
 import { Acceptance } from '@herald/member';
-import type { LeaseClock, MemberObserver } from '@herald/member';
-import { answerFieldsOf, encodeRecord } from '@herald/wire';
-import type { LeaderAnswer, MemberList } from '@herald/wire';
+import type { LeaseClock } from '@herald/member';
+import { LoneGossip } from '../lone-gossip.ts';
 import { processClock } from '../time/clock.ts';
-import type { Gossip } from '../gossip.ts';
 
-export class MemoryGossip implements Gossip {
-  readonly #held = new Map<ElectionName, HeldRecord>();
-  readonly #nodeId: NodeId;
-  readonly #clock: LeaseClock;
-  /** All published records that were new, in order. */
+export class MemoryGossip extends LoneGossip {
+  /** All records that were new, in order. */
   readonly published: LeaderRecord[] = [];
-  /** Addresses that were introduced, and are not gone. */
-  introduced: readonly Address[] = [];
-  /** The key id that its records carry. */
-  signingKeyId = '';
-  /** Ids of the members that answer. */
-  reachable: readonly string[] = [];
-  readonly #observers = new Set<MemberObserver>();
-  readonly observers = {
-    add: (observer: MemberObserver): void => void this.#observers.add(observer),
-  };
   /** Why the cluster refuses the elector that it belongs to. */
   refusal: string | undefined;
   readonly acceptance = new Acceptance();
@@ -50,77 +19,26 @@ export class MemoryGossip implements Gossip {
   onPublish: (record: LeaderRecord) => void = () => undefined;
 
   constructor(nodeId: NodeId, clock: LeaseClock = processClock) {
-    this.#nodeId = nodeId;
-    this.#clock = clock;
+    super(parseClusterName('test'), nodeId, clock);
+    this.observers.add({ applied: ({ sealed }) => void this.published.push(sealed.record) });
   }
 
-  nowMs(): number {
-    return this.#clock.nowMs();
+  /** Sets the ids of the members that answer. */
+  set reachable(ids: readonly string[]) {
+    this.peers = ids.map((id, index) => ({
+      nodeId: parseNodeId(id),
+      address: parseAddress(`127.0.0.1:${index + 1}`),
+    }));
   }
 
-  publish(record: LeaderRecord): boolean {
-    if (!this.receive({ ...encodeRecord(record), keyId: this.signingKeyId }, 0)) return false;
+  override publish(record: LeaderRecord): boolean {
+    if (!super.publish(record)) return false;
     this.onPublish(record);
     return true;
   }
 
-  isNews(record: LeaderRecord): boolean {
-    const before = this.leader(record.election)?.sealed.record.version;
-    return !this.isDeafTo(record) && isNewer(record.version, before);
-  }
-
-  /**
-   * Receives a record as if from another member.
-   * @returns whether it was new
-   */
-  receive(sealed: HeldRecord['sealed'], ageMs: number): boolean {
-    const { record } = sealed;
-    if (!this.isNews(record)) return false;
-    const before = this.leader(record.election)?.sealed.record.version;
-    const held = { sealed, appliedAtMs: this.nowMs(), ageAtApplyMs: ageMs, hops: 0 };
-    this.#held.set(record.election, held);
-    this.published.push(record);
-    const isChange = before === undefined || !isSameChange(record.version, before);
-    for (const observer of this.#observers) observer.applied?.(held, isChange);
-    return true;
-  }
-
-  leader(election: ElectionName): HeldRecord | undefined {
-    return this.#held.get(election);
-  }
-
-  answer(election: ElectionName, minVersion?: Version): LeaderAnswer {
-    const held = this.leader(election);
-    const behind = isBehind(held?.sealed.record.version, minVersion);
-    return { ...answerFieldsOf(held, this.nowMs()), behind, ask: [], nodeId: this.#nodeId };
-  }
-
-  members(): MemberList {
-    const members = this.reachable.map((id, index) => ({
-      contact: {
-        nodeId: parseNodeId(id),
-        generation: 1,
-        role: 'elector' as const,
-        address: parseAddress(`127.0.0.1:${index + 1}`),
-      },
-      linked: true,
-      self: false,
-      roundTripMs: 0,
-      inTree: false,
-      facts: {
-        ...({ status: 'up', reachability: 'reachable' } as const),
-        suspected: false,
-        unreachableForMs: 0,
-        zone: '',
-        build: '',
-        metadata: {},
-      },
-    }));
-    return { cluster: parseClusterName('test'), members };
-  }
-
-  introduce(addresses: readonly Address[], _role?: Role, gone: readonly Address[] = []): void {
-    this.introduced = [...this.introduced.filter((each) => !gone.includes(each)), ...addresses];
+  override isNews(record: LeaderRecord): boolean {
+    return !this.isDeafTo(record) && super.isNews(record);
   }
 
   /** For assertions: `leader 0.5.5.0 a`. */

@@ -6,6 +6,8 @@ import { systemClock } from '@herald/member';
 import type { LeaseClock } from '@herald/member';
 import { startProcessTimer, timeLimit } from '@herald/program/clock';
 import type { Timeout } from '@herald/program/clock';
+import { firstOf } from './wait.ts';
+import type { Changes } from './wait.ts';
 
 /** How long `inSlices` may block the event loop at a time. */
 const sliceMs = 5;
@@ -29,20 +31,12 @@ export abstract class Clock implements LeaseClock {
   abstract after(delayMs: number, then: () => void): () => void;
 
   /**
-   * Resolves after the delay, or as soon as `signal` aborts. It never rejects, so the caller must
-   * check the signal.
+   * Resolves after the delay, or as soon as `signal` aborts or `changes` is notified. It never
+   * rejects, so the caller must check the signal.
    */
-  sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
-    if (signal?.aborted === true) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        cancel();
-        signal?.removeEventListener('abort', end);
-        resolve();
-      };
-      const cancel = this.after(delayMs, end);
-      signal?.addEventListener('abort', end);
-    });
+  sleep(delayMs: number, signal?: AbortSignal, changes?: Changes): Promise<void> {
+    const timer = (then: () => void): (() => void) => this.after(delayMs, then);
+    return firstOf(changes === undefined ? [timer] : [timer, changes.listen], signal);
   }
 
   /** Aborts after the delay by this clock, or with `signal`. */

@@ -21,20 +21,44 @@ export function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** Lets async code wait for "something changed" without events: one promise, replaced at each change. */
+/**
+ * Resolves when one of the sources calls back, or when `signal` aborts. It leaves no listener behind.
+ *
+ * @param sources Each starts to listen, and returns a function that stops it. None may call back at once.
+ */
+export function firstOf(
+  sources: readonly ((then: () => void) => () => void)[],
+  signal?: AbortSignal,
+): Promise<void> {
+  if (signal?.aborted === true) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = (): void => {
+      for (const stop of stops) stop();
+      signal?.removeEventListener('abort', end);
+      resolve();
+    };
+    const stops = sources.map((listen) => listen(end));
+    signal?.addEventListener('abort', end);
+  });
+}
+
+/** Lets async code wait for "something changed". `Clock.sleep` can wait for it, too. */
 export class Changes {
-  #next = newDeferred();
+  readonly #listeners = new Set<() => void>();
 
   notify(): void {
-    const { resolve } = this.#next;
-    this.#next = newDeferred();
-    resolve();
+    for (const listener of [...this.#listeners]) listener();
   }
+
+  /** Calls `then` at each change, until the returned function is called. */
+  readonly listen = (then: () => void): (() => void) => {
+    this.#listeners.add(then);
+    return () => void this.#listeners.delete(then);
+  };
 
   /** Resolves at the next change after this call, or when `signal` aborts. */
   next(signal?: AbortSignal): Promise<void> {
-    const { promise } = this.#next;
-    return signal === undefined ? promise : untilAborted(promise, signal);
+    return firstOf([this.listen], signal);
   }
 }
 
@@ -47,17 +71,4 @@ export class Turns {
     this.#last = acting.catch(() => undefined);
     return acting;
   }
-}
-
-interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-}
-
-function newDeferred(): Deferred {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
 }

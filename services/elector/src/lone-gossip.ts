@@ -1,0 +1,116 @@
+/**
+ * A gossip tier of one, in memory. It keeps the newest record of each election, as every member
+ * does, and sends it nowhere. `herald once`, `herald/testing` and the simulation use it.
+ */
+import { isBehind, isNewer, isSameChange } from '@herald/core';
+import type {
+  Address,
+  ClusterName,
+  ElectionName,
+  HeldRecord,
+  LeaderRecord,
+  NodeId,
+  Role,
+  Version,
+} from '@herald/core';
+import type { LeaseClock, MemberObserver } from '@herald/member';
+import { answerFieldsOf, encodeRecord } from '@herald/wire';
+import type { LeaderAnswer, MemberList } from '@herald/wire';
+import type { Gossip } from './gossip.ts';
+
+/** Another elector that `members` lists as reachable. */
+export interface Peer {
+  readonly nodeId: NodeId;
+  readonly address: Address;
+}
+
+export class LoneGossip implements Gossip {
+  readonly cluster: ClusterName;
+  readonly nodeId: NodeId;
+  /** The key id that its records carry. */
+  signingKeyId = '';
+  peers: readonly Peer[] = [];
+  /** Addresses that were introduced, and are not gone. */
+  introduced: readonly Address[] = [];
+  readonly observers = new Set<MemberObserver>();
+  readonly #clock: LeaseClock;
+  readonly #held = new Map<ElectionName, HeldRecord>();
+
+  constructor(cluster: ClusterName, nodeId: NodeId, clock: LeaseClock) {
+    this.cluster = cluster;
+    this.nodeId = nodeId;
+    this.#clock = clock;
+  }
+
+  nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  publish(record: LeaderRecord): boolean {
+    return this.receive({ ...encodeRecord(record), keyId: this.signingKeyId }, 0);
+  }
+
+  isNews({ election, version }: LeaderRecord): boolean {
+    return isNewer(version, this.#versionOf(election));
+  }
+
+  /**
+   * Applies a record that was issued `ageMs` ago.
+   * @returns whether it was new
+   */
+  receive(sealed: HeldRecord['sealed'], ageMs: number): boolean {
+    const { record } = sealed;
+    if (!this.isNews(record)) return false;
+    const before = this.#versionOf(record.election);
+    const held = { sealed, appliedAtMs: this.nowMs(), ageAtApplyMs: ageMs, hops: 0 };
+    this.#held.set(record.election, held);
+    const isChange = before === undefined || !isSameChange(record.version, before);
+    for (const observer of this.observers) observer.applied?.(held, isChange);
+    return true;
+  }
+
+  leader(election: ElectionName): HeldRecord | undefined {
+    return this.#held.get(election);
+  }
+
+  elections(): readonly ElectionName[] {
+    return [...this.#held.keys()];
+  }
+
+  answer(election: ElectionName, minVersion?: Version): LeaderAnswer {
+    const fields = answerFieldsOf(this.leader(election), this.nowMs());
+    const behind = isBehind(this.#versionOf(election), minVersion);
+    return { ...fields, behind, ask: [], nodeId: this.nodeId };
+  }
+
+  introduce(addresses: readonly Address[], _role?: Role, gone: readonly Address[] = []): void {
+    this.introduced = [...this.introduced.filter((each) => !gone.includes(each)), ...addresses];
+  }
+
+  members(): MemberList {
+    return { cluster: this.cluster, members: this.peers.map(asReachable) };
+  }
+
+  #versionOf(election: ElectionName): Version | undefined {
+    return this.leader(election)?.sealed.record.version;
+  }
+}
+
+function asReachable(peer: Peer): MemberList['members'][number] {
+  return {
+    contact: { ...peer, generation: 1, role: 'elector' },
+    linked: true,
+    self: false,
+    roundTripMs: 0,
+    inTree: false,
+    facts: {
+      status: 'up',
+      reachability: 'reachable',
+      suspected: false,
+      unreachableForMs: 0,
+      zone: '',
+      build: '',
+      metadata: {},
+    },
+  };
+}
