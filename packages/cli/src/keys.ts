@@ -87,7 +87,7 @@ function keysIn(file: string): readonly ShownKey[] {
 function reasonOf(error: unknown): string {
   const { code, path } = error as NodeJS.ErrnoException;
   if (code === 'EEXIST') {
-    return `${String(path)} is there already, and keys are not overwritten; choose another folder, or move it away`;
+    return `${String(path)} already exists, and keys are never overwritten; choose another folder, or move it away`;
   }
   return messageOf(error);
 }

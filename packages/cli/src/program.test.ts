@@ -48,7 +48,7 @@ function raiseAnswer({ dryRun, knownLineage, atLeast }: RaiseLineageRequest): Ra
   return {
     electorId: parseNodeId('elector-a'),
     outcome: dryRun ? 'would-raise' : 'raised',
-    trouble: "etcd's history was lost: its mark is gone, so that it was wiped.",
+    trouble: "etcd's history was lost: its marker key is gone, so it was wiped.",
     clusterId: '1234',
     revision: 57n,
     lineageBefore: undefined,
@@ -590,7 +590,7 @@ test('status: an elector is reported as silent if another one answers at its add
   assert.match(stdout, /^elector-b +no answer/m);
   assert.match(
     stdout,
-    /elector-b at elector-b:1 does not answer there, but elector-a does\n.*--advertise/,
+    /elector-b at elector-b:1 does not answer; elector-a answers at that address\n.*--advertise/,
   );
 });
 
@@ -856,7 +856,7 @@ test('lineage raise: explains the problem, and raises the lineage only with --ye
   const look = await run(c, argv);
   assert.equal(look.code, exitCodes.ok);
   assert.match(look.stdout, /^elector elector-a, etcd cluster 1234 at revision 57$/m);
-  assert.match(look.stdout, /^ {2}found {4}etcd's history was lost: its mark is gone/m);
+  assert.match(look.stdout, /^ {2}found {4}etcd's history was lost: its marker key is gone/m);
   assert.match(look.stdout, /^ {2}lineage {2}none in etcd, 0 in the tier$/m);
   assert.match(look.stdout, /nothing was changed. With --yes, lineage 1 is written to this etcd/);
 
@@ -868,7 +868,7 @@ test('lineage raise: explains the problem, and raises the lineage only with --ye
   for (const more of [['--alone'], ['--join', 'b:1']]) {
     const done = await run(c, [...argv, '--yes', ...more]);
     assert.equal(done.code, exitCodes.ok);
-    assert.match(done.stdout, /raised to lineage 1: every elector goes on by itself/);
+    assert.match(done.stdout, /raised to lineage 1: all electors continue automatically/);
   }
   const json = await run(c, [...argv, '--json', '--at-least', '7']);
   const said = JSON.parse(json.stdout) as Record<string, unknown>;
@@ -1028,7 +1028,7 @@ test('keys new: writes a pair whose private key only the owner can read, and ove
 
   const again = await run(cluster(), ['keys', 'new', '--out', out]);
   assert.equal(again.code, exitCodes.badConfiguration);
-  assert.match(again.stderr, /signing\.key is there already, and keys are not overwritten; choose/);
+  assert.match(again.stderr, /signing\.key already exists, and keys are never overwritten; choose/);
   assert.equal(readFileSync(join(out, 'signing.key'), 'utf8'), before);
 });
 

@@ -69,7 +69,7 @@ test('doctor: reports only known faults of etcd in a healthy cluster, and finds 
   assert.equal(well.exit, isOldEtcd ? exitCodes.unwell : exitCodes.ok);
   assert.match(well.stdout, /^ok +member \S+: \S+ of cluster \S+ answers/m);
   assert.match(well.stdout, /^ok +cluster \S+: \d+ elections? with a leader/m);
-  assert.match(well.stdout, /^ok +clock \S+: ticks as ours does/m);
+  assert.match(well.stdout, /^ok +clock \S+: runs at the speed of the local clock/m);
   if (!isOldEtcd) assert.match(well.stdout, /^ok +etcd \S+: healthy, version 3\.\d+/m);
   assert.match(well.stdout, /^ok +certificate \S+cert\.pem: ends on/m);
 

@@ -132,7 +132,7 @@ test('verify fails with an explanation if the leader is not an elector of Herald
   assert.equal(error.code, 'REJECTED');
   assert.match(
     error.message,
-    /l7 leads payments, but cannot be verified: it is no elector of Herald/,
+    /l7 leads payments, but cannot be verified: it is not a Herald elector/,
   );
   assert.equal((await f.client.getLeader()).electorAddress, undefined);
 });

@@ -89,7 +89,7 @@ function foreignLeader({ sealed: { record } }: KnownRecord, call: PendingCall): 
   const { attempts, redirects, retries } = call.log;
   return new HeraldClientError(
     'REJECTED',
-    `${id} leads ${record.election}, but cannot be verified: it is no elector of Herald, so ` +
+    `${id} leads ${record.election}, but cannot be verified: it is not a Herald elector, so ` +
       `no elector can confirm it; call without verify, or let an elector campaign for it`,
     { attempts, redirects, retries },
   );

@@ -166,7 +166,7 @@ async function leadingElector(
     const cluster = await clusterAt(source.endpoint, connection, { signal, timeoutMs });
     return { address: electorAddress, id: leaderId, cluster };
   }
-  const message = `${leaderId} leads, and is no elector of Herald: it cannot be asked to step down`;
+  const message = `${leaderId} leads, but is not a Herald elector: it cannot be asked to step down`;
   throw new ProcessError('FAILED', message);
 }
 
@@ -256,7 +256,7 @@ function electorLine(route: Route, status: StatusResponse): string {
 function formatPaused(status: StatusResponse): string {
   const { electorId } = status;
   if (isLeading(status))
-    return `${electorId} was resumed before it had handed over, and leads on\n`;
+    return `${electorId} was resumed before it had handed over, and still leads\n`;
   const namesakes = namesakesIn(status);
   const lines = status.elections.map(({ election }) => {
     const state = electionState(election, [status]);

@@ -127,7 +127,7 @@ function formatLeader(election: string, leader: LeaderResult): string {
     ['age', `${formatSpan(leader.ageMs)}, ${formatValidity(leader)}`],
     ['told by', formatSource(leader)],
   ];
-  if (leader.verified) lines.push(['verified', 'yes, its elector says that it leads']);
+  if (leader.verified) lines.push(['verified', 'yes, its elector confirms that it leads']);
   if (leader.electorAddress !== undefined) lines.splice(1, 0, ['elector', leader.electorAddress]);
   for (const [key, value] of Object.entries(leader.metadata)) {
     lines.push(['metadata', `${key}=${value}`]);

@@ -219,7 +219,7 @@ function formatRaise(found: RaiseLineageResponse): string {
   const facts = `${head}${formatFacts(rows)}`;
   switch (outcome) {
     case 'raised':
-      return `${facts}raised to lineage ${raisedTo}: every elector goes on by itself\n`;
+      return `${facts}raised to lineage ${raisedTo}: all electors continue automatically\n`;
     case 'not-needed':
       return `${facts}nothing was changed: no elector needs a higher lineage\n`;
     case 'would-raise':

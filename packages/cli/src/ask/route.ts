@@ -56,7 +56,7 @@ export async function routeTo(
     return throughElector(found, address);
   const other = isSameCluster ? electorId : `${electorId} of cluster ${found}`;
   const message =
-    `${other} answers at ${address}, the address that ${id} gives out: nothing was changed. ` +
+    `${other} answers at ${address}, the address that ${id} advertises: nothing was changed. ` +
     `Start ${id} with an --advertise of its own`;
   throw new ProcessError('FAILED', message);
 }

@@ -15,9 +15,9 @@ const soonMs = 14 * 86_400_000;
 
 /** The remedy for each file whose certificate expires. */
 const renewals = {
-  ca: 'run "herald certs" again, and copy ca.pem to everybody before the old authority ends',
+  ca: 'run "herald certs" again, and copy ca.pem to every machine before the old CA expires',
   cert: 'run "herald certs" again, and copy the new folder here; running programs read it automatically',
-  etcdCa: "renew the authority of etcd's certificates, and copy it here",
+  etcdCa: "renew the CA of etcd's certificates, and copy it here",
   etcdCert: 'run "herald certs" again, or ask the operator of etcd for a new certificate',
 } as const;
 

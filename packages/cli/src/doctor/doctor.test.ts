@@ -97,7 +97,10 @@ test('an etcd that requires authentication is skipped, and is not reported as mi
   const findings = [await checkEtcd([url], {}, t.signal), await checkLocalEtcd(url, t.signal)];
   for (const [found, ...more] of findings) {
     assert.equal(found?.state, 'skipped');
-    assert.match(found.found, /tells its state to users only: etcdserver: user name is empty/);
+    assert.match(
+      found.found,
+      /reports its status only to signed-in users: etcdserver: user name is empty/,
+    );
     assert.deepEqual(more, []);
   }
 });

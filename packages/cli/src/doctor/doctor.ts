@@ -198,7 +198,8 @@ async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
   using limit = timeLimit(options.timeoutMs, signal);
   if (options.etcd.length === 0) {
     // The etcd of this machine may belong to another cluster than the one that is named.
-    if (options.join.length > 0) return [skipped('etcd', 'name that of the cluster with --etcd')];
+    if (options.join.length > 0)
+      return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
     return await checkLocalEtcd(localEtcd, limit.signal);
   }
   const usesTls = options.etcd.some((url) => url.startsWith('https:'));
@@ -234,7 +235,7 @@ function formatFindings(findings: readonly Finding[], { tone }: Screen): string 
   const isWhole = findings.every(({ state }) => state !== 'skipped');
   const end =
     wrong === 0
-      ? tone(`Nothing is wrong${isWhole ? '' : ' in what was looked at'}.`, 'good')
+      ? tone(`Nothing is wrong${isWhole ? '' : ' in what could be checked'}.`, 'good')
       : tone(`${wrong} of ${counted(findings.length, 'check')} found something.`, 'bad');
   return `${lines.join('')}${end}\n`;
 }

@@ -150,7 +150,7 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
     'write https:// in place of http://',
   ],
   [/ECONNREFUSED/, 'connection refused', 'start it, or correct the URL'],
-  [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or see to DNS on this machine'],
+  [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or repair DNS on this machine'],
 ];
 
 /**
@@ -173,7 +173,7 @@ function judgeWithoutStatus(url: string, { message, version }: UserWanted): Find
     `${url} has version ${version}, which refuses Status to all users but root, so a restore under the same flags ` +
     'can go unnoticed. Always raise the lineage after a restore: see "Restore a backup" in docs/ETCD.md';
   return [
-    skipped('etcd', `${url} answers, and tells its state to users only: ${message}`),
+    skipped('etcd', `${url} answers, but reports its status only to signed-in users: ${message}`),
     ...(isStatusForRootOnly(version) ? [skipped('etcd', noHint)] : []),
     ...(problem === undefined ? [] : [finding('etcd', url, ...problem)]),
   ];
@@ -183,7 +183,7 @@ function explain(url: string, error: unknown): Finding[] {
   if (error instanceof UserWanted) return judgeWithoutStatus(url, error);
   const text = describeError(error);
   const [, found, remedy] = silences.find(([pattern]) => pattern.test(text)) ?? [];
-  return [finding('etcd', url, found ?? text, remedy ?? 'see what its log says')];
+  return [finding('etcd', url, found ?? text, remedy ?? 'check its log')];
 }
 
 interface StatusInJson {

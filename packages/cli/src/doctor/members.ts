@@ -77,13 +77,13 @@ async function checkClock(address: Address, questions: Questions): Promise<Findi
     return finding(
       'clock',
       address,
-      `ticks as ours does, to within ${percent(excess + errorShare)}`,
+      `runs at the speed of the local clock, to within ${percent(excess + errorShare)}`,
     );
   }
   return finding(
     'clock',
     address,
-    `ticks ${percent(excess)} ${rate > 1 ? 'faster' : 'slower'} than ours`,
+    `runs ${percent(excess)} ${rate > 1 ? 'faster' : 'slower'} than the local clock`,
     'repair the clock source of the wrong machine (virtual machines: kvm-clock or tsc). Until then leases are not reliable',
   );
 }

@@ -193,7 +193,7 @@ async function askElector({ contact }: MemberInfo, look: Look): Promise<ElectorA
     const status = await operator.status({ signal, timeoutMs });
     if (status.electorId === electorId)
       return { status, state: electorState(address, status, look.election) };
-    const silence = `does not answer there, but ${status.electorId} does`;
+    const silence = `does not answer; ${status.electorId} answers at that address`;
     return silent({ electorId, address, silence, answeredBy: status.electorId });
   } catch (error) {
     signal.throwIfAborted();

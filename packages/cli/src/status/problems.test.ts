@@ -152,8 +152,8 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
       /^b at b:7400: another elector has the id b, .* c:7400 -> .*--id/,
     ],
     [
-      withB({ trouble: 'another elector, c, gives out the address of this one, b:7400' }),
-      /^b at b:7400: another elector, c, gives out .* -> .*--advertise/,
+      withB({ trouble: 'another elector, c, advertises the address of this one, b:7400' }),
+      /^b at b:7400: another elector, c, advertises .* -> .*--advertise/,
     ],
   ],
   sharedAddresses: [
@@ -162,7 +162,7 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
         ...well,
         members: { ...members, sharedAddresses: [{ address: 'a:1', members: ['a', 'n'] }] },
       },
-      /^a, n give out the same address, a:1.*--advertise/,
+      /^a, n advertise the same address, a:1.*--advertise/,
     ],
   ],
   silentElectors: [
@@ -173,7 +173,7 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
     ],
   ],
   troubledServices: [
-    [withB({ trouble: 'the health check said no' }), /^b cannot lead payments: .* service/],
+    [withB({ trouble: 'the health check returned false' }), /^b cannot lead payments: .* service/],
   ],
   troubledJobs: [[withB({ trouble: 'see "herald runs payments"' }), /^b runs no job in payments/]],
   outsiders: [
@@ -233,7 +233,7 @@ test('a leader that is known only from its record is not reported if it is a mem
 });
 
 test('electors that advertise the same address are reported once', () => {
-  const trouble = 'another elector, b, gives out the address of this one, a:7400';
+  const trouble = 'another elector, b, advertises the address of this one, a:7400';
   const state: ClusterState = {
     ...withElectors(elector('a', { state: 'leading', trouble })),
     members: { ...members, sharedAddresses: [{ address: 'a:7400', members: ['a', 'b'] }] },

@@ -99,7 +99,7 @@ function leaderless(state: ClusterState): readonly Problem[] {
       {
         problem: isSilent
           ? 'no elector answers, so the elections are unknown'
-          : 'the cluster has no elector, so that nobody can lead',
+          : 'the cluster has no elector, so nobody can lead',
         remedy: isSilent
           ? 'name an election with --election to ask the nodes for its last leader'
           : 'start one beside each replica of your service: herald elector --election NAME=HOST:PORT',
@@ -211,7 +211,7 @@ function overdueJobs({ elections }: ClusterState, nowMs: number): readonly Probl
     return {
       problem: `the job of ${election} was due ${formatSpan(nowMs - dueMs)} ago, and has not begun`,
       remedy: isRunning
-        ? `its last run still goes on, on ${last.electorId}: it takes longer than the interval`
+        ? `its last run is still in progress, on ${last.electorId}: it takes longer than the interval`
         : 'check the log of its leader, and whether it was started with --schedule',
     };
   });
@@ -243,7 +243,7 @@ function sharedAddresses(state: ClusterState): readonly Problem[] {
   return state.members.sharedAddresses
     .filter(({ address }) => !reported.has(address))
     .map(({ address, members: ids }) => ({
-      problem: `${listNames(ids)} give out the same address, ${address}: only one of them can be reached there`,
+      problem: `${listNames(ids)} advertise the same address, ${address}: only one of them can be reached there`,
       remedy: 'start each with an --advertise of its own',
     }));
 }
@@ -257,7 +257,7 @@ function silentElectors({ electors, members }: ClusterState): readonly Problem[]
       remedy:
         answeredBy === undefined
           ? `check whether it runs, and find the cause: herald doctor --join ${address}`
-          : `start ${electorId} with an --advertise that leads to it`,
+          : `start ${electorId} with an --advertise at which it can be reached`,
     };
   });
 }

@@ -50,7 +50,7 @@ test('an elector with the --advertise of another one is noticed', async () => {
   await untilStatus(
     one,
     exitCodes.unwell,
-    /another elector, two, gives out the address of this one/,
+    /another elector, two, advertises the address of this one/,
   );
 });
 

@@ -262,7 +262,7 @@ export class ElectionReader {
     );
     for (const { clusterId, count, keys, markKey } of parts) {
       if (clusterId !== read.clusterId || markKey?.modRevision !== read.markKey?.modRevision) {
-        throw new ElectorError('ETCD_UNREACHABLE', 'etcd was exchanged during a read');
+        throw new ElectorError('ETCD_UNREACHABLE', 'etcd was replaced during a read');
       }
       read = { ...read, count: read.count + count, keys: [...read.keys, ...keys] };
     }

@@ -90,7 +90,7 @@ async function ask(
     const answer = await untilAborted(answering, signal);
     if (answer === undefined)
       return finding(`the health check took longer than ${timeoutMs} ms`, true);
-    return answer ? undefined : finding('the health check said no', false);
+    return answer ? undefined : finding('the health check returned false', false);
   } catch (error) {
     const isSilence = signal.aborted || isInstance(error, NoAnswer);
     return finding(`the health check failed: ${describeTrouble(error)}`, isSilence);

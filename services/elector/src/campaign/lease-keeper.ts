@@ -299,7 +299,7 @@ export class LeaseKeeper {
         continue;
       }
       this.#cache.applyChange({ key: each.key, revision: outcome, isDeleted: true });
-      const text = "deleted a candidate's key without a lease: nobody stood behind it";
+      const text = "deleted a candidate's key without a lease, because no elector owns it";
       if (isStray) logger.warn({ key, value: readable(each.value) }, text);
     }
   }

@@ -43,6 +43,6 @@ export class MembershipCheck {
       this.#logger.warn({ refusal }, text);
       this.#loggedRefusal = refusal;
     }
-    return `the cluster refuses this elector, so it does not stand: ${refusal}`;
+    return `the cluster refuses this elector, so it is not a candidate: ${refusal}`;
   }
 }

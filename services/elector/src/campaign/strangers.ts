@@ -54,7 +54,7 @@ export class Strangers {
   /** Why this elector stays out of the election; undefined while it may stand. */
   refusalIn(election: ElectionName): string | undefined {
     const { reason } = this.#yielding.get(election) ?? {};
-    return reason && `the cluster refuses this elector, so it does not stand: ${reason}`;
+    return reason && `the cluster refuses this elector, so it is not a candidate: ${reason}`;
   }
 
   /** Names a stranger among the candidates; empty if there is none. */

@@ -26,7 +26,7 @@ import type { GivenOptions } from '../options/settings.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { parseServiceCheck } from './service-check.ts';
 
-const wholeSeconds = 'must be whole seconds, since leases in etcd are';
+const wholeSeconds = 'must be whole seconds, because etcd counts leases in seconds';
 
 const electionsOption = defineOptions({
   elections: {
@@ -56,7 +56,7 @@ export const campaignOptions = defineOptions({
     repeatable: true,
     mayHoldCommas: true,
     schema: keyValues({ max: limits.metadataEntriesMax }),
-    description: 'Shown to all who ask for the leader',
+    description: 'Metadata that clients receive with the leader',
     group: 'Election',
   },
   ttlMs: {
@@ -106,7 +106,7 @@ export const campaignOptions = defineOptions({
     schema: text(),
     optional: true,
     description:
-      "Folder that records how far etcd's history has come, so that a restart notices if etcd's data was set back",
+      'Folder that records the newest revision of etcd, so that a restarted elector notices if etcd has lost data',
     group: 'etcd',
   },
   etcdWaitMs: {

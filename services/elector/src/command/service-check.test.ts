@@ -112,7 +112,7 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
       await a.logged('leadership started');
       health.setStatus('payments', 'NOT_SERVING');
       const ended = await a.logged('leadership ended');
-      assert.match(String(ended['reason']), /the health check said no/);
+      assert.match(String(ended['reason']), /the health check returned false/);
     } finally {
       process.env['http_proxy'] = proxyBefore;
       server.forceShutdown();

@@ -102,7 +102,10 @@ export class EtcdConnection {
     using late = this.#clock.timeout(timeoutMs);
     const token = await untilAborted(this.#signingIn, late.signal);
     if (token !== undefined) return token;
-    throw new ElectorError('ETCD_TIMEOUT', `etcd at ${this.endpoint}: no token in time`);
+    throw new ElectorError(
+      'ETCD_TIMEOUT',
+      `etcd at ${this.endpoint}: timed out waiting for an auth token`,
+    );
   }
 
   /** The token that calls send to etcd; empty if etcd needs none. */

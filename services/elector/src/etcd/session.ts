@@ -185,7 +185,7 @@ export class EtcdSession implements Disposable {
     if (id === known || id === '0') return;
     throw new ElectorError(
       'HISTORY_LOST',
-      `etcd at ${endpoint} belongs to cluster ${id}, but this elector goes by cluster ${known}: etcd was wiped or ` +
+      `etcd at ${endpoint} belongs to cluster ${id}, but this elector has been using cluster ${known}: etcd was wiped or ` +
         'replaced, or an endpoint is wrong',
     );
   }

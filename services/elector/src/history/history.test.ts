@@ -91,7 +91,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await scene.etcd.wipe();
     // Its revision has passed the tier's by the time the next elector reads it.
     await scene.etcd.advance(40);
-    await scene.untilAllRefuse(/its mark is gone|revision went back|no mark/);
+    await scene.untilAllRefuse(/its marker key is gone|revision went back|no mark/);
     const late = await scene.join('late');
     await scene.untilAllRefuse(/mark|revision/);
     assert.equal((await scene.raise(late)).raisedTo, 1);
@@ -116,7 +116,7 @@ describe('P2: history lost', { concurrency: 3 }, () => {
     await using scene = await Scene.start();
     scene.gossip.publish(claimOf(4, 9n));
     const a = await scene.join('a');
-    await scene.untilAllRefuse(/it bears no mark, but the tier knows version 4\.9/);
+    await scene.untilAllRefuse(/it has no marker key, but the tier knows version 4\.9/);
     const known = await a.runtime.raiseLineage({ ...order, dryRun: true, knownLineage: 6 });
     assert.deepEqual([known.tierLineage, known.raisedTo], [6, 7]);
     assert.equal((await scene.raise(a)).raisedTo, 5);

@@ -125,7 +125,7 @@ export class History {
     const access = gossip.signingKeyId === '' ? '--insecure' : '--keys keys/operator';
     return (
       `etcd's history was lost: ${this.#refusal.detail}. This elector neither campaigns nor publishes. ` +
-      `If this etcd is the one to go on with: herald lineage raise --elector ${electorAddress} ${access} --yes`
+      `To continue with this etcd, run: herald lineage raise --elector ${electorAddress} ${access} --yes`
     );
   }
 
@@ -442,4 +442,4 @@ export class History {
   }
 }
 
-const wiped = { detail: 'its mark is gone, so that it was wiped', isElsewhere: false };
+const wiped = { detail: 'its marker key is gone, so it was wiped', isElsewhere: false };

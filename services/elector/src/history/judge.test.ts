@@ -52,12 +52,12 @@ test('an etcd without a mark is new if no earlier history is known', () => {
 
 test('P2: an etcd without a mark was wiped if the tier holds any record', () => {
   const verdict = judgeHistory(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
-  assertLost(verdict, /bears no mark, but the tier knows version 3\.2\.2\.0/, 3);
+  assertLost(verdict, /has no marker key, but the tier knows version 3\.2\.2\.0/, 3);
 });
 
 test('P2: a mark that has disappeared means that the history was lost', () => {
   const verdict = judgeHistory(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
-  assertLost(verdict, /its mark is gone/, 2);
+  assertLost(verdict, /its marker key is gone/, 2);
 });
 
 test('P2: a mark of another cluster came with a backup', () => {
@@ -136,7 +136,11 @@ test('another cluster is refused until its mark has a higher lineage', () => {
 
 test('a value that is not a mark is never accepted', () => {
   for (const value of ['', '{}', 'null', '{"herald":2,"lineage":9,"clusterId":"7"}', '[1]']) {
-    assertLost(judgeHistory(read(9n, value), starting), /holds what is no mark of Herald's/, 0);
+    assertLost(
+      judgeHistory(read(9n, value), starting),
+      /holds a value that Herald did not write/,
+      0,
+    );
   }
   assert.equal(readMark('x'.repeat(5_000)), undefined);
   assert.equal(readMark(`{"herald":1,"lineage":${lineageMax + 1},"clusterId":"7"}`), undefined);

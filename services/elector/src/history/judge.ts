@@ -160,12 +160,12 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
     return lost(detail, true);
   }
   if (markKey === undefined) {
-    if (accepted !== undefined) return lost('its mark is gone, so that it was wiped');
+    if (accepted !== undefined) return lost('its marker key is gone, so it was wiped');
     if (gossip === undefined) return { kind: 'unmarked' };
     const known = `the tier knows version ${formatVersion(gossip)}`;
-    return lost(`it bears no mark, but ${known}, so that it was wiped or replaced`);
+    return lost(`it has no marker key, but ${known}, so it was wiped or replaced`);
   }
-  if (mark === undefined) return lost(`${markKey.key} holds what is no mark of Herald's`);
+  if (mark === undefined) return lost(`${markKey.key} holds a value that Herald did not write`);
   if (objection !== undefined) return lost(objection);
   if (mark.lineage < last.lineage) {
     return lost(`its lineage went back from ${last.lineage} to ${mark.lineage}`);
@@ -183,7 +183,9 @@ function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
     const marked = `marked by cluster ${mark.clusterId}, and is cluster ${read.clusterId}`;
     return `it was ${marked}: its data came from a backup, or from elsewhere`;
   }
-  return isLogNew(mark, read) ? 'it was restored from a backup: its log begins anew' : undefined;
+  return isLogNew(mark, read)
+    ? 'it was restored from a backup: its Raft log has restarted'
+    : undefined;
 }
 
 /**

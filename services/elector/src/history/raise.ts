@@ -46,7 +46,7 @@ export async function raiseLineage(
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
       return raiseLineage(context, request, by);
     }
-    throw new ElectorError('FENCED', 'the lineage was changed at the same time: look again');
+    throw new ElectorError('FENCED', 'the lineage was changed at the same time; try again');
   }
   logger.warn({ by, lineageBefore, raisedTo, trouble }, 'lineage raised by an operator');
   await history.look();

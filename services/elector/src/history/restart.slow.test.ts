@@ -118,14 +118,14 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     await scene.etcd.advance(20);
     const last = tokenOf(await scene.leader());
     await scene.etcd.wipe();
-    await scene.untilAllRefuse(/its mark is gone/);
+    await scene.untilAllRefuse(/its marker key is gone/);
     await eventually('it is written down', async () => {
       const marks = await scene.etcd.keys('herald/test/.lineage');
-      return marks.some(({ value }) => value.includes('its mark is gone'));
+      return marks.some(({ value }) => value.includes('its marker key is gone'));
     });
     await scene.endAll();
     const b = await scene.join('b');
-    await scene.untilAllRefuse(/its mark is gone/);
+    await scene.untilAllRefuse(/its marker key is gone/);
     await goOn(scene, b, last);
   });
 });

@@ -76,7 +76,7 @@ for (const way of ['a new token', 'the same flags'] as const) {
       if (way === 'the same flags') await scene.etcd.ctl('put', markKey, 'restored');
       const { runtime } = await scene.join('b');
       await scene.untilAllRefuse(
-        way === 'a new token' ? /marked by cluster/ : /no mark of Herald's/,
+        way === 'a new token' ? /marked by cluster/ : /that Herald did not write/,
       );
       await runtime.raiseLineage({ ...order, atLeast: minute });
       const next = await leadingToken(scene);

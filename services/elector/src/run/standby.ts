@@ -21,7 +21,7 @@ export function parseStandby(given: string): Standby {
   if (given in constants.signals && !unfit.includes(given)) {
     return { kind: 'signal', signal: given as NodeJS.Signals };
   }
-  throw new Error('must be a file, or a signal that a program can take, such as SIGUSR1');
+  throw new Error('must be a file, or a signal that a program can handle, such as SIGUSR1');
 }
 
 /**

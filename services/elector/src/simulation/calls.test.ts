@@ -86,7 +86,7 @@ test('an unhealthy leader steps down, and stays out of the election until it is 
   await untilLeads(world, b, 1_100);
   await world.run(10_000);
   assert.deepEqual(candidacyOf(b).line, ['b']);
-  assert.match(candidacyOf(a).trouble, /health check said no/);
+  assert.match(candidacyOf(a).trouble, /health check returned false/);
   isHealthy = true;
   await world.until('a is on standby', () => candidacyOf(a).place === 2, 3_500);
   assert.equal(candidacyOf(a).trouble, '');
