@@ -255,7 +255,7 @@ function peersOfAttempt(error: Fields): Peer[] | undefined {
   return attempted?.split(', ').map(peerAt) ?? [];
 }
 
-/** The same reader. An error whose fields cannot be read is one that it does not recognise. */
+/** Wraps a reader, so that an error whose getters throw counts as not recognised. */
 export function tolerant(read: Reader): Reader {
   return (thrown, address) => tryRead(() => read(thrown, address));
 }

@@ -13,12 +13,12 @@ export function visibleText(text: string): string {
   return visibleJson(text.replace(controls, escaped));
 }
 
-/** The same for a text of several lines, such as a stack. */
+/** Like `visibleText`, but keeps the line ends of a text such as a stack trace. */
 export function visibleLines(text: string): string {
   return text.split('\n').map(visibleText).join('\n');
 }
 
-/** The same JSON with all invisible characters escaped. Other output keeps its line ends and colours. */
+/** Escapes all invisible characters in JSON. Other output keeps its line ends and colours. */
 export function visibleJson(json: string): string {
   return json.replace(leftByJson, escaped);
 }

@@ -329,8 +329,8 @@ export class Lab implements AsyncDisposable {
   }
 
   /**
-   * A client of this lab's election. Its seeds are the last nodes, to avoid the first one, which
-   * answers over HTTP.
+   * A client of this lab's election. Its seeds are the last nodes, because the first node also
+   * serves HTTP.
    */
   createClient(options: Partial<ClientOptions> = {}): Client {
     const seeds = this.nodes.live.slice(-seedsMax).map(({ address }) => address);

@@ -120,7 +120,7 @@ export class JoinLog {
     this.#dials.set(link, address);
   }
 
-  /** A member of this cluster has answered, whether a link follows or not. */
+  /** A member of this cluster has answered, even if it then declines to stay connected. */
   welcomed(link: LinkId): void {
     const address = this.#dials.get(link);
     this.#dials.delete(link);

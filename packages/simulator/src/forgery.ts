@@ -11,7 +11,7 @@ import { electorSigner, simulatedCluster, simulatedSigner } from './signing.ts';
 /** What arrives when this member sends `frame`. */
 export type Forgery = (member: number, frame: Frame) => Frame;
 
-/** The same for a message with several records. */
+/** Forges a message with several records. */
 export type BatchForgery = (member: number, batch: PushesFrame) => PushesFrame;
 
 const liarSigner = simulatedSigner(2, simulatedCluster);

@@ -45,7 +45,7 @@ export interface HostEnvironment {
   hostAt(address: Address): Host | undefined;
   /** What arrives when this member sends a frame; by default the frame itself. */
   corrupt(member: number, frame: Frame): Received;
-  /** The same for a batch. */
+  /** Like `corrupt`, for a message with several records. */
   corruptBatch(member: number, batch: PushesFrame): PushesFrame;
   /** Whether the receiver's check finds a batch forged. */
   isForged(batch: PushesFrame, batches: Batches): boolean;

@@ -40,7 +40,10 @@ export interface SimulationOptions {
    * The virtual CPU time that a member spends on each received frame. Members are single-threaded.
    */
   readonly frameCostMs?: number;
-  /** The same for each sent frame, which leaves only after that time; default: 0. */
+  /**
+   * How long a member is busy with each frame that it sends. The frame leaves after that time.
+   * Default: 0.
+   */
   readonly sendCostMs?: number;
   /** How far the rates of the members' clocks are from 1 at most. */
   readonly clockSkew?: number;

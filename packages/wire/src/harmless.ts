@@ -7,7 +7,7 @@ import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 /** Reports what the callback of this name has thrown or rejected with. */
 export type FailureReport = (name: string, thrown: unknown) => void;
 
-/** The same callback, which reports its failure and then returns undefined. */
+/** Wraps a callback, so that it reports a failure and returns undefined instead of throwing. */
 export function harmless<Args extends readonly unknown[], Result>(
   name: string,
   callback: (...args: Args) => Result,

@@ -171,7 +171,7 @@ export const memberList = sparse(
     members: listOf(memberInfo, limits.membersMax),
     /** Asks for the next page; absent on the last one. */
     nextPageToken: optional(pageToken, ''),
-    /** Those of the answering member, if the request has `withCertificates`. */
+    /** The certificates of the answering member, if the request has `withCertificates`. */
     certificates: unlessEmpty(listOf(certificateExpiry, certificateFilesMax)),
   }),
 );

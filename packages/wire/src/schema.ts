@@ -109,7 +109,7 @@ export type Sparse<Message> = {
   ]?: Message[Name];
 };
 
-/** The same message, with a type in which fields that may be undefined are optional. */
+/** Changes only the type of a message: fields that may be undefined become optional. */
 export function sparse<Message>(field: Field<Message>): Field<Sparse<Message>> {
   return field as unknown as Field<Sparse<Message>>;
 }

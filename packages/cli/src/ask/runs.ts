@@ -156,8 +156,8 @@ async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): P
   if (change === undefined) return jobs.job(election);
   if (change === 'forget') return jobs.forgetRuns(election);
   if (change !== 'now') return jobs.orderJob({ election, order: change });
-  // Read first, so that an elector without etcd fails before the order. A read can be repeated elsewhere, but an order
-  // cannot.
+  // This read makes sure that the elector reaches etcd. If it fails, another elector can be tried,
+  // which is no longer safe once the order has been sent.
   await jobs.job(election);
   return jobs.orderJob({ election, order: 'run' }).catch((error: unknown) => {
     if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;

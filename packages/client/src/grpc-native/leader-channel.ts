@@ -50,7 +50,7 @@ export interface LeaderStubOptions extends GrpcClientOptions {
   readonly interceptors: Interceptor[];
 }
 
-/** The first and the third argument of a stub's constructor. */
+/** The address and the channel options to pass to a stub's constructor. */
 export interface LeaderChannel {
   /** First argument of the stub's constructor. */
   readonly target: string;

@@ -9,7 +9,7 @@ export function isOfAnotherCopy(metadata: object): boolean {
   return !(metadata instanceof Metadata);
 }
 
-/** The same status, with cause and remedy if the stub's grpc-js does not know the scheme. */
+/** Adds cause and remedy to the status if the stub's grpc-js does not know the scheme. */
 export function explainUnresolved(ended: StatusObject): StatusObject {
   if (!unresolved.test(ended.details)) return ended;
   const details =

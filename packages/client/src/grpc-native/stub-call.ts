@@ -41,7 +41,10 @@ export interface StubCallSettings {
 
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 
-/** Only an epoch that the client has accepted may be passed on, because nodes are asked for a newer one. */
+/**
+ * Whether the client has seen this epoch. A server could invent a higher one, and the client would
+ * then ask the nodes for a leader that does not exist.
+ */
 function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
   return leader?.epoch === epoch && leader.version.lineage === lineage;
 }

@@ -146,9 +146,8 @@ async function renewOnce(
 }
 
 /**
- * Adds the token to each call. etcd3 is not given the user, because it would fetch tokens over a
- * connection of its own that it never closes, and renew them only for unary calls, not for watches
- * and renewals.
+ * Adds the auth token to each call. The library etcd3 could sign in itself, but it opens a
+ * connection for that which it never closes, and it does not refresh the token for streams.
  */
 function showing(token: () => string): Interceptor {
   return (options, nextCall) =>

@@ -4,14 +4,14 @@
  * What a hand-over waits for.
  *
  * - `all`: a planned change.
- * - `work`: the same, but a run gets no time to finish, because the lease is running out.
+ * - `work`: a planned change in which a job's run gets no time to finish, because the lease is running out.
  * - `none`: only for the record of a run that has just returned, and for work that it kills.
  */
 export type Patience = 'all' | 'work' | 'none';
 
 export interface Manner {
   readonly patience: Patience;
-  /** With `none`: how long etcd may take to record a result. */
+  /** If `patience` is `none`: how long to wait for etcd to store the result of a job's run. */
   readonly resultMs?: number | undefined;
   /**
    * Whether the program itself asks, possibly from within the work that the hand-over waits for.

@@ -42,7 +42,7 @@ export class Scene implements AsyncDisposable {
     return contestant;
   }
 
-  /** Steps down until the leader's epoch is above `epoch`, and the tier knows that. */
+  /** Makes one leader after another step down, until gossip holds an epoch above `epoch`. */
   async stepDownPast(epoch: bigint): Promise<void> {
     await eventually(`a leader above epoch ${epoch}`, async () => {
       const { candidacy } = await this.leader();
