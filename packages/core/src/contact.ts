@@ -1,4 +1,6 @@
-/** The identity of a member, how to reach it, and whether its certificate confirms it. */
+/**
+ * The identity of a member, how to reach it, and whether its certificate confirms that identity.
+ */
 import type { Address, NodeId } from './ids.ts';
 
 export type Role = 'node' | 'elector';
@@ -12,7 +14,9 @@ export interface Contact {
   readonly role: Role;
 }
 
-/** The identity in the certificate of the other end of a link. Without a node id, any is allowed. */
+/**
+ * The identity in the peer's certificate. A certificate without a node id is valid for any node id.
+ */
 export interface CertifiedIdentity {
   readonly role: Role;
   readonly nodeId?: NodeId;

@@ -45,8 +45,8 @@ export type Input =
   /** Our elector publishes a record that it issued `ageMs` ago. */
   | { readonly kind: 'publish'; readonly sealed: SealedRecord; readonly ageMs: number }
   /**
-   * Forget the held records of these elections, because the keys that signed them are no longer
-   * trusted.
+   * Forget the held records of these elections, because the keys that signed those records are no
+   * longer trusted.
    */
   | { readonly kind: 'disown'; readonly elections: readonly ElectionName[] }
   /** A client knows a newer version than we hold, so compare with other members at once. */
@@ -60,7 +60,7 @@ export type Input =
    * This member is about to close all links, so its departure and all pending pushes are sent now.
    */
   | { readonly kind: 'leave' }
-  /** Addresses learnt elsewhere: seeds, or electors found in etcd. */
+  /** Adds addresses that were not learnt by gossip: seeds, or electors found in etcd. */
   | {
       readonly kind: 'introduce';
       readonly addresses: readonly Address[];
@@ -93,14 +93,17 @@ export type Effect =
       readonly kind: 'applied';
       readonly held: HeldRecord;
       readonly previous: HeldRecord | undefined;
-      /** False for a renewal of what was held before. */
+      /** False if the record only renews the one that was held before. */
       readonly isChange: boolean;
       /** True if this renewal makes an expired record valid again. */
       readonly revives: boolean;
     }
   /** The held record of this election has expired. */
   | { readonly kind: 'expired'; readonly election: ElectionName; readonly version: Version }
-  /** The held record of this election was forgotten, because it was disowned or very old. */
+  /**
+   * The held record of this election was forgotten, because it was very old or its signing key is
+   * no longer trusted.
+   */
   | { readonly kind: 'forgotten'; readonly election: ElectionName; readonly version: Version }
   /** A record was dropped, because this member holds as many other elections as it can. */
   | { readonly kind: 'no-room'; readonly election: ElectionName }
@@ -121,11 +124,16 @@ export type Effect =
       readonly detail: string;
     }
   | { readonly kind: 'isolation'; readonly isolated: boolean }
-  /** A member joined (no `previous`), changed in status or reachability, restarted, or was forgotten (no `view`). */
+  /**
+   * A member joined (`previous` is undefined), changed in status or reachability, restarted, or was
+   * forgotten (`view` is undefined).
+   */
   | {
       readonly kind: 'member-changed';
       readonly view: MemberView | undefined;
       readonly previous: MemberView | undefined;
     }
-  /** Another running process uses our node id. That process gets the same effect. */
+  /**
+   * Another running process uses our node id. The engine of that process reports the conflict too.
+   */
   | { readonly kind: 'identity-conflict'; readonly ours: Contact; readonly theirs: Contact };

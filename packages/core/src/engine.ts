@@ -145,7 +145,10 @@ export class Engine {
     return this.#overlay.isolated;
   }
 
-  /** This member's contact. Its generation rises when it has to reclaim its node id. */
+  /**
+   * This member's contact. Its generation rises when it has to take its node id back from another
+   * process.
+   */
   get self(): Contact {
     return this.#context.own.contact;
   }
@@ -164,7 +167,9 @@ export class Engine {
     return this.#context.members.records().map((record) => this.#membership.view(record));
   }
 
-  /** The reachable members. The cost does not depend on the number of absent members. */
+  /**
+   * The reachable members. Listing them costs no more if many others are unreachable or have left.
+   */
   liveMembers(): readonly MemberView[] {
     return Array.from(this.#context.members.liveRecords(), (each) => this.#membership.view(each));
   }

@@ -38,10 +38,12 @@ export function describeGiven(value: unknown): string {
 }
 
 /**
- * Makes `instanceof kind` true for the errors of every copy of Herald in a process. Subclasses keep the usual test.
+ * Makes `instanceof kind` true for the errors of every copy of Herald in a process. Subclasses keep
+ * the usual test.
  *
- * @param name The `name` of its errors.
- * @param fields With `name`, these identify the errors of releases that had no brand.
+ * @param name The `name` property of the errors of this class.
+ * @param fields Older releases did not mark their errors with a symbol. Their errors are recognised
+ *   by `name` and by these properties.
  */
 export function brandErrors(
   kind: { readonly prototype: Error },

@@ -9,7 +9,7 @@ import type { Link } from './links/links.ts';
  * - `answered`: the member answered, even if it refused a link.
  * - `accepted`: its address accepts connections.
  * - `refused`: no process listens there, or a different member does.
- * - `lost`: a look at its port got no answer.
+ * - `lost`: a connection attempt to its port got no answer.
  * - `ungreeted`: the stream did not open, or no greeting came. The cause may be a slow process or a
  *   lost machine.
  * - `frozen`: like `ungreeted`, but the probe waited longer than a slow process would need.
@@ -25,9 +25,15 @@ export type CoreEvent =
   | { readonly kind: 'more-differs'; readonly link: LinkId }
   /** A member became known, moved or restarted. */
   | { readonly kind: 'member-known'; readonly contact: Contact }
-  /** A neighbour introduced many members. This one is to be checked, to see whether they exist. */
+  /**
+   * A neighbour told us of many unknown members. Check this one as a sample, to see whether they
+   * exist.
+   */
   | { readonly kind: 'introduced'; readonly nodeId: NodeId }
-  /** A member is suspected, by this one or by another. */
+  /** This member or another one suspects that some member has failed. */
   | { readonly kind: 'suspected' }
-  /** A known member has a newer record that is not a suspicion. The member itself wrote it, or another one forged it. */
+  /**
+   * A newer record of a known member arrived, and it is not a suspicion. Either that member wrote
+   * the record, or another member forged it.
+   */
   | { readonly kind: 'member-claimed'; readonly nodeId: NodeId };

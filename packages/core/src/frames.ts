@@ -43,7 +43,10 @@ export interface HelloFrame extends Timed {
   readonly protocolMin: number;
   readonly protocolMax: number;
   readonly member: Contact;
-  /** The dialler only checks whether the member answers. The stream is closed after the welcome. */
+  /**
+   * If true, the dialler only checks whether the member answers, and the stream is closed after the
+   * welcome.
+   */
   readonly probe: boolean;
 }
 
@@ -72,22 +75,24 @@ export interface PushFrame extends Timed {
 }
 
 /**
- * Tells the receiver that its eager push was a duplicate, so it should push lazily on this link.
+ * Tells the receiver that a record which it pushed at once (eagerly) was a duplicate, so it should
+ * delay its pushes on this link (push lazily).
  */
 export interface PruneFrame {
   readonly kind: 'prune';
 }
 
 /**
- * Tells the receiver that its lazy push or repair was news, so it should push eagerly on this link.
+ * Tells the receiver that its delayed (lazy) push or its repair brought a new record, so it should
+ * push at once (eagerly) on this link.
  */
 export interface GraftFrame {
   readonly kind: 'graft';
 }
 
 /**
- * Two hashes of what the sender holds. A receiver with different hashes starts a comparison. A
- * round is also the heartbeat of a link.
+ * Two hashes of what the sender holds. If the receiver's own hashes differ, it starts a comparison.
+ * This frame, called a round, is also the heartbeat of a link.
  */
 export interface RoundFrame extends Timed {
   readonly kind: 'round';
@@ -110,7 +115,10 @@ export interface DigestEntry {
   readonly version: Version;
 }
 
-/** Versions held for all elections with a name in (after, upTo]; `undefined` leaves that end open. */
+/**
+ * The versions that the sender holds for all elections with a name in (after, upTo]. A bound that
+ * is `undefined` does not limit the range.
+ */
 export interface DigestFrame {
   readonly kind: 'digest';
   readonly after: ElectionName | undefined;
@@ -124,7 +132,10 @@ export interface WantFrame {
   readonly elections: readonly ElectionName[];
 }
 
-/** Whether a member is suspected, in 12 bytes. A receiver that does not hold that state requests it, or sends a newer one. */
+/**
+ * States in 12 bytes whether a member is suspected. If the receiver lacks the member state that
+ * this entry refers to, it requests the state. If it holds a newer state, it sends that one.
+ */
 export interface Liveness {
   readonly idHash: number;
   readonly stateHash: number;
@@ -145,8 +156,8 @@ export interface MembersFrame {
    */
   readonly buckets: readonly number[];
   /**
-   * In a digest, this means that more differences remain. In the answer to a digest, it asks the
-   * receiver to continue with another round.
+   * In a digest, true means that more buckets differ than the frame lists. In the answer to a
+   * digest, true asks the receiver to continue with another round.
    */
   readonly more: boolean;
 }
@@ -178,7 +189,7 @@ export interface ProbeReplyFrame {
 /** Asks how many members have applied a change, among the receiver and its subtree. */
 export interface CensusRequestFrame {
   readonly kind: 'census-request';
-  /** Chosen at random by the member that starts the census. */
+  /** The id of the census. The member that starts the census chooses it at random. */
   readonly id: number;
   readonly election: ElectionName;
   readonly version: Version | undefined;
@@ -188,8 +199,8 @@ export interface CensusRequestFrame {
 }
 
 /**
- * The answer of a member and its subtree. Entries may be sent ahead in pages, and the last frame
- * has the counts.
+ * The answer to a census from a member and its subtree. A long list of entries may be split over
+ * several frames, of which the last has the counts.
  */
 export interface CensusReplyFrame {
   readonly kind: 'census-reply';

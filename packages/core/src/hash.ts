@@ -1,7 +1,7 @@
 /**
- * Signed 32-bit hashes. Members compare their data by the XOR of the hashes of its parts, which
- * takes one step to update after a change. Two different states collide with a probability of 1 in
- * 2^32, and only until the next change.
+ * Signed 32-bit hashes. Members compare their data by one hash, the XOR of the hashes of all parts.
+ * After a change, that hash can be updated in one step. Two different states collide with a
+ * probability of 1 in 2^32, and only until the next change.
  */
 const basis = 0x811c9dc5;
 

@@ -4,7 +4,10 @@
  * `deepStrictEqual` and `structuredClone` do not see it.
  */
 
-/** A `toJSON` method: the object's own fields, with each bigint as a decimal text, unless the program has its own form. */
+/**
+ * A `toJSON` method that returns the object's own fields. Each bigint becomes a decimal string,
+ * unless the program has defined `BigInt.prototype.toJSON`.
+ */
 export function fieldsToJson(this: object): Record<string, unknown> {
   const fields = Object.entries(this).filter(([, value]) => typeof value !== 'function');
   if ('toJSON' in BigInt.prototype) return Object.fromEntries(fields);

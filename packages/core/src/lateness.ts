@@ -1,15 +1,16 @@
 /**
  * Measures how late this member handles its inputs. Its timer waits in the same queue as incoming
- * frames, so the timer's delay is also theirs. A late member uses this to avoid mistaking its own
- * slowness for the silence of others (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness
- * for More Accurate Failure Detection", 2018).
+ * frames, so the frames are as late as the timer. A late member uses the measurement to avoid
+ * mistaking its own slowness for the silence of others (Dadgar, Phillips, Currey, "Lifeguard: Local
+ * Health Awareness for More Accurate Failure Detection", 2018).
  */
 
 /** Lateness fluctuates, so the worst value within this window is used. */
 const worstOfMs = 2000;
 
 /**
- * A member that is later than this is busy. Timer jitter and garbage collection usually take less.
+ * A member counts as busy if it handles its inputs later than this. Timer jitter and garbage
+ * collection usually cause shorter delays.
  */
 const busyMs = 60;
 
@@ -17,7 +18,7 @@ export class Lateness {
   #lastMs: number;
   #worstMs = 0;
   #worstAtMs = -Infinity;
-  /** The due time of the earliest wake that was requested and has not arrived. */
+  /** When the earliest `wake` input was due that the engine has requested but not yet received. */
   #wakeDueMs = Infinity;
 
   constructor(nowMs: number) {

@@ -5,48 +5,60 @@
 export const limits = {
   /** Names and ids must fit a log line and a metric label. */
   nameBytesMax: 128,
-  /** A DNS name is at most 253 characters; brackets and a port come on top. */
+  /** A DNS name has at most 253 characters. The rest is room for brackets and a port. */
   addressBytesMax: 262,
   /** An encoded record fits a few TCP segments, so that a hop takes one write. */
   recordBytesMax: 4096,
   metadataEntriesMax: 32,
   metadataKeyBytesMax: 128,
   metadataValueBytesMax: 1024,
-  /** One frame of a link. This limits the memory that a hostile or broken peer can make us use. */
+  /**
+   * The size of one frame on a link. This limits the memory that a hostile or broken peer can make
+   * us use.
+   */
   frameBytesMax: 65_536,
   /** The number of elections for which a member holds records. */
   electionsMax: 1024,
   /**
-   * Elections in one digest page or one want. 256 × (128 bytes of name + 32 of version) fits a
-   * frame.
+   * The most elections in one digest frame or one `want` frame. 256 × (128 bytes of name + 32 of
+   * version) fits a frame.
    */
   electionsPerFrameMax: 256,
-  /** Contacts in a refusal: enough to try elsewhere, small on the wire. */
+  /**
+   * The most members that a refusal suggests. This is enough for the dialler to try elsewhere, and
+   * keeps the frame small.
+   */
   contactsPerFrameMax: 16,
   /**
    * Members whose states one member keeps. This is the largest fleet that Herald is designed for.
    */
   membersMax: 20_000,
   /**
-   * Versions of a member's state in one generation. A higher one must be forged, and the member
-   * answers it with a new generation.
+   * The highest version of a member's state in one generation. A higher version can only be forged,
+   * so the member responds to it by starting a new generation.
    */
   stateVersionMax: 2 ** 48,
   /** The metadata of a member, keys and values together. Every other member stores a copy. */
   memberMetadataBytesMax: 2048,
-  /** Incarnations of one version of a state. Beyond this, the member announces a new version. */
+  /**
+   * The highest incarnation, the counter that a member raises to refute a suspicion. If the member
+   * needs more, it announces a new version of its state.
+   */
   incarnationMax: 2 ** 30 - 1,
   /**
    * Member tables are compared in this many buckets. With 10 000 members, that is 40 per bucket and
    * a kilobyte of hashes.
    */
   memberBuckets: 256,
-  /** Full states in one frame. The next limit is for the short liveness entries. */
+  /**
+   * The most full member states in one frame. `livenessPerFrameMax` limits the short entries that
+   * only say whether a member is suspected.
+   */
   memberStatesPerFrameMax: 256,
   livenessPerFrameMax: 2048,
   /**
-   * The estimated bytes of the states in one frame, which take a fifteenth of a millisecond at 1
-   * Gbit/s. A larger state is sent alone.
+   * The limit on the estimated size of all member states in one frame. Sending this much takes a
+   * fifteenth of a millisecond at 1 Gbit/s. A state that is larger than this is sent alone.
    */
   memberPageBytesMax: 8192,
   /** Members that a census names as lagging. This is enough to see which ones are slow. */
@@ -65,9 +77,9 @@ export const limits = {
    */
   greetingLinksMax: 256,
   /**
-   * TCP connections from one address to a member. This is enough for 500 members behind one router
-   * that all start at once with this seed, and for as many clients. Each connection costs a file
-   * descriptor and, with TLS, some tens of kilobytes.
+   * The most TCP connections that a member accepts from one address. This is enough for 500 members
+   * and 500 clients behind one router that all start at once with this member as their seed. Each
+   * connection costs a file descriptor and, with TLS, some tens of kilobytes.
    */
   connectionsPerAddressMax: 1024,
   /**
@@ -78,8 +90,8 @@ export const limits = {
   /** The highest age that a record may claim: 30 days. */
   ageMsMax: 30 * 24 * 3_600_000,
   /**
-   * Runs of a job that are kept and reported. Depending on the schedule, they cover an hour or most
-   * of a month.
+   * How many runs of a job are kept and reported. Depending on the schedule, that many runs can
+   * cover as little as an hour or as much as most of a month.
    */
   jobRunsMax: 20,
   /** Hops a record can claim; a tree over 20 000 members is far shallower. */

@@ -38,7 +38,10 @@ export function pickSome<T>(items: readonly T[], count: number, random: Random):
   return pickSomeInPlace(items.slice(), count, random);
 }
 
-/** As `pickSome`, but it reorders `pool` (partial Fisher–Yates), so it costs only `count` steps. */
+/**
+ * Up to `count` different elements in random order, as from `pickSome`. This function reorders
+ * `pool` (partial Fisher–Yates), so it costs only `count` steps.
+ */
 export function pickSomeInPlace<T>(pool: T[], count: number, random: Random): T[] {
   const taken = Math.max(0, Math.min(count, pool.length));
   for (let index = 0; index < taken; index++) {

@@ -1,12 +1,19 @@
 /**
- * Reads what a program has thrown. That can be any value, and even a look at it can throw: a getter can, `String()`
- * does for an object without a prototype, and `instanceof` does for a revoked proxy. These functions never throw.
+ * Reads what a program has thrown. That can be any value, and even inspecting it can throw. A
+ * getter may throw, `String()` throws for an object without a prototype, and `instanceof` throws
+ * for a revoked proxy. These functions never throw.
  */
 
-/** Messages are kept in records and logs, and searched with regular expressions. */
+/**
+ * Messages are cut to this length, because they are kept in records and logs, and searched with
+ * regular expressions.
+ */
 const messageCharactersMax = 8_192;
 
-/** The result of `read`, or undefined if it throws. Only for code that looks at a value of a program. */
+/**
+ * The result of `read`, or undefined if it throws. Use this only to inspect a value that comes from
+ * the user's program.
+ */
 export function tryRead<Value>(read: () => Value): Value | undefined {
   try {
     return read();
@@ -25,13 +32,15 @@ export function isInstance<Instance>(
 
 /** The message of any thrown value, as well-formed text of a bounded length. */
 export function messageOf(thrown: unknown): string {
-  // Not `instanceof Error`, which fails for errors of another realm, such as Node's own under Jest.
+  // `instanceof Error` is not used, because it fails for errors from another realm, such as Node's
+  // own errors under Jest.
   const message = tryRead(() => (thrown as { readonly message?: unknown }).message);
   const text =
     typeof message === 'string'
       ? message
       : (tryRead(() => String(thrown)) ?? 'a value that cannot be converted to text');
-  // Both ends are kept, because the cause often follows a long key or path.
+  // A long message keeps its beginning and its end, because the cause often follows a long key or
+  // path.
   const half = messageCharactersMax / 2;
   const kept =
     text.length > messageCharactersMax ? `${text.slice(0, half)}…${text.slice(-half)}` : text;

@@ -1,7 +1,7 @@
 /**
  * The fencing token and its parser. SQL drivers, headers and environment variables deliver 64-bit
- * numbers as strings. They must be parsed, because JavaScript compares strings by character, so "9"
- * would be later than "10".
+ * numbers as strings. Those strings must be parsed, because JavaScript compares strings by
+ * character, so "9" would count as later than "10".
  */
 import { refuse } from './input/index.ts';
 import { withJson } from './json.ts';

@@ -11,8 +11,9 @@ export interface EngineTuning {
    */
   readonly fanout: number;
   /**
-   * How many inbound links are accepted before a dialler is redirected. The average member has
-   * `fanout` of them. This limits the burst of frames that one push causes.
+   * How many inbound links a member accepts before it redirects diallers to other members. The
+   * average member has `fanout` inbound links. The limit bounds the burst of frames that one push
+   * causes.
    */
   readonly inboundLinks: number;
   /**
@@ -28,8 +29,9 @@ export interface EngineTuning {
    */
   readonly beatMs: number;
   /**
-   * How long a link may be silent while its port accepts connections. This includes one beat, so
-   * the default tolerates a stall of 10 s. With a longer time, a frozen process is detected later.
+   * How long a link may be silent while its port accepts connections. The time includes one
+   * heartbeat interval, so the default tolerates a stall of 10 s. With a longer time, a frozen
+   * process is detected later.
    */
   readonly silenceMs: number;
   /**
@@ -61,7 +63,10 @@ export interface EngineTuning {
    * It must be longer than any partition that should heal by itself.
    */
   readonly forgetMs: number;
-  /** Breaks one rule, so that a test can show that its checker notices. Never set it elsewhere. */
+  /**
+   * Makes the engine break one rule, so that a test can show that its checker notices. Never set it
+   * outside tests.
+   */
   readonly brokenRule: BrokenRule | undefined;
 }
 

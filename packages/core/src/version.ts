@@ -31,8 +31,8 @@ export function isNewer(a: Version, b: Version | undefined): boolean {
 }
 
 /**
- * Whether two versions differ at most in the renewal. A renewal only refreshes what all members
- * know already, so only a change is urgent.
+ * Whether two versions are equal apart from their renewal counters. The distinction matters because
+ * a change is urgent, while a renewal only refreshes what all members know already.
  */
 export function isSameChange(a: Version, b: Version): boolean {
   return a.lineage === b.lineage && a.epoch === b.epoch && a.sequence === b.sequence;
@@ -47,7 +47,9 @@ export function isBehind(version: Version | undefined, newest: Version | undefin
   return isNewer(newest, version) && !isSameChange(newest, version);
 }
 
-/** The version of the change that this one renews. */
+/**
+ * The version of the change that `version` renews, which is `version` with a renewal counter of 0.
+ */
 export function changeOf(version: Version): Version {
   return version.renewal === 0 ? version : { ...version, renewal: 0 };
 }

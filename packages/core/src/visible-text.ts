@@ -5,7 +5,10 @@
  */
 
 const controls = /[\p{Cc}\p{Cs}]/gu;
-/** Invisible characters that JSON does not escape. Emoji and some scripts need joiners, but never after ASCII. */
+/**
+ * Invisible characters that JSON does not escape. A joiner is allowed after a non-ASCII character,
+ * because emoji and some scripts need it there.
+ */
 const leftByJson = /(?!(?<=\P{ASCII})\p{Join_Control})[\u007f-\u009f\p{Zl}\p{Zp}\p{Cf}]/gu;
 
 /** `text` on one line. Invisible characters are written as in JSON: `\n`, `\u001b`. */

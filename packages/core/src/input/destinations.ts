@@ -11,7 +11,10 @@ import { refuse, takeName } from './values.ts';
 export type Warn = (field: string, text: string) => void;
 
 export interface CallerLocation {
-  /** Whether all callers run on this machine. If so, a wildcard address is unambiguous. */
+  /**
+   * Whether all callers run on this machine. If so, a wildcard address such as `0.0.0.0` can only
+   * mean this machine.
+   */
   readonly isLocal: boolean;
   /** The host that replaces a wildcard. Default: the loopback address of the same IP family. */
   readonly here?: string;

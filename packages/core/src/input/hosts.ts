@@ -63,8 +63,8 @@ export function hostToListenOn(host: string): string {
 }
 
 /**
- * The host at which this machine reaches its own listener. A listener on `::` also accepts IPv4,
- * which every machine has.
+ * The host at which this machine reaches its own listener. For a wildcard it is `127.0.0.1`,
+ * because a listener on `::` also accepts IPv4, and every machine has IPv4.
  */
 export function ownHost(listening: string): string {
   return hostKind(listening) === 'wildcard' ? '127.0.0.1' : dialableHost(listening);
@@ -113,7 +113,7 @@ function numberIn(part: string): number {
 
 /** Parses an IPv6 address into its eight groups. */
 function ipv6In(text: string): readonly number[] | undefined {
-  // The last two may be written as an IPv4 address.
+  // The last two groups may be written as an IPv4 address.
   const [, before, ending] = /^(.*:)([^:]*\.[^:]*)$/.exec(text) ?? [];
   const ipv4 = ending === undefined ? undefined : ipv4In(ending);
   if (ending !== undefined && ipv4 === undefined) return undefined;

@@ -1,6 +1,9 @@
 /** Suggests a known name for a misspelt one. */
 
-/** The known name with the fewest edits to `name`, if at most a third of its letters differ. */
+/**
+ * The known name that needs the fewest edits to become `name`. It is returned only if it needs at
+ * most one edit, or edits to at most a third of its letters.
+ */
 export function nearestName(name: string, knownNames: Iterable<string>): string | undefined {
   let nearest: string | undefined;
   let nearestEdits = Infinity;

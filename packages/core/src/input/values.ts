@@ -37,8 +37,9 @@ export function ifAny<Given, Value>(
 }
 
 /**
- * Accepts a string. Numbers and booleans are converted, because YAML turns `8080` and `yes` into
- * them. So is an object with its own `toString`, such as a URL, a date or an array.
+ * Accepts a string. Numbers and booleans are converted to strings, because YAML parses `8080` as a
+ * number and `yes` as a boolean. An object with its own `toString`, such as a URL, a date or an
+ * array, is converted too.
  */
 export function takeText(value: unknown, field: string): string {
   if (typeof value === 'string') return value;
@@ -107,8 +108,8 @@ const isYesByWord: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 /**
- * Accepts a boolean. A text must be one of the words above, because `'false'` is truthy in
- * JavaScript. Any other value follows JavaScript truthiness.
+ * Accepts a boolean. A text must be one of the words in `isYesByWord`, because `'false'` is truthy
+ * in JavaScript. Any other value follows JavaScript truthiness.
  */
 export function takeYesNo(value: unknown, field: string): boolean {
   if (typeof value !== 'string') return Boolean(value);
@@ -142,12 +143,12 @@ export function takeObject<Given>(
   return isMeant ? (value as NonNullable<Given>) : refuse(field, `must be ${what}`, value);
 }
 
-/** Accepts an `AbortSignal`, also one of a polyfill. */
+/** Accepts an `AbortSignal`, including one from a polyfill. */
 export function takeSignal<Given>(value: Given, field: string): NonNullable<Given> {
   return takeObject(value, field, 'an AbortSignal', ['addEventListener']);
 }
 
-/** Accepts a `Date`, also one of another realm. */
+/** Accepts a `Date`, including one from another JavaScript realm. */
 export function takeDate<Given>(value: Given, field: string): NonNullable<Given> {
   return takeObject(value, field, 'a Date', ['getTime']);
 }
@@ -174,8 +175,8 @@ export function takeList<Item>(
 }
 
 /**
- * Splits a text at commas and trims the parts. A text of commas only is returned whole, so that the
- * caller rejects it.
+ * Splits a text at commas and trims the parts. A text that has nothing but commas is returned
+ * unsplit, so that the caller rejects it.
  */
 export function splitAtCommas(text: string): readonly string[] {
   if (!text.includes(',')) return [text];

@@ -1,7 +1,7 @@
 /**
- * Holds one record for each election. This is the only place where a held version changes, and it only goes forward (P2),
- * unless the key that signed it is no longer trusted. Also reports records that expire, and keeps the hash that two members
- * compare.
+ * Holds one record for each election. This is the only place where a held version changes, and the
+ * version only goes forward (P2), unless the key that signed the record is no longer trusted. Also
+ * reports records that expire, and keeps the hash that two members compare.
  */
 import { assert } from '../assert.ts';
 import type { PushMode } from '../frames.ts';
@@ -19,10 +19,12 @@ import type { HeldRecord } from './record.ts';
 export interface ChangeTrace {
   readonly version: Version;
   readonly appliedAtMs: number;
-  /** Its age on arrival. `hops` is the number of links that it had crossed. */
+  /**
+   * The age of the change on arrival. `hops` is the number of links that the change had crossed.
+   */
   readonly ageAtApplyMs: number;
   readonly hops: number;
-  /** The member that sent it; undefined if it was published here. */
+  /** The member that sent the change; undefined if this member published it. */
   readonly parent: NodeId | undefined;
   /** How many pushes of exactly this version this member sent, by mode. */
   readonly pushesSent: Readonly<Record<PushMode, number>>;
@@ -45,14 +47,14 @@ const silentValiditiesMax = 10;
 
 /**
  * A record has missed a renewal when its age reaches this share of its validity. With a smaller
- * share, a fleet that is merely slow would send requests. With a larger one, the answer would have
- * too little time to travel several hops.
+ * share, the members of a fleet that is merely slow would request renewals needlessly. With a
+ * larger one, a requested renewal would have too little time to travel several hops.
  */
 const missedAtShare = 0.7;
 
 /**
- * A renewal is missed only after a silence of this share of the validity, so late but regular
- * renewals do not count as missed.
+ * A renewal counts as missed only if none has arrived for this share of the record's validity. So
+ * renewals that arrive late but regularly do not count as missed.
  */
 const silentShareMin = 0.4;
 
@@ -63,8 +65,9 @@ const missedTogetherMs = 50;
 const tidyEveryMs = 60_000;
 
 /**
- * A neighbour can claim any age. So a record is forgotten only after this member has held it for
- * this share of `forgetMs`, and a record that others will forget within that time is not accepted.
+ * A neighbour can claim any age for a record. So this member forgets a record only after it has
+ * held the record itself for this share of `forgetMs`. It also rejects a record that other members
+ * will forget within that time.
  */
 const heldShareMin = 1 / 24;
 
@@ -123,7 +126,7 @@ export class HeldRecords {
    * that is old enough for others to forget is rejected. Records carry their age, so a late copy
    * cannot bring an election back.
    *
-   * @param from The link that brought it; undefined if it was published here.
+   * @param from The link that delivered the record; undefined if this member published it.
    */
   apply(held: HeldRecord, from: Link | undefined): boolean {
     const { election, version } = held.sealed.record;
@@ -133,7 +136,8 @@ export class HeldRecords {
     if (previous === undefined) {
       if (held.ageAtApplyMs >= this.#forgetMs * (1 - heldShareMin)) return false;
       if (this.isFull && !this.#makeRoom(held)) {
-        // Nobody misses the record of an election that has been retired.
+        // Only a record with a current leader is reported, because nobody needs the record of a
+        // retired election.
         const isLed = recordStatus(held, held.appliedAtMs) === 'current';
         if (isLed) this.#outbox.emit({ kind: 'no-room', election });
         return false;
@@ -212,8 +216,8 @@ export class HeldRecords {
   }
 
   /**
-   * Evicts the oldest election without a leader if it is older than the newcomer, so that all
-   * members keep the same elections.
+   * Evicts the oldest record that has no current leader, but only if it is older than the new
+   * record. This rule makes all members keep the same elections.
    */
   #makeRoom(newcomer: HeldRecord): boolean {
     const nowMs = newcomer.appliedAtMs;
@@ -256,7 +260,7 @@ export class HeldRecords {
   }
 }
 
-/** When the held claim can no longer be true, on this member's clock. */
+/** When the held record expires, on this member's clock. */
 function expiryMs(held: HeldRecord): number {
   const { record } = held.sealed;
   if (record.kind === 'vacancy') return Infinity;

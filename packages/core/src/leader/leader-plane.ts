@@ -1,7 +1,7 @@
 /**
- * The leader records that this member holds, and what it knows of the other end of each link: which
- * versions are held there, and whether the link is a branch of the broadcast tree. `tree.ts`
- * spreads new records, and `repair.ts` repairs losses.
+ * The leader records that this member holds, and what it knows of each link: which versions the
+ * peer holds, and whether the link is a branch of the broadcast tree. `tree.ts` spreads new
+ * records, and `repair.ts` repairs losses.
  */
 import type { MemberContext } from '../context.ts';
 import type { PushFrame, PushMode } from '../frames.ts';
@@ -35,14 +35,17 @@ export interface LeaderPeer {
    * if it still lacks them.
    */
   eager: boolean;
-  /** The last prune or graft that we sent to the peer, unless it has sent one itself since. */
+  /**
+   * The last request that we sent to the peer to make this link lazy (prune) or eager (graft).
+   * Undefined if the peer has sent such a request since.
+   */
   told: { readonly kind: 'graft' | 'prune'; readonly atMs: number } | undefined;
   /**
-   * The newest version of each election that the peer is known to hold, because one of us sent it
-   * to the other.
+   * The newest version of each election that the peer is known to hold, because we sent that
+   * version to the peer or received it from there.
    */
   readonly known: Map<ElectionName, Version>;
-  /** Elections whose overdue renewal the peer requested before we had it ourselves. */
+  /** Elections for which the peer requested an overdue renewal that we did not have yet. */
   readonly awaited: Set<ElectionName>;
 }
 
@@ -84,7 +87,10 @@ export class LeaderPlane {
     return [...this.peers.values()].flatMap(({ eager, link }) => (eager ? link.id : []));
   }
 
-  /** A new link starts eager. At worst it delivers one duplicate and is then pruned. */
+  /**
+   * A new link starts eager, so new records are pushed over it at once. At worst it delivers one
+   * duplicate and is then made lazy.
+   */
   linkUp(link: Link): void {
     this.peers.set(link.id, {
       link,
@@ -100,9 +106,9 @@ export class LeaderPlane {
   }
 
   /**
-   * Forgets these elections, because the key that signed their records is no longer trusted. The
-   * versions that peers are known to hold are forgotten too, or they would never be sent a genuine
-   * record with an older version.
+   * Forgets these elections, because the key that signed their records is no longer trusted. Also
+   * forgets which versions the peers hold. Otherwise this member would never send them a genuine
+   * record whose version is older than the forgotten one.
    */
   disown(elections: readonly ElectionName[]): void {
     for (const election of elections) {
@@ -112,7 +118,8 @@ export class LeaderPlane {
   }
 
   /**
-   * Sends the record to the peers that lack it. They share one frame object, so it is encoded once.
+   * Sends the record to the peers that lack it. All of them get the same frame object, so the frame
+   * is encoded only once.
    */
   push(peers: Iterable<LeaderPeer>, election: ElectionName, mode: PushMode, nowMs: number): void {
     const { held, trace } = this.records.require(election);

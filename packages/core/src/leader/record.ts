@@ -10,10 +10,13 @@ export interface Leader {
   readonly id: NodeId;
   /**
    * The address of the leading service. Herald's own electors publish a validated `host:port`. For
-   * a foreign candidate, this is whatever value it proposed.
+   * a candidate that does not use Herald, this is whatever value it wrote to etcd.
    */
   readonly address: string;
-  /** The address at which the leader's elector answers `Confirm`. A foreign candidate has none. */
+  /**
+   * The address at which the leader's elector answers `Confirm`. A candidate that does not use
+   * Herald has none.
+   */
   readonly electorAddress?: Address;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -47,7 +50,10 @@ export type LeaderRecord = LeaderClaim | Vacancy;
 export interface SealedRecord {
   readonly record: LeaderRecord;
   readonly bytes: Uint8Array;
-  /** Key id and signature of the issuer; empty when it does not sign. They are checked before the record reaches the core. */
+  /**
+   * Key id and signature of the issuer. Both are empty if the issuer does not sign. The signature
+   * is checked before the record reaches the core.
+   */
   readonly keyId: string;
   readonly signature: Uint8Array;
 }
@@ -71,7 +77,10 @@ export function ageMs(held: HeldRecord, nowMs: number): number {
   return held.ageAtApplyMs + Math.max(0, nowMs - held.appliedAtMs);
 }
 
-/** For how long the claim can still be true, in milliseconds; 0 when expired or vacant. */
+/**
+ * For how long the record can still be true, in milliseconds; 0 if it has expired or names no
+ * leader.
+ */
 export function validForMs(held: HeldRecord, nowMs: number): number {
   const { record } = held.sealed;
   if (record.kind === 'vacancy') return 0;

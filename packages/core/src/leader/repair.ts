@@ -1,7 +1,7 @@
 /**
- * Repairs what the tree missed. Two members tell each other which versions they hold, and each
- * sends what the other lacks. A repair starts with a round (`links/rounds.ts`), or when a record is
- * about to expire.
+ * Recovers records that the broadcast tree failed to deliver. Two members tell each other which
+ * versions they hold, and each sends what the other lacks. A repair starts with a round
+ * (`links/rounds.ts`), or when a record is about to expire.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';
@@ -117,8 +117,8 @@ function isInPage(election: ElectionName, { after, upTo }: DigestFrame): boolean
 }
 
 /**
- * Whether `version` is the renewal right after `before`. Only that one can still be in transit
- * along the tree, so a member that is further behind has lost its link to the tree.
+ * Whether `version` is the renewal right after `before`. Only that renewal can still be in transit
+ * along the broadcast tree. So a member that is further behind must have lost its link to the tree.
  */
 function isNextRenewal(version: Version, before: Version | undefined): boolean {
   return (
@@ -126,7 +126,10 @@ function isNextRenewal(version: Version, before: Version | undefined): boolean {
   );
 }
 
-/** Whether the tree should have brought the next renewal by now. A vacancy has none to wait for. */
+/**
+ * Whether the broadcast tree should have delivered the next renewal by now. Always true for a
+ * record without a leader, which is never renewed.
+ */
 function isOverdue(held: HeldRecord, nowMs: number): boolean {
   const { record } = held.sealed;
   return record.kind !== 'leader' || ageMs(held, nowMs) >= record.validityMs / 3 + treeGraceMs;

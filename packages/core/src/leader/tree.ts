@@ -20,9 +20,10 @@ import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
 /**
- * The dialler of a lazy link pushes after one lazy delay. The acceptor pushes after this many, if
- * it has not received the change by then. Both add up to `lazyJitterDelays` at random, which is too
- * little for their turns to overlap.
+ * On a lazy link, the dialler pushes a change after one lazy delay. The acceptor pushes after
+ * `acceptorLazyDelays` of them, if it has not received the change over the link by then. Each end
+ * waits a random extra time of at most `lazyJitterDelays` delays, which is too short to make their
+ * turns overlap.
  */
 const acceptorLazyDelays = 1.75;
 const lazyJitterDelays = 0.5;
@@ -34,14 +35,15 @@ const lazyJitterDelays = 0.5;
 export const treeGraceMs = 250;
 
 /**
- * Repairs make the tree deeper, because the first copy to arrive wins. A path that is this many
- * hops shorter replaces the current one.
+ * Repairs make the tree deeper, because the link that delivers a record first joins the tree,
+ * however long its path. So a path that is this many hops shorter replaces the current one.
  */
 const hopsWorthAChange = 2;
 
 /**
- * The minimum time before a prune or graft is repeated. The records of a thousand elections can
- * arrive at once, and each would cause one.
+ * The minimum time before this member repeats a request to make a link lazy (prune) or eager
+ * (graft). The records of a thousand elections can arrive at once, and each would otherwise cause a
+ * request.
  */
 const repeatAfterMs = 100;
 
@@ -91,12 +93,12 @@ export class BroadcastTree {
     }
   }
 
-  /** Our eager push was a duplicate at the peer. */
+  /** The peer reports that it already had the record that we pushed eagerly. */
   receivePrune(link: LinkId): void {
     this.#obey(link, false);
   }
 
-  /** Our lazy push or repair was news to the peer. */
+  /** The peer reports that our lazy push or repair brought it a new record. */
   receiveGraft(link: LinkId): void {
     this.#obey(link, true);
   }
@@ -107,8 +109,9 @@ export class BroadcastTree {
   }
 
   /**
-   * Sends all lazy pushes now, because this member is leaving. If it has just lost its only link
-   * into the tree, all its links are lazy, and a resignation would otherwise be lost.
+   * Sends all delayed (lazy) pushes now, because this member is leaving. If the member has just
+   * lost its only link into the tree, all its links are lazy. A resignation would then still be
+   * waiting, and would be lost.
    */
   pushAllPending(nowMs: number): void {
     this.#pushLazily(Infinity, nowMs);
@@ -128,9 +131,10 @@ export class BroadcastTree {
   }
 
   /**
-   * A link that delivers news joins the tree. The exception is a repair that overtook the tree,
-   * which reveals nothing about the tree. It is forwarded as a repair, so that its copies graft no
-   * links either.
+   * A link that delivers a new record joins the broadcast tree. The exception is a repair that
+   * arrived sooner than the tree had to deliver, because that does not show that the tree is
+   * broken. Such a record is forwarded as a repair, so that its copies add no links to the tree
+   * either.
    */
   #receivedNews(peer: LeaderPeer, { mode }: PushFrame, held: HeldRecord, nowMs: number): void {
     this.#plane.counters.news++;
@@ -141,8 +145,8 @@ export class BroadcastTree {
   }
 
   /**
-   * If two links deliver the same record, one is redundant. The second is pruned, unless its path
-   * is much shorter.
+   * If two links deliver the same record, one link is redundant. The second link is made lazy
+   * (pruned), unless its path is much shorter.
    */
   #receivedDuplicate(
     peer: LeaderPeer,
@@ -162,7 +166,8 @@ export class BroadcastTree {
       this.#graft(peer, mode, nowMs);
       return;
     }
-    // If our path is much shorter for the peer, the peer will choose it.
+    // If the path through us is much shorter for the peer, the peer will choose this link, so do
+    // not prune it.
     if (mode === 'lazy' || held.hops + 1 + hopsWorthAChange <= hops) return;
     if (issuer !== held.sealed.record.issuer) return;
     // The link that delivered the first copy is gone or lazy, so this one replaces it.
@@ -174,8 +179,9 @@ export class BroadcastTree {
   }
 
   /**
-   * P14.3: the next renewal has overtaken this copy, so its link is redundant and is pruned. In an
-   * overloaded fleet most copies are that late, and all links would otherwise stay eager.
+   * P14.3: this copy arrived after the next renewal, so the link that delivered it is redundant and
+   * is pruned. In an overloaded fleet most copies are that late, so all links would otherwise stay
+   * eager.
    */
   #receivedOvertaken(peer: LeaderPeer, { mode, sealed }: PushFrame, nowMs: number): void {
     const { held, parent } = this.#plane.records.require(sealed.record.election);
@@ -204,7 +210,10 @@ export class BroadcastTree {
     peer.told = undefined;
   }
 
-  /** Pushes news over the tree and to peers that await it, and plans the lazy pushes of a change. */
+  /**
+   * Pushes a new record over the tree and to the peers that have requested it. If the record is a
+   * change, not a renewal, this also schedules its lazy pushes.
+   */
   #spread(election: ElectionName, from: LinkId | undefined, mode: PushMode, nowMs: number): void {
     const { peers, records } = this.#plane;
     const others = [...peers.values()].filter(({ eager, link }) => eager && link.id !== from);

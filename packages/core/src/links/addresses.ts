@@ -1,6 +1,7 @@
 /**
- * The addresses to dial in addition to those of known members: seeds, and members that a full peer
- * suggested. Also keeps the back-off of every address that failed. Both lists are bounded.
+ * The addresses to dial in addition to those of known members: seeds, and members that a peer
+ * suggested when it had no room for a link. Also keeps the back-off of every address that failed.
+ * Both lists are bounded.
  */
 import { Backoff } from '../backoff.ts';
 import type { Contact, Role } from '../contact.ts';
@@ -16,19 +17,22 @@ import type { EngineTuning } from '../tuning.ts';
 const redialMs = 200;
 
 /**
- * The back-off after a member refused a link because it is full. A member that will never accept us
- * gets a longer one.
+ * The back-off after a member refused a link because it has no room. The back-off is longer if the
+ * member will never accept us.
  */
 const fullMs = 5000;
 const unwelcomeBackoffs = 6;
 
 /**
- * The first back-off after a member reached itself. It starts short and doubles, because a balancer
- * may pick another member next time.
+ * The first back-off after this member dialled an address and reached itself. The back-off starts
+ * short and doubles, because a load balancer at that address may pick another member next time.
  */
 const selfMs = 1000;
 
-/** How long a suggested member is tried. If it exists, it is in the member table by then. */
+/**
+ * For how long a member that a peer suggested is dialled. If that member exists, gossip has added
+ * it to the member table by then.
+ */
 const namedForMs = 600_000;
 
 export interface AddressEntry {
@@ -41,8 +45,8 @@ export interface AddressEntry {
   isInEtcd: boolean;
   namedAtMs: number;
   /**
-   * The member at this address, once it has greeted or was suggested. A seed may be an alias of
-   * that member's address.
+   * The member at this address, known once it has sent its greeting or a peer has suggested it. The
+   * member's own address may differ, because a seed can be an alias.
    */
   contact: Contact | undefined;
   role: Role | undefined;
@@ -86,9 +90,9 @@ export class Addresses {
   }
 
   /**
-   * Adds an address that is tried until it is removed, with the member that is known to be there.
-   *
-   * @param role Known only of addresses that were found in etcd.
+   * Adds an address that is dialled until it is removed. `member` is the member at that address, if
+   * known.
+   * @param role Given only for addresses that were found in etcd.
    */
   addSeed(address: Address, role: Role | undefined, member: Contact | undefined): void {
     if (address === this.#own.contact.address) return;
@@ -99,7 +103,10 @@ export class Addresses {
     this.#pauses.delete(address);
   }
 
-  /** Withdraws what `addSeed` added with this role. A member there stays known as a member. */
+  /**
+   * Withdraws the address that `addSeed` added with this role. A member at that address stays in
+   * the member table.
+   */
   removeSeed(address: Address, role: Role | undefined): void {
     const entry = this.#entries.get(address);
     if (entry === undefined) return;
@@ -147,8 +154,8 @@ export class Addresses {
   }
 
   /**
-   * A member has started at this address. Earlier failures no longer count, and it is dialled as a
-   * member from now on.
+   * A member has started at this address. Earlier failures of the address no longer count, and from
+   * now on it is dialled as that member's address.
    */
   restarted(member: Contact): void {
     this.welcomed(member.address, member);

@@ -17,7 +17,7 @@ export interface Refusal {
 export interface Identity {
   readonly cluster: ClusterName;
   readonly protocol: ProtocolRange;
-  /** This member; its generation may rise while it lives. */
+  /** This member. Its generation may rise while it runs. */
   readonly own: { readonly contact: Contact };
 }
 
@@ -39,7 +39,7 @@ export function objectionTo(hello: HelloFrame, identity: Identity): Refusal | un
     : { reason: 'invalid', detail: `node id "${nodeId}" is taken by ${self.address}` };
 }
 
-/** Whether the existing link leads to a later generation of this member. */
+/** Whether the existing link leads to a later generation of `member`. */
 export function isSuperseded(member: Contact, existing: Link | undefined): boolean {
   return existing?.peer !== undefined && existing.peer.generation > member.generation;
 }

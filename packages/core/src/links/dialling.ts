@@ -1,11 +1,12 @@
 /**
  * Decides which members to dial and when. A member dials:
  * - random live members, until it has reached the fan-out;
- * - all other electors in addition, if it is an elector;
- * - an occasional replacement, so that the graph stays random;
- * - a lost member every few seconds, so that partitions heal.
+ * - all other electors as well, if it is an elector itself;
+ * - now and then a member to replace an existing link, so that the graph stays random;
+ * - an unreachable member every few seconds, so that partitions heal.
  *
- * A member without a link tries every address that it knows. No choice scans all absent members.
+ * A member without a link tries every address that it knows. Choosing a target never scans the
+ * whole list of members that are dead or have left, which can be long.
  */
 import type { Contact, Role } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
@@ -37,21 +38,24 @@ const retryOtherMs = 50;
 const retryOtherMsMax = 1000;
 
 /**
- * When to look again if links are missing but no address can be dialled, because a back-off may
- * have ended by then.
+ * How long to wait before checking again, if links are missing but no address can be dialled now. A
+ * back-off may have ended by then.
  */
 const reconsiderMs = 1000;
 
 /**
- * Lost members, and seeds without a known live member, are dialled indefinitely. The whole fleet
- * dials each of them `lostPerSecond` times per second, and a single member tries at most every
- * `lostEveryMs`. So thousands of members do not dial one dead machine, yet a fleet that was cut in
- * half notices at once when the partition heals.
+ * Unreachable members, and seeds without a known live member, are dialled indefinitely. The whole
+ * fleet dials each of them `lostPerSecond` times per second, and a single member makes at most one
+ * attempt per `lostEveryMs`. So thousands of members do not dial one dead machine, yet a fleet that
+ * was cut in half notices at once when the partition heals.
  */
 const lostPerSecond = 0.5;
 const lostEveryMs = 4000;
 
-/** A member without a link chooses among this many absent members of each kind. */
+/**
+ * A member without a link draws this many dial candidates from each list of members that are dead
+ * or have left.
+ */
 const absentDrawn = 16;
 
 interface DialTarget {
@@ -83,7 +87,7 @@ export class Dialling {
     return Math.min(this.#nextDialMs, this.#nextRotationMs, this.#nextLostMs);
   }
 
-  /** Makes the next wake look for missing links. */
+  /** Makes the member check for missing links the next time that it wakes. */
   reconsider(): void {
     this.#nextDialMs = 0;
   }
@@ -125,8 +129,8 @@ export class Dialling {
   }
 
   /**
-   * Chooses the outbound link to close after a replacement came up, if any: the oldest, preferably
-   * among those that are not in the tree.
+   * Chooses which outbound link to close, if any, after a replacement link came up. It chooses the
+   * oldest link, and prefers links that are not in the broadcast tree.
    */
   retiredFor(replacement: Link, isEager: (link: Link) => boolean): Link | undefined {
     if (this.#isElectorPair(replacement)) return undefined;
@@ -175,8 +179,9 @@ export class Dialling {
   }
 
   /**
-   * Tries one address without a known live member, one balancer and one absent member. They are
-   * chosen separately, so that thousands of dead members do not delay a seed.
+   * Dials up to three targets: an address without a known live member, a load balancer, and a
+   * member that is dead or has left. Each is chosen separately, so that thousands of dead members
+   * do not delay the dial to a seed.
    */
   *#dialLost(nowMs: number): IterableIterator<Dialled> {
     const { members, random } = this.#context;
@@ -194,7 +199,8 @@ export class Dialling {
     const lists = this.#absentToDial('left-elector');
     const count = lists.reduce((sum, { length }) => sum + length, 0);
     if (!isDue(count)) return;
-    // Each kind has the same chance, so that the long dead do not keep the others waiting.
+    // Each list has the same chance, so that the many members that died long ago do not delay dials
+    // to the others.
     const [lost] = this.#drawAbsent(pickOne(lists, random) ?? [], 1);
     if (lost === undefined || taken.has(lost.address)) return;
     const isReused = ({ state }: MemberRecord): boolean => state.contact.address === lost.address;
@@ -202,9 +208,10 @@ export class Dialling {
   }
 
   /**
-   * If a seed differs from the address of the member that answered there, it may be a balancer with
-   * more members behind it. It is probed, which replaces no link. Only members that know no live
-   * elector need this, because electors find each other through etcd.
+   * Chooses a seed that may be a load balancer with more members behind it, because the member that
+   * answered there has a different address. The seed is only probed, so no existing link is
+   * replaced. Only members that know no live elector need this, because electors find each other
+   * through etcd.
    */
   #chooseBalancer(nowMs: number): DialTarget | undefined {
     const { members, random } = this.#context;
@@ -225,8 +232,8 @@ export class Dialling {
   }
 
   /**
-   * How long a member without a link waits for a hanging dial before it starts another. It waits
-   * longer if it is late itself.
+   * How long a member without a link waits for a hanging dial before it starts another. The member
+   * waits longer if it is itself slow to handle its inputs.
    */
   #dialTimeoutMs(nowMs: number): number {
     const { lateness, tuning } = this.#context;
@@ -252,8 +259,8 @@ export class Dialling {
   }
 
   /**
-   * Up to `count` random live members, with this role if one is given. Other known addresses fill
-   * up the rest.
+   * Chooses up to `count` random live members, with this role if one is given. If there are too
+   * few, seeds and suggested addresses make up the rest.
    */
   #chooseLive(count: number, taken: ReadonlySet<string>, nowMs: number, role?: Role): DialTarget[] {
     if (count === 0) return []; // true at most wakes, and saves the scan below
@@ -302,9 +309,9 @@ export class Dialling {
   }
 
   /**
-   * The lists of absent members that are worth dialling. The address of a member that left may
-   * belong to an unrelated process by now, so it is tried only while no live elector is known and
-   * no leader can be elected.
+   * The lists of dead or departed members that are worth dialling. The address of a member that
+   * left may belong to an unrelated process by now. So such an address is dialled only while no
+   * live elector is known, which means that no leader can be elected.
    */
   #absentToDial(...left: readonly AbsenceKind[]): (readonly Absentee[])[] {
     const { members } = this.#context;
@@ -313,9 +320,9 @@ export class Dialling {
   }
 
   /**
-   * Draws up to `count` members at random. The most recently absent are the most likely to be back,
-   * so half of the draws are among them. A member that left may be back under another name, so no
-   * particular member is expected at its address.
+   * Draws up to `count` members from the list at random. The members that disappeared last are the
+   * most likely to be back, so half of the draws are among them. A member that left may be back
+   * under another name, so the dial to its address accepts any member.
    */
   #drawAbsent(list: readonly Absentee[], count: number): DialTarget[] {
     const { members, random } = this.#context;
@@ -346,7 +353,10 @@ export class Dialling {
     return taken;
   }
 
-  /** How many outbound links between electors do not count towards the fan-out. */
+  /**
+   * How many of this elector's outbound links go to other electors, up to the limit. Those links do
+   * not count towards the fan-out.
+   */
   #electorPairs(outbound: readonly Link[]): number {
     const pairs = outbound.filter((link) => this.#isElectorPair(link)).length;
     return Math.min(pairs, limits.electorLinksMax);
@@ -370,8 +380,9 @@ function asCandidate({ state }: MemberRecord): DialTarget {
 }
 
 /**
- * A member is expected only at its own address, because a dial to a balancer reveals nothing about
- * it.
+ * The dial names the member that should answer only if it goes to that member's own address. Any
+ * other address may be a load balancer, so the outcome of a dial there reveals nothing about the
+ * member.
  */
 function dialTo({ address, contact }: DialTarget, purpose: Dialled['purpose']): Dialled {
   return { address, target: contact?.address === address ? contact : undefined, purpose };

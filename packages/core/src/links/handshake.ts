@@ -139,7 +139,10 @@ export class Handshake {
       : { reason: 'duplicate', detail: 'already linked' };
   }
 
-  /** Whether a new link to this member may stay. If so, the older link is closed. */
+  /**
+   * Whether a new link to the given member may stay. If so, the older link to that member is
+   * closed.
+   */
   #replaces(link: Link, existing: Link | undefined, member: Contact, nowMs: number): boolean {
     if (existing === undefined) return true;
     const { own, tuning } = this.#context;
@@ -150,8 +153,8 @@ export class Handshake {
   }
 
   /**
-   * Keeps a link that was welcomed, unless there is a link to a later generation of that member, or
-   * a simultaneous dial from that member wins.
+   * Keeps a link whose peer has welcomed us. The link is closed instead if we have a link to a
+   * later generation of the peer, or if the peer dialled us at the same time and its link wins.
    */
   #keep(link: Link, member: Contact, nowMs: number): void {
     const existing = this.#context.links.upTo(member.nodeId);
@@ -174,7 +177,7 @@ export class Handshake {
     const others = members
       .sample(limits.contactsPerFrameMax - 1, isOther, random)
       .map(({ state }) => state.contact);
-    // The member that has the dialler's node id now comes first.
+    // If a later generation has taken over the dialler's node id, list that member first.
     const successor = reason === 'superseded' ? links.upTo(dialler.nodeId)?.peer : undefined;
     const contacts = successor === undefined ? others : [successor, ...others];
     outbox.send(link.id, { kind: 'refuse', reason, detail, contacts });

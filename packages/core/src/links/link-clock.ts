@@ -1,25 +1,26 @@
 /**
  * Computes an upper bound on a frame's time in transit. The two clocks differ by an unknown offset,
  * but a reply cannot have taken longer than its whole round trip. For each frame we take the
- * difference between arrival time and sending time. If that is larger than for the reply, the frame
- * spent the excess waiting: in queues, in a partitioned network, or in a socket while this member
- * was paused. So neither a delay nor a slower route makes a record look younger than it is.
+ * difference between arrival time and sending time. If that difference is larger than it was for
+ * the reply, the frame spent the excess waiting: in queues, in a partitioned network, or in a
+ * socket while this member was paused. So neither a delay nor a slower route makes a record look
+ * younger than it is.
  */
 
 /** Only the latest round trips count, because clocks drift apart by some milliseconds a minute. */
 const roundTripsMax = 4;
 
 /**
- * If no round trip was measured, a frame is compared with the quickest one of the last one or two
- * windows.
+ * If no round trip has been measured, a frame's delay is compared with that of the quickest frame
+ * in the last one or two windows of this length.
  */
 const windowMs = 30_000;
 
 interface RoundTrip {
   readonly ms: number;
   /**
-   * Arrival time minus sending time, across the two clocks, of the reply or of a later frame that
-   * was quicker.
+   * The arrival time on our clock minus the sending time on the peer's clock. It is taken from the
+   * reply, or from a later frame if that frame was quicker.
    */
   quickestMs: number;
 }
@@ -32,7 +33,8 @@ export function timestamp(nowMs: number): number {
 export class LinkClock {
   readonly #roundTrips: RoundTrip[] = [];
   /**
-   * Differences are relative to the first one, because both clocks are only known modulo 2^32 ms.
+   * The first difference between arrival time and sending time. Later differences are relative to
+   * it, because both clocks are known only modulo 2^32 ms.
    */
   #firstMs: number | undefined;
   #leastMs = Infinity;

@@ -39,7 +39,7 @@ export interface Link {
   readonly clock: LinkClock;
   /** The latest round that requested a reply. */
   asked: { readonly nonce: number; readonly atMs: number; isAnswered: boolean } | undefined;
-  /** When its round trip is to be measured again. */
+  /** When the round trip of this link is next measured. */
   measureAtMs: number;
   /**
    * When this end last sent any frame (`sentAtMs`), and when it last sent a round (`roundAtMs`).
@@ -53,7 +53,7 @@ export interface Dialled {
   readonly address: Address;
   readonly target: Contact | undefined;
   readonly purpose: DialPurpose;
-  /** Set for a patient probe, which waits longer than other dials. */
+  /** Set for a probe that must wait longer for an answer than other dials do. */
   readonly timeoutMs?: number | undefined;
 }
 

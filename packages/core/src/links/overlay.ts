@@ -19,13 +19,14 @@ import { isTemporary } from './links.ts';
 import type { Dialled, Link } from './links.ts';
 
 /**
- * For this long after a link or dial was lost, other members may be gone too, so dials check the
- * port cheaply first.
+ * For this long after a link broke or a dial failed, each dial first checks cheaply whether the
+ * port is open, because more members may be gone.
  */
 const troubleMs = 10_000;
 
 /**
- * The limit on concurrent probes and looks, so that requests from others cannot keep a member busy.
+ * The most probes and port checks that run at once, so that requests from others cannot keep a
+ * member busy.
  */
 const temporaryDialsMax = 16;
 
@@ -85,7 +86,10 @@ export class Overlay {
     this.#dialling.reconsider();
   }
 
-  /** Replaces one of the links soon, because this member sees too little of the fleet. */
+  /**
+   * Replaces one of the links soon, because the current links give this member too little news of
+   * the fleet.
+   */
   rotate(): void {
     this.#dialling.rotate();
   }
@@ -116,7 +120,10 @@ export class Overlay {
     }
   }
 
-  /** The stream that we dialled can be written to. Returns the link, unless it was given up meanwhile. */
+  /**
+   * The stream that we dialled can be written to. Returns the link, unless this member has
+   * abandoned the dial in the meantime.
+   */
   opened(id: LinkId, vouched: CertifiedIdentity | undefined, nowMs: number): Link | undefined {
     const link = this.#context.links.get(id);
     if (link?.phase !== 'dialing') return undefined;
@@ -139,8 +146,8 @@ export class Overlay {
   }
 
   /**
-   * Handles a welcome. If an unknown member answers the probe of a balancer, it is dialled at its
-   * own address.
+   * Handles a welcome. If we probed a load balancer and the member that answered is not known to be
+   * live, we dial that member at its own address.
    */
   welcomed({ address, purpose, target }: Link, member: Contact, nowMs: number): void {
     if (address !== undefined) this.#addresses.welcomed(address, member);

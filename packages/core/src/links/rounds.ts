@@ -3,8 +3,8 @@
  * data over one link. If the peer's hashes differ, the two exchange versions. So anything that a
  * broken tree or a lost message missed is repaired within about one round.
  *
- * A round is also the heartbeat of a link. It is sent if the link has carried no other frame for
- * `beatMs`.
+ * A round is also the heartbeat of a link. For that purpose, one is sent if the link has carried no
+ * other frame for `beatMs`.
  */
 import type { MemberContext } from '../context.ts';
 import type { RoundFrame, RoundReplyFrame } from '../frames.ts';
@@ -28,8 +28,9 @@ const measureAgainMs = 20_000;
 const firstSamples = 2;
 
 /**
- * A link's round trip is added to the age of every record that it brings. One that is longer than this was probably
- * measured while an end was overloaded, so it is measured again with each renewal.
+ * A link's round trip is added to the age of every record that the link delivers. A round trip that
+ * is longer than this was probably measured while one end was overloaded, so it is measured again
+ * with each renewal.
  */
 const slowRoundTripMs = 400;
 const measureSlowAgainMs = 900;
@@ -40,10 +41,13 @@ const measureSlowAgainMs = 900;
  */
 const askAgainMs = 300;
 
-/** Beats that are due within this time are sent together with those that are due now. */
+/** Heartbeats that are due within this time are sent together with those that are due now. */
 const beatTogetherMs = 150;
 
-/** Links that are asked at once when a leader's renewals are overdue, or when a client knows a newer version. */
+/**
+ * How many peers are asked immediately when a leader's renewals are overdue, or when a client knows
+ * a newer version.
+ */
 const linksWhenOverdue = 3;
 
 /** Requests from clients cause at most one comparison in this time. */
@@ -98,7 +102,7 @@ export class Rounds {
     this.#compare(linksWhenOverdue, true, nowMs);
   }
 
-  /** Continues a comparison on this link that did not fit into one page. */
+  /** Continues a comparison on this link, because the differences did not fit into one page. */
   continueWith(id: LinkId, nowMs: number): void {
     const link = this.#context.links.get(id);
     if (link !== undefined) this.begin(link, nowMs);
@@ -113,14 +117,14 @@ export class Rounds {
   /** The link has brought a record. */
   pushArrived(link: Link, nowMs: number): void {
     if (link.clock.samples === 0 && link.asked !== undefined) {
-      // P4.1: without a round trip, the link's records look too young. The nonce is reused, so that
-      // a late reply still counts.
+      // P4.1: until a round trip is measured, the records from this link look too young. The
+      // repeated request has the same nonce, so that a late reply to the first still counts.
       if (nowMs >= link.roundAtMs + askAgainMs) this.begin(link, nowMs, link.asked.nonce);
       return;
     }
     if (link.clock.roundTripMs <= slowRoundTripMs) return;
-    // An unanswered request gets a round trip's time, because only the reply to the latest request
-    // counts.
+    // Wait one round trip for an unanswered request. A new request would make its reply useless,
+    // because only the reply to the latest request counts.
     const { asked, clock } = link;
     const pauseMs = asked?.isAnswered === false ? clock.roundTripMs : measureSlowAgainMs;
     if (nowMs >= (asked?.atMs ?? -Infinity) + pauseMs) this.ping(link, nowMs);
@@ -159,8 +163,8 @@ export class Rounds {
   }
 
   /**
-   * A reply is requested only occasionally, because equal hashes need no answer and each frame has
-   * a cost.
+   * A round requests a reply only occasionally, because equal hashes need no answer and each frame
+   * has a cost.
    */
   #nonceFor(link: Link, nowMs: number): number {
     if (nowMs < link.measureAtMs) return 0;
@@ -172,8 +176,8 @@ export class Rounds {
   }
 
   /**
-   * Compares with the links whose last round is oldest. Renewals are not in the hash, so a member
-   * that misses them also sends a digest.
+   * Compares data with the peers whose last round is longest ago. The hashes do not cover renewals,
+   * so a member that lacks renewals also sends a digest, which lists its versions.
    */
   #compare(count: number, withDigest: boolean, nowMs: number): void {
     const links = this.#context.links.up().sort((a, b) => a.roundAtMs - b.roundAtMs);

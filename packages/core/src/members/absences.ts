@@ -6,7 +6,10 @@
 import type { Contact } from '../contact.ts';
 import type { NodeId } from '../ids.ts';
 
-/** Why and since when a member is absent. Those that left, and the long dead, are no longer compared with other tables. */
+/**
+ * Why and since when a member is unreachable or has left. Members that left or died long ago are
+ * left out when two member tables are compared.
+ */
 export interface Absence {
   readonly reason: 'unreachable' | 'left';
   readonly sinceMs: number;

@@ -14,8 +14,9 @@ import type { Version } from '../version.ts';
 import type { Census, CensusEntry } from './view.ts';
 
 /**
- * How long the first member waits. Each further hop waits `lessPerHopMs` less, so that its answer
- * arrives before its parent times out.
+ * How long the member that starts a census waits for answers. Each member further down the tree
+ * waits `lessPerHopMs` less than its parent, so that its answer arrives before the parent times
+ * out.
  */
 const withinMs = 5000;
 const lessPerHopMs = 250;
@@ -69,7 +70,7 @@ export class CensusTaker {
     return atMs;
   }
 
-  /** Begins a census, whose result is the effect `counted`. */
+  /** Begins a census. The effect `counted` reports the result. */
   begin(election: ElectionName, details: boolean, nowMs: number, isRetry = false): void {
     const id = Math.floor(this.#parts.random() * 0xffff_ffff);
     const version = this.#versionOf(election);
@@ -164,8 +165,8 @@ export class CensusTaker {
       this.#reply(from, { id, counted, applied, behind, entries });
       return;
     }
-    // All branches answered but a member is missing, so the tree was changing. It has probably
-    // settled by now.
+    // If all branches answered but a member is missing, the tree was changing during the census. It
+    // has probably settled by now, so count once more.
     if (counted < this.#parts.members.live && nowMs < count.dueMs && !count.isRetry) {
       this.begin(election, details, nowMs, true);
       return;

@@ -12,14 +12,14 @@ import { livenessOf } from './update-queue.ts';
 
 /**
  * Tables are not compared within `settleMs` of an update, because the comparison would race with
- * further updates. They are still compared every `compareEveryMs`.
+ * further updates. Even if updates never stop, tables are compared every `compareEveryMs`.
  */
 const settleMs = 400;
 const compareEveryMs = 10_000;
 
 /**
- * The delay after a comparison that changed nothing, because one member rejects what the other
- * holds.
+ * The delay before the next comparison if the last one changed nothing. That happens when one
+ * member rejects what the other holds.
  */
 const fruitlessMs = 1000;
 
@@ -32,10 +32,10 @@ const membersAtOnce = 256;
 export interface Differences {
   /** The records of the buckets that are empty at the peer. */
   readonly missing: readonly MemberRecord[];
-  /** The other buckets that differ. `liveness` lists all their members. */
+  /** The buckets that differ and are not empty at the peer. `liveness` lists all their members. */
   readonly buckets: readonly number[];
   readonly liveness: readonly Liveness[];
-  /** Further buckets differ. */
+  /** Whether more buckets differ than fit into this answer. */
   readonly more: boolean;
 }
 
@@ -43,8 +43,8 @@ export class TableComparison {
   readonly #table: MemberTable;
   readonly #outbox: Outbox;
   /**
-   * Links that are compared at once, because their peers were unknown or considered dead and may
-   * come from a partition.
+   * Links over which the tables are compared without delay. Their peers were unknown or considered
+   * dead, so they may come from the other side of a partition.
    */
   readonly #urgent = new Set<LinkId>();
   #underWay: { readonly link: LinkId; readonly atMs: number } | undefined;
@@ -112,8 +112,8 @@ export class TableComparison {
   }
 
   /**
-   * Handles the answer to our bucket hashes. Returns the members that we hold in its buckets but
-   * that it does not list.
+   * Handles the peer's answer to our bucket hashes. Returns the members that we hold in the buckets
+   * of that answer, but that the answer does not list.
    */
   receiveDigest({ buckets, liveness, more }: MembersFrame): MemberRecord[] {
     if (!more) this.#underWay = undefined;

@@ -1,18 +1,23 @@
 /**
  * Tracks members whose records may be forged. A member seldom announces anything unless it is
- * suspected. If claims in its name keep arriving, it may be dead while another member answers for
- * it. It is then disputed, and each member checks it directly.
+ * suspected. If new records in its name (claims) keep arriving, the member may be dead while
+ * another one forges them. Such a member is called disputed, and every other member checks it
+ * directly.
  */
 import type { NodeId } from '../ids.ts';
 
-/** A member is disputed after this many claims, each within `gapMs` of the previous one. */
+/**
+ * A member counts as disputed, so its records may be forged, after this many new records in its
+ * name, each within `gapMs` of the previous one.
+ */
 const claimsMin = 3;
 const gapMs = 10_000;
 
 /**
  * A refused connection proves that a member is dead. Silence proves it only after this many
- * consecutive attempts, each with the help of at least one neighbour, because two zones may be cut
- * off from each other with half of the neighbours on our side.
+ * consecutive failed probes, in each of which at least one neighbour also tried. Many are needed
+ * because two zones may be cut off from each other, and half of the neighbours are then on our side
+ * and fail too.
  */
 const attemptsMin = 10;
 
@@ -41,13 +46,19 @@ export class DisputedMembers {
     return (this.#claims.get(nodeId)?.count ?? 0) >= claimsMin;
   }
 
-  /** An indirect probe failed. Returns whether that is enough to consider the member dead, whatever is claimed. */
+  /**
+   * Records that an indirect probe failed. Returns whether enough probes have failed to consider
+   * the member dead, even though records still arrive in its name.
+   */
   recordFailure(nodeId: NodeId): boolean {
     const claims = this.#claims.get(nodeId);
     return claims !== undefined && this.has(nodeId) && ++claims.attempts >= attemptsMin;
   }
 
-  /** The member was reached. Returns whether there were claims. */
+  /**
+   * Records that the member was reached. Returns whether records in its name had been counted as
+   * possibly forged.
+   */
   settle(nodeId: NodeId): boolean {
     return this.#claims.delete(nodeId);
   }

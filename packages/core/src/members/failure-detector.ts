@@ -2,7 +2,8 @@
  * Decides which members to suspect, as SWIM does (Das, Gupta, Motivala, 2002), but over permanent
  * links. `membership.ts` decides what follows from a suspicion.
  *
- * P14: every check starts with a look at the member's port, which costs no handshake.
+ * P14: every check starts with a bare TCP connection to the member's port, which costs no
+ * handshake.
  * - If the port refuses, the process is gone, and is suspected at once.
  * - If the port accepts, the process is slow. Its link stays, and it is suspected only after a long
  *   silence.
@@ -28,8 +29,8 @@ import type { Membership } from './membership.ts';
 import type { MemberRecord } from './state.ts';
 
 /**
- * A link counts as silent if its beat is this late, which is more than a busy machine or network
- * usually adds.
+ * A link counts as silent if its heartbeat is this late. A busy machine or network usually causes
+ * less delay.
  */
 const beatLateMs = 1000;
 
@@ -46,34 +47,36 @@ const helpersMax = 8;
 const answerMs = 300;
 
 /**
- * If others reach a member that we cannot, it is not probed again for this long. A claim in its
- * name postpones the probe only by `claimedMs`, because any member can forge one.
+ * If others reach a member that we cannot, we do not probe it again for this long. A new record in
+ * that member's name postpones the probe only by `claimedMs`, because any member can forge such a
+ * record.
  */
 const reachedByOthersMs = 60_000;
 const claimedMs = 5000;
 
 /**
- * Every member checks a disputed member (`disputed-members.ts`) within this time. If it is alive,
- * claims are ignored for `settledMs`.
+ * If a member's records may be forged (`disputed-members.ts`), every other member checks it within
+ * this time. If it turns out to be alive, further records in its name do not count as suspicious
+ * for `settledMs`.
  */
 const disputedCheckMs = 5000;
 const settledMs = 20_000;
 
 /**
- * When to check a member whose link ended, unless there is another link to it. The check waits
- * after a broken link, because the peer may have been a leader: news of its successor should go
- * first, and a suspicion is sent over all links of the fleet.
+ * How soon to check a member whose link ended, unless there is another link to it. Even after a
+ * broken link the check waits, because the peer may have been a leader. A suspicion is sent over
+ * all links of the fleet, and should not delay the news of the next leader.
  */
 const checkAfterMs = { lost: [500, 600], ended: [0, 5000] } as const;
 
 /**
- * Each member checks a random member about this often. After each suspicion, about
- * `checksPerSuspicion` members of the fleet do so within a second.
+ * Each member checks a random member about this often. In addition, after each suspicion about
+ * `checksPerSuspicion` members of the fleet check a random member within a second.
  */
 const checkEveryMs = 60_000;
 const checksPerSuspicion = 12;
 
-/** What the detector acts on. */
+/** The other parts of this member that the failure detector uses. */
 export interface Watched {
   readonly membership: Membership;
   readonly overlay: Overlay;
@@ -94,7 +97,10 @@ export class FailureDetector {
   readonly #askers = new Map<NodeId, Set<LinkId>>();
   /** Members that are assumed to be alive although we cannot reach them, and until when. */
   readonly #assumedAlive = new Map<NodeId, number>();
-  /** Members that this one suspected first, until that is refuted or they are reached. */
+  /**
+   * Members that this member was the first to suspect. An entry stays until the suspect refutes the
+   * suspicion or is reached.
+   */
   readonly #suspectedByUs = new Set<NodeId>();
   readonly #disputed = new DisputedMembers();
   /** Members to check, and when. */
@@ -113,8 +119,8 @@ export class FailureDetector {
   }
 
   /**
-   * Records how late an input was. After a long delay, frames from peers are probably queued too,
-   * so their silence does not count.
+   * Records how late this member handled an input. After a long delay, frames from peers are
+   * probably waiting in the queue too, so the peers do not count as silent.
    */
   recordLateness(lateMs: number, nowMs: number): void {
     if (lateMs < beatLateMs) return;
@@ -221,8 +227,8 @@ export class FailureDetector {
   }
 
   /**
-   * Perhaps checks a random member, because others may have died along with the suspect and have no
-   * neighbours left to notice.
+   * Checks a random member, with a small probability. Other members may have died along with the
+   * suspect, and may have no neighbours left to notice.
    */
   memberSuspected(nowMs: number): void {
     const { members, random } = this.#context;
@@ -231,7 +237,10 @@ export class FailureDetector {
     }
   }
 
-  /** Looks at the member's port, unless its link is active or it is already suspected or gone. */
+  /**
+   * Checks whether the member's port accepts connections, unless the member's link is active, or
+   * the member is already suspected or gone.
+   */
   check(nodeId: NodeId, nowMs: number): void {
     const { links, members } = this.#context;
     this.#checks.delete(nodeId);
@@ -269,8 +278,8 @@ export class FailureDetector {
   }
 
   /**
-   * Closes a link that stays silent, even if the port accepts connections, because a frozen process
-   * and some balancers accept them indefinitely.
+   * Closes a link that stays silent, even if the peer's port accepts connections. A frozen process
+   * and some load balancers accept connections indefinitely.
    */
   #watch(link: Link, isDue: (atMs: number) => boolean, nowMs: number): void {
     const { members, tuning } = this.#context;
@@ -299,15 +308,17 @@ export class FailureDetector {
     return link !== undefined && this.#links.get(link.id)?.isSilent !== true;
   }
 
-  /** Whether it is suspected or gone already, and no claim disputes that. */
+  /**
+   * Whether the member is already suspected or gone, and is not one whose records may be forged.
+   */
   #isJudged(record: MemberRecord): boolean {
     const isAbsent = record.suspected || !this.#context.members.isLive(record);
     return isAbsent && !this.#isDisputed(record.state.contact.nodeId);
   }
 
   /**
-   * Plans one more dial, with a long timeout, to a member that did not greet. Its neighbours would
-   * normally notice a failure, but it may have none.
+   * Schedules one more dial, with a long timeout, to a member that did not send its greeting. That
+   * member's neighbours would normally notice if it had failed, but it may have no neighbours.
    */
   #planRedial(nodeId: NodeId, nowMs: number): void {
     const atMs = this.#redials.get(nodeId) ?? nowMs + this.#context.tuning.handshakeMs;
@@ -327,8 +338,8 @@ export class FailureDetector {
   }
 
   /**
-   * Asks some neighbours to reach a member whose port we cannot reach. Our own link to it is
-   * useless, and is closed.
+   * Asks some neighbours to probe a member whose port we cannot reach. Also closes our own link to
+   * that member, because the link is useless.
    */
   #probeIndirectly(record: MemberRecord, nowMs: number): void {
     const { links, members, outbox, random, tuning } = this.#context;
@@ -373,14 +384,17 @@ export class FailureDetector {
     membership.suspect(nodeId, nowMs);
   }
 
-  /** Whether claims in a member's name are ignored, because another member may be forging them. */
+  /**
+   * Whether new records in a member's name are ignored as signs of life, because another member may
+   * be forging them.
+   */
   #isDisputed(nodeId: NodeId): boolean {
     return this.#disputed.has(nodeId) || this.#watched.membership.isFoundDead(nodeId);
   }
 
   /**
-   * Records that we reached the member directly. If it was disputed, claims are ignored for a
-   * while.
+   * Records that we reached the member directly. If its records were thought to be forged, further
+   * ones do not count as suspicious for a while.
    */
   #reached(nodeId: NodeId, nowMs: number): void {
     this.#endInquiry(nodeId);

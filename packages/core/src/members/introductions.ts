@@ -1,20 +1,20 @@
 /**
  * Limits how many unknown members a neighbour may introduce. A new member learns the whole fleet
  * from one neighbour, but a neighbour could also invent thousands of members. So each neighbour has
- * an allowance. When that is nearly used up, one of the introduced members is checked, and if it
- * exists, the allowance is doubled. Members that are introduced as dead cannot be checked, so they
- * count only when they come back.
+ * an allowance. When the allowance is nearly used up, one of the introduced members is checked, and
+ * if that member exists, the allowance is doubled. Members that are introduced as dead cannot be
+ * checked, so they count against the allowance only when they come back.
  */
 import type { LinkId, NodeId } from '../ids.ts';
 import { pickOne } from '../random.ts';
 import type { Random } from '../random.ts';
 
-/** Members that a new neighbour may introduce before one of them is reached. */
+/** How many unknown members a new neighbour may tell us of before we have reached one of them. */
 const firstAllowance = 256;
 
 /**
- * How many of the latest introduced members may be checked. If all are dead, the neighbour may
- * introduce that many more.
+ * The member to check is chosen among this many that a neighbour introduced last. If all of them
+ * are dead, the neighbour may introduce that many more.
  */
 const checkedMax = 16;
 

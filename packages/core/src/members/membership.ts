@@ -52,7 +52,10 @@ const lifetimes: readonly (readonly [AbsenceKind, number])[] = [
  */
 const forgottenAtOnce = 256;
 
-/** A busy member receives refutations late, so it waits longer for them, by at most this much. */
+/**
+ * A busy member receives refutations late, so it waits longer before it considers a suspect dead.
+ * This is the longest extra wait.
+ */
 const lateMsMax = 5000;
 
 export class Membership {
@@ -66,8 +69,8 @@ export class Membership {
   readonly #deadlines = new Map<NodeId, number>();
   #nextDeadlineMs = Infinity;
   /**
-   * Members that this member found dead itself, with their address. Claims in their name are
-   * ignored.
+   * Members whose death this member has verified itself, with their addresses. Further records in
+   * their name are ignored as forged.
    */
   readonly #foundDead = new Map<NodeId, Address>();
   #tidyAtMs = Infinity;
@@ -119,8 +122,8 @@ export class Membership {
   }
 
   /**
-   * Each end of a new link sends its own state at once. If it suspects the peer, it sends that too,
-   * so that the peer can refute it.
+   * Each end of a new link sends its own state at once. If this member suspects the peer, it also
+   * sends the suspicion, so that the peer can refute it.
    */
   linkUp(link: LinkId, peer: Contact, nowMs: number): void {
     const { members, own } = this.#context;
@@ -148,8 +151,8 @@ export class Membership {
   }
 
   /**
-   * Marks a member as dead, whatever is claimed in its name. This is not sent to others, because
-   * each member checks for itself.
+   * Marks a member as dead, even if records still arrive in its name. Other members are not told,
+   * because each of them checks for itself.
    */
   foundDead({ state }: MemberRecord, nowMs: number): void {
     const { nodeId, address } = state.contact;
@@ -178,7 +181,7 @@ export class Membership {
     this.#sendUpdates(nowMs);
   }
 
-  /** A round brought the hash of the other end's table. */
+  /** Handles the hash of the peer's member table, which arrives with each round. */
   receiveHash(link: LinkId, hash: number, nowMs: number): void {
     this.#comparison.receiveHash(link, hash, nowMs);
   }
@@ -238,7 +241,10 @@ export class Membership {
     if (nowMs >= this.#tidyAtMs) this.#tidy(nowMs);
   }
 
-  /** Stores a record if it is newer. If the held record is newer, returns that one. */
+  /**
+   * Stores a record if it is newer than the held one. If the held record is the newer one, returns
+   * the held record.
+   */
   #merge(offered: CarriedMember, link: LinkId, nowMs: number): MemberRecord | undefined {
     const { members, own, tuning } = this.#context;
     const { nodeId } = offered.state.contact;
@@ -266,9 +272,10 @@ export class Membership {
   }
 
   /**
-   * Whether to accept a record. A member that all others have forgotten is not accepted again. Dead
-   * members are part of the hashes, so a newcomer accepts all that it has room for, or it would
-   * compare tables for ever. If the table is full, absent members are evicted.
+   * Whether to accept a record. A member that all others have forgotten is not accepted again. The
+   * table hashes include dead members, so a new member accepts as many dead ones as it has room
+   * for. Otherwise its hash would never match, and it would compare tables for ever. If the table
+   * is full, a member that is dead or has left is evicted to make room for a live one.
    */
   #admits(
     offered: CarriedMember,
@@ -319,14 +326,15 @@ export class Membership {
       const previous = known && this.view(known, before);
       outbox.emit({ kind: 'member-changed', view: this.view(record), previous });
     }
-    // A dead member is not forwarded, because the others know of it or find out by comparing.
+    // The record of an unknown member that is already dead is not forwarded, because the other
+    // members have it or will get it when they compare tables.
     if (known === undefined && members.presenceOf(record) === 'unreachable') return;
     if (isLive && (isNewLife || known.state.contact.address !== address)) {
       outbox.raise({ kind: 'member-known', contact: state.contact });
     }
     if (known !== undefined && !suspected) outbox.raise({ kind: 'member-claimed', nodeId });
     if (known?.suspected === false && suspected) outbox.raise({ kind: 'suspected' });
-    // A refutation must overtake the suspicion.
+    // A refutation is sent with priority, because it must overtake the suspicion that it refutes.
     const isRefutation =
       isLive && !suspected && (known?.suspected === true || before !== undefined);
     for (const link of this.#updates.links()) {
@@ -419,8 +427,8 @@ export class Membership {
   }
 
   /**
-   * Schedules the next clean-up to the millisecond, because hashes differ until every member has
-   * stopped comparing a dead one.
+   * Schedules the next clean-up to the millisecond. All members should drop a long-dead member from
+   * their hashes at the same time, because the hashes differ until the last one has.
    */
   #planTidy(): void {
     const { members, tuning } = this.#context;
@@ -433,8 +441,8 @@ export class Membership {
   }
 
   /**
-   * Removes long-dead members from comparisons, and forgets them once every other member has done
-   * the same.
+   * Removes long-dead members from table comparisons. Forgets them later, when every other member
+   * has also stopped comparing them.
    */
   #tidy(nowMs: number): void {
     const { members, tuning } = this.#context;

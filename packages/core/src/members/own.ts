@@ -1,7 +1,8 @@
 /**
- * The state that this member announces. It is the only writer of its state, so it contradicts false
- * claims in its name. It answers a suspicion with a higher incarnation, a state that it never wrote
- * with a higher version, and a false departure or a later life with a higher generation.
+ * The state that this member announces. Only the member may write its own state, so it contradicts
+ * false records in its name. It answers a suspicion with a higher incarnation, a state that it
+ * never wrote with a higher version, and a false departure or a record of a later generation with a
+ * higher generation.
  */
 import type { Contact } from '../contact.ts';
 import type { Address } from '../ids.ts';
@@ -67,7 +68,7 @@ export class OwnMember {
     return this.#dueMs;
   }
 
-  /** Marks this member as having left, which its next and last announcement reports. */
+  /** Marks this member as having left. Its next announcement reports that, and is its last. */
   leave(): void {
     this.#status = 'left';
     this.#hasNewState = true;
@@ -89,8 +90,8 @@ export class OwnMember {
   }
 
   /**
-   * Handles a record about this member from another one. It is either an echo, or a false claim
-   * that must be contradicted.
+   * Handles a record about this member that another member sent. The record either repeats what
+   * this member announced, or is false and must be contradicted.
    */
   receiveClaim(theirs: MemberRecord, nowMs: number): void {
     const { contact, version, status, hash } = theirs.state;
@@ -114,8 +115,8 @@ export class OwnMember {
   }
 
   /**
-   * Changes this member's address. That starts a new generation, whose links replace those to the
-   * old address.
+   * Changes this member's address. That starts a new generation, so that links to the new address
+   * replace those to the old one.
    */
   move(address: Address, nowMs: number): void {
     if (address === this.#contact.address) return;
@@ -125,9 +126,10 @@ export class OwnMember {
 
   /**
    * Another process uses our node id, or has used it. If its generation is at least ours, we start
-   * a later one. Generations come from the clock, so a former run has a higher one if the clock was
-   * set back. A conflict is therefore reported only if the other process has greeted us, or has
-   * just outbid our current generation.
+   * a later generation. Generations come from the clock, so an earlier run of this member has a
+   * higher generation if the clock was set back. A conflict is therefore reported only if the other
+   * process has greeted us, or if its generation is exactly one above ours, which shows that it has
+   * just reacted to us.
    */
   nodeIdTaken(theirs: Contact, how: 'greeted' | 'heard', nowMs: number): void {
     const isRunning = how === 'greeted' || theirs.generation === this.#contact.generation + 1;

@@ -29,8 +29,8 @@ export interface MemberState {
   readonly status: MemberStatus;
   readonly facts: MemberLabels;
   /**
-   * The hashes of the node id and of the whole state (`hash`). They identify a member in a 12-byte
-   * liveness entry.
+   * `idHash` is the hash of the node id, and `hash` is that of the whole state. Together they
+   * identify the state in the 12-byte entry that says whether a member is suspected.
    */
   readonly idHash: number;
   readonly hash: number;
@@ -40,15 +40,15 @@ export interface MemberRecord {
   readonly state: MemberState;
   /** Raised by the member alone, to refute a suspicion; starts at 0 with each version of its state. */
   readonly incarnation: number;
-  /** Another member did not reach this incarnation. */
+  /** Whether another member failed to reach this member during this incarnation. */
   readonly suspected: boolean;
 }
 
 /** A record on its way to another member. */
 export interface CarriedMember extends MemberRecord {
   /**
-   * How long the sender has considered the member unreachable, or 0. This lets all members forget a
-   * dead one at the same time.
+   * How long the sender has considered the member unreachable, or 0. With this duration, all
+   * members can forget a dead member at the same time.
    */
   readonly unreachableForMs: number;
 }
@@ -65,8 +65,8 @@ export function memberState(parts: Omit<MemberState, 'idHash' | 'hash'>): Member
 
 /**
  * Orders two states of one member. The later generation wins, then a departure, then the later
- * version. If a state is forged, one version may have two contents. The hash then decides, so that
- * all members choose the same state until the member itself announces a newer one.
+ * version. If a state is forged, two different states may have the same version. Their hashes then
+ * decide, so that all members choose the same state until the member itself announces a newer one.
  */
 export function compareStates(a: MemberState, b: MemberState): number {
   return (
@@ -86,7 +86,10 @@ export function compareRecords(a: MemberRecord, b: MemberRecord): number {
   );
 }
 
-/** UTF-8 takes at most three bytes for each UTF-16 unit; tags and lengths come on top. */
+/**
+ * UTF-8 takes at most three bytes for each UTF-16 unit. The tags and lengths of the encoded fields
+ * take a few more.
+ */
 const bytesPerUnit = 3;
 const fixedBytes = 80;
 const entryBytes = 6;

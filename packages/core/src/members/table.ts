@@ -1,8 +1,8 @@
 /**
  * The table of all known members. The overall hash and the hash of each bucket are updated
  * incrementally, so that no frequent operation costs more in a larger fleet. Records are shared,
- * never copied. Live and absent members are stored separately, so that only listing all members
- * costs more after many have gone.
+ * never copied. Live members are stored separately from those that are dead or have left. So if
+ * many members have gone, the only operation that gets slower is listing all members.
  */
 import { hashOf } from '../hash.ts';
 import type { Address, NodeId } from '../ids.ts';
@@ -34,7 +34,10 @@ export class MemberTable {
     return this.#hash;
   }
 
-  /** Grows when a member is added or removed, has a new state, or becomes absent or live. Suspicions do not count. */
+  /**
+   * A counter that grows when a member is added or removed, has a new state, or stops or starts
+   * being live. A suspicion does not change it.
+   */
   get revision(): number {
     return this.#revision;
   }
@@ -108,7 +111,10 @@ export class MemberTable {
     return this.#absences.get(state.contact.nodeId);
   }
 
-  /** Members that are absent in this way, the oldest first. */
+  /**
+   * The members with this kind of absence, such as dead or left. The one that has been gone longest
+   * is first.
+   */
   absent(kind: AbsenceKind): readonly Absentee[] {
     return this.#absences.ofKind(kind);
   }
@@ -125,7 +131,10 @@ export class MemberTable {
     this.#index(record, absence);
   }
 
-  /** Marks a member as absent, or as live again. Members that are not compared are left out of the hashes. */
+  /**
+   * Marks a member as unreachable or left, or as live again if `absence` is undefined. If
+   * `absence.isCompared` is false, the member is left out of the hashes.
+   */
   setAbsent(record: MemberRecord, absence: Absence | undefined): void {
     const before = this.absenceOf(record);
     if (before === absence) return;

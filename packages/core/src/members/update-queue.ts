@@ -12,9 +12,9 @@ import { stateBytesMax } from './state.ts';
 import type { CarriedMember, MemberRecord } from './state.ts';
 
 /**
- * Updates are batched. The first waits for up to `firstMs`, and later ones until `gapMs` after the
- * last frame. A busy member sends larger batches, because others are probably just as busy.
- * Refutations wait only `urgentGapMs`.
+ * Updates are sent in batches. The first update waits for up to `firstMs`, and later ones wait
+ * until `gapMs` after the last frame. A busy member sends larger batches, because others are
+ * probably just as busy. The refutation of a suspicion waits only `urgentGapMs`.
  */
 const firstMs = 20;
 const gapMs = 250;
@@ -89,7 +89,7 @@ export class UpdateQueue {
   }
 }
 
-/** Sends states in as many frames as needed. `rest` goes into the last frame. */
+/** Sends states in as many frames as needed. The fields in `rest` are added to the last frame. */
 export function sendMembers(
   outbox: Outbox,
   link: LinkId,

@@ -3,14 +3,20 @@ import type { ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';
 import type { MemberRecord } from './state.ts';
 
-/** Unreachable: it was suspected and did not refute in time, or it left. */
+/**
+ * A member is unreachable if it has left, or if it was suspected and did not refute the suspicion
+ * in time.
+ */
 export type Reachability = 'reachable' | 'unreachable';
 
 export interface MemberView extends MemberRecord {
   readonly reachability: Reachability;
-  /** Since when it is unreachable or gone, by this member's clock in milliseconds; undefined while it is reachable. */
+  /**
+   * Since when the listed member has been unreachable or gone, in milliseconds on the local
+   * member's clock; undefined while it is reachable.
+   */
   readonly unreachableSinceMs: number | undefined;
-  /** This member holds a link to it now. */
+  /** Whether the local member has a link to the listed member now. */
   readonly linked: boolean;
   readonly self: boolean;
 }
@@ -25,11 +31,13 @@ export interface MemberCounts {
 /** One member's answer to a census. */
 export interface CensusEntry {
   readonly nodeId: NodeId;
-  /** The newest change that it holds; undefined when it knows nothing of the election. */
+  /**
+   * The newest change that the member holds; undefined if the member knows nothing of the election.
+   */
   readonly version: Version | undefined;
   /**
-   * The links that the change crossed to reach this member. `ageMs` is its age on arrival, and
-   * `parent` is the member that sent it, unless it was published here.
+   * How many links the change crossed to reach this member. `ageMs` is the age of the change on
+   * arrival. `parent` is the member that sent it, and is undefined if this member published it.
    */
   readonly hops: number;
   readonly ageMs: number;
@@ -49,6 +57,6 @@ export interface Census {
   readonly applied: number;
   /** Members that lack the change, at most `limits.censusBehindMax`. */
   readonly behind: readonly CensusEntry[];
-  /** All that answered, when details were asked for; otherwise empty. */
+  /** One entry for each member that answered, if details were requested; otherwise empty. */
   readonly entries: readonly CensusEntry[];
 }

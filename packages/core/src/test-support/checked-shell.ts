@@ -364,8 +364,8 @@ export class CheckedShell {
   }
 
   /**
-   * A `member-changed` effect must report a real change, and has a `previous` view exactly if the
-   * member was reported before.
+   * A `member-changed` effect must report a real change. It must have a `previous` view if and only
+   * if the member was reported before.
    */
   #checkChange({ view, previous }: EffectOf<'member-changed'>): void {
     const nodeId = (view ?? previous)?.state.contact.nodeId;
@@ -384,8 +384,8 @@ export class CheckedShell {
   }
 
   /**
-   * A held record is never replaced by an older one, so a member that left stays absent for that
-   * generation.
+   * A held record is never replaced by an older one, so a member that left cannot come back in the
+   * same generation.
    */
   #checkMembers(): void {
     const members = this.engine.members();

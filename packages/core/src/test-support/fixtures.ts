@@ -181,8 +181,9 @@ export class Bench {
   }
 
   /**
-   * Lets time pass while all links receive beats. `dialled` decides each dial: it ends with that
-   * cause, stays pending, or is welcomed by one of the given members.
+   * Lets time pass while all links receive heartbeats. `dialled` sets the outcome of each dial: a
+   * cause with which the dial ends, `pending` for no outcome, or a list of members that welcome
+   * dials to their addresses.
    */
   live(ms: number, dialled: CloseCause | 'pending' | readonly Contact[] = 'ended'): Effect[] {
     const effects: Effect[] = [];
@@ -349,7 +350,7 @@ export class Wire {
     this.input(bench, { kind: 'frame', link: link.id, frame });
   }
 
-  /** How each of the other live members sees this member. */
+  /** How each of the other live members sees the given member. */
   viewsOf({ nodeId }: Contact): (MemberView | undefined)[] {
     const others = this.benches.filter((one) => !this.#dead.has(one) && one.self.nodeId !== nodeId);
     return others.map(({ engine }) => engine.member(nodeId));
