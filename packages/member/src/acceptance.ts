@@ -1,6 +1,7 @@
 /**
- * Which processes this member can form a cluster with. A stranger is a process whose certificate or cluster name was
- * rejected. A connection that only ended proves nothing, because a busy member ends connections too.
+ * Tracks which processes this member can form a cluster with. A process is called a stranger if its
+ * certificate or cluster name was rejected. A connection that merely ended does not make its peer a
+ * stranger, because a busy member ends connections too.
  */
 import { limits } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -11,12 +12,12 @@ export class Acceptance {
   readonly #listeners = new Set<() => void>();
   #isAccepted = false;
 
-  /** Whether it has been in a cluster with another member at any time since its start. */
+  /** Whether this member has been in a cluster with another member at any time since it started. */
   get isAccepted(): boolean {
     return this.#isAccepted;
   }
 
-  /** Why the process at each address is a stranger. */
+  /** For each address, why the process there cannot form a cluster with this member. */
   get strangers(): ReadonlyMap<Address, string> {
     return this.#strangers;
   }
@@ -25,7 +26,7 @@ export class Acceptance {
     this.#listeners.add(listener);
   }
 
-  /** Another member of this cluster runs at this address. */
+  /** Records that another member of this cluster runs at this address. */
   met(address: Address): void {
     const isNews = this.#strangers.delete(address) || !this.#isAccepted;
     this.#isAccepted = true;
@@ -39,7 +40,10 @@ export class Acceptance {
     this.#notify();
   }
 
-  /** These addresses may be given to other processes. */
+  /**
+   * Forgets what was rejected at these addresses, because other processes may get the addresses
+   * next.
+   */
   forget(addresses: readonly Address[]): void {
     for (const address of addresses) this.#strangers.delete(address);
   }

@@ -1,7 +1,8 @@
 /**
- * Bounds the connections of one address, from the moment that they are accepted, and the links that it opens without
- * sending a greeting. Otherwise one host could use up all descriptors, or all links. A fleet behind one router has one
- * address; the bounds are far above what it needs to start at once.
+ * Limits what one address may use: its connections, which count as soon as they are accepted, and
+ * the links that it opens without sending a greeting. Otherwise one host could use up all
+ * descriptors, or all links. A fleet behind one router has one address; the limits are far above
+ * what such a fleet needs when all its members start at once.
  */
 import type { Socket } from 'node:net';
 import { limits, plainPeer, splitAddress, TokenBucket } from '@herald/core';
@@ -11,15 +12,20 @@ import type { MemberLogger } from './options.ts';
 
 export const peerLimits = {
   /**
-   * Links that one address opens. If 500 members on one machine start at once and all know this one, they dial
-   * it some thousand times within seconds. At this rate the greetings cost a tenth of a core.
+   * The rate at which one address may open links. If 500 members on one machine start at once and
+   * all know this member, they dial it some thousand times within seconds. At the allowed rate, the
+   * greetings cost a tenth of a core.
    */
   linksOpened: { perSecond: 200, burst: 2_000 },
-  /** The share of `limits.greetingLinksMax` for one address. The rest is for others. */
+  /**
+   * How much of `limits.greetingLinksMax` one address may use. The rest is reserved for other
+   * addresses.
+   */
   greetingsMax: (limits.greetingLinksMax * 3) / 4,
   /**
-   * Frames on one link. Idle links carry one or two a second. A member that learns of 20 000 others receives
-   * some 400 pages at once. A link that keeps this rate costs a fifth of a core.
+   * The rate of frames that one link may carry. Idle links carry one or two frames a second. A
+   * member that learns of 20 000 others receives some 400 pages of members at once. A link that
+   * stays at the allowed rate costs a fifth of a core.
    */
   framesPerLink: { perSecond: 2_000, burst: 20_000 },
   /** Addresses that are remembered although they have neither connections nor links. */
@@ -115,7 +121,8 @@ export class Admission {
     const max = this.#max[bound];
     if (bound === 'in-all' && this.#sockets.size < max) return false;
     this.#refused++;
-    // One entry for each bound, not for each address, so that a flood does not fill the log as well.
+    // The log is throttled for each limit, not for each address, so that a flood of connections
+    // does not also flood the log.
     const suppressed = this.#throttle.admit(bound);
     if (suppressed !== undefined) {
       const fields = { peer, bound, max, suppressed };

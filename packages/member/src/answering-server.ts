@@ -1,6 +1,7 @@
 /**
- * A grpc-js server that bounds unread answers. They stay in memory, and a caller that reads nothing can go on asking.
- * Streams are bounded by their handlers.
+ * A grpc-js server that limits the answers that callers have not read yet. Such answers stay in
+ * memory, and a caller that reads nothing can keep sending requests. For streaming calls, the
+ * handlers set their own limits.
  */
 import type { EventEmitter } from 'node:events';
 import { Server, status } from '@grpc/grpc-js';
@@ -33,7 +34,10 @@ const defaults: AnswerBounds = {
   readTimeoutMs: 30_000,
 };
 
-/** How long streams may take to end when the member stops. Their last message says why they end. */
+/**
+ * How long streams may take to end when the member stops. The wait lets each stream send a last
+ * message that says why it ends.
+ */
 const drainMs = 1_500;
 
 export class AnsweringServer extends Server {
@@ -81,7 +85,10 @@ export class AnsweringServer extends Server {
     return super.register(path, bounded, (bytes) => bytes, decode, type);
   }
 
-  /** Node 24 and later cancel the calls of a connection that closes, so streams end first, with their status. */
+  /**
+   * Node 24 and later cancel the calls of a connection that closes. So the streams must end, and
+   * send their status, before the connection closes.
+   */
   override tryShutdown(callback: (error?: Error) => void): void {
     this.#onStreamsEnded = () => {
       super.tryShutdown(callback);
@@ -90,12 +97,14 @@ export class AnsweringServer extends Server {
   }
 
   #countStreams(handler: UntypedHandleCall): UntypedHandleCall {
-    // Herald's services have no calls that stream requests only, whose handlers take a callback as well.
+    // This assumes a handler without a callback. Only a call that streams its requests but not its
+    // answer would have one, and Herald's services have no such call.
     const serve = handler as (call: EventEmitter) => void;
     const counted: typeof serve = (call) => {
       this.#streams++;
       call.once('cancelled', () => {
-        // The status of the stream is sent at the end of this turn.
+        // Wait, because grpc-js sends the status of the stream at the end of this turn of the event
+        // loop.
         if (--this.#streams === 0) setImmediate(() => this.#onStreamsEnded?.());
       });
       serve(call);
@@ -127,7 +136,7 @@ export class AnsweringServer extends Server {
     const timeout = setTimeout(() => {
       this.#disconnect(peer);
     }, this.#bounds.readTimeoutMs).unref();
-    // grpc-js emits this at every end of a call, whether the answer has been read or not.
+    // grpc-js emits `cancelled` whenever a call ends, whether the answer has been read or not.
     call.once('cancelled', () => {
       clearTimeout(timeout);
       this.#addUnread(peer, -byteLength);

@@ -10,7 +10,7 @@ import type { Batches } from '@herald/wire';
 export class BatchTimer {
   readonly #batches: Pick<Batches, 'close' | 'issued'>;
   readonly #onClosed: () => void;
-  /** Records issued since the last quiet turn. */
+  /** How many records were issued since the last turn of the event loop that added none. */
   #count = 0;
 
   constructor(batches: Pick<Batches, 'close' | 'issued'>, onClosed: () => void) {

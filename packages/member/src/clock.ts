@@ -1,12 +1,12 @@
 /**
- * The clock for ages and leases. It is based on CLOCK_MONOTONIC, which cannot be set. That clock
- * stops while the machine is suspended, but a lease in etcd does not, so this clock adds the time
- * of suspensions.
+ * The clock for ages and leases. It is based on CLOCK_MONOTONIC, which cannot be set.
+ * CLOCK_MONOTONIC stops while the machine is suspended, but a lease in etcd keeps running out, so
+ * the clock in this file adds the suspended time.
  *
  * The boot clock counts suspensions, but to read it for each frame or `isLeader()` would cost a
  * file read. The wall clock is cheap, and is used as a *hint* only: the boot clock is read when the
  * wall clock has moved differently from the monotonic one. So an operator who sets the wall clock
- * causes one read and no change.
+ * causes one read of the boot clock, and no change to this clock.
  */
 import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
@@ -21,7 +21,7 @@ export interface LeaseClock {
 export interface ClockSources {
   /** CLOCK_MONOTONIC. */
   readonly monotonicMs: () => number;
-  /** The time of day. Only its movement counts. */
+  /** The time of day. Only the differences between its readings are used. */
   readonly wallMs: () => number;
   /** Time since boot, suspension included. */
   readonly bootMs: () => number;
@@ -45,16 +45,22 @@ export interface SuspendedTime {
  * seconds is longer than 100 ms.
  */
 const hintToleranceMs = 100;
-/** Less than this is the rounding of the boot clock, not a suspension. */
+/**
+ * A gap that is shorter than this comes from the rounding of the boot clock, not from a suspension.
+ */
 const bootToleranceMs = 50;
-/** The steps of `/proc/uptime`. */
+/** The resolution of `/proc/uptime`. */
 const fineStepMs = 10;
-/** Without that file (systemd's `ProcSubset=pid`, or not Linux) libuv returns whole seconds (`uv_uptime`). */
+/**
+ * Without `/proc/uptime` (under systemd's `ProcSubset=pid`, or outside Linux), libuv's `uv_uptime`
+ * returns whole seconds.
+ */
 const coarseStepMs = 1_000;
 
 /**
- * Added to `performance.now()` it gives CLOCK_MONOTONIC, without a BigInt for each reading. If the process is paused
- * between the two readings, the difference is too small, so the largest of several is the most exact.
+ * Adding this offset to `performance.now()` gives CLOCK_MONOTONIC without creating a BigInt for
+ * each reading. The offset comes out too small if the process is paused between reading the two
+ * clocks, so the largest of several measurements is the most exact.
  */
 const monotonicOriginMs = Math.max(
   ...Array.from({ length: 5 }, () => Number(process.hrtime.bigint()) / 1e6 - performance.now()),
@@ -76,7 +82,10 @@ export class SuspendAwareClock implements LeaseClock {
   #wallAheadMs: number;
   #suspendedMs = 0;
 
-  /** @param since When suspended time began to count. Default: now. */
+  /**
+   * @param since The clock offsets at the moment from which suspended time is counted. Default: the
+   *   current offsets.
+   */
   constructor(sources: ClockSources = machine, since: SuspendedTime = leadsOf(sources)) {
     this.#sources = sources;
     this.#bootAheadAtStartMs = since.bootMs;
@@ -99,7 +108,10 @@ export class SuspendAwareClock implements LeaseClock {
     return this.#suspendedMs;
   }
 
-  /** For a clock in another process that counts suspended time from now on. Reads a file only after a suspension. */
+  /**
+   * The offsets that a clock in another process needs to count suspended time from now on. Getting
+   * them reads a file only after a suspension.
+   */
   get leads(): SuspendedTime {
     this.nowMs();
     return { wallMs: this.#wallAheadMs, bootMs: this.#bootAheadAtStartMs + this.#suspendedMs };
@@ -112,7 +124,8 @@ export class SuspendAwareClock implements LeaseClock {
   #askBootClock(monotonicMs: number, movedMs: number): void {
     const { bootMs, bootStepMs = fineStepMs } = this.#sources;
     const byBootMs = bootMs() - monotonicMs - this.#bootAheadAtStartMs - this.#suspendedMs;
-    // Whole seconds are too coarse for a lease, but they show whether the wall clock is right.
+    // A boot clock with whole seconds is too coarse for a lease, but it can confirm the jump of the
+    // wall clock, which is more exact.
     const isConfirmed = Math.abs(byBootMs - movedMs) <= bootStepMs;
     const suspendedMs = isConfirmed ? movedMs : byBootMs;
     const leastMs = isConfirmed ? bootToleranceMs : Math.max(bootToleranceMs, bootStepMs);
@@ -126,7 +139,10 @@ function leadsOf(sources: ClockSources): SuspendedTime {
   return { wallMs: sources.wallMs() - monotonicMs, bootMs: sources.bootMs() - monotonicMs };
 }
 
-/** The clock of this process. Until the machine is suspended, all its processes have the same time. */
+/**
+ * The clock of this process. All processes of a machine read the same time from it, until the
+ * machine is first suspended.
+ */
 export const systemClock = new SuspendAwareClock();
 
 /** Milliseconds by the system clock. */
@@ -135,8 +151,9 @@ export function nowMs(): number {
 }
 
 /**
- * A number that grows with each restart of a member, also on a machine that keeps no state. The time of day only
- * distinguishes the restarts of one member. It is never compared with that of another machine.
+ * A number that grows with each restart of a member, also on a machine that keeps no state. The
+ * number is the time of day, which here only distinguishes the restarts of one member. It is never
+ * compared with the time of another machine.
  */
 export function generationNow(): number {
   // eslint-disable-next-line no-restricted-properties

@@ -16,7 +16,10 @@ import { isName, SeedNames } from './seed-names.ts';
 import { checkOwnIdentity, Gatekeeper, secured } from './tls/index.ts';
 
 export interface MemberOptions extends MemberSettings {
-  /** Adds services to the server that carries the links, before it accepts connections. */
+  /**
+   * Adds services to the gRPC server that carries the links. Called before the server accepts
+   * connections.
+   */
   readonly addServices?: (server: Server, member: Member) => void;
 }
 
@@ -32,7 +35,7 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const listener = await listenOn(listen);
   const gatekeeper = tls && new Gatekeeper(tls, logger, nowMs);
   const admission = new Admission({ perAddressMax }, logger, nowMs);
-  // In plain text, callers have no role.
+  // Without TLS, callers have no role, so all of them count as clients.
   const questions = new QuestionQueue((call) => gatekeeper?.isClient(call) ?? true, logger, nowMs);
   const interceptors = gatekeeper ? [gatekeeper.interceptor] : (options.server?.interceptors ?? []);
   const server = new AnsweringServer(
@@ -55,7 +58,8 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   if (options.observer) member.observers.add(options.observer);
   options.addServices?.(server, member);
 
-  // TLS ends before grpc-js is given a connection, so only peers with a valid certificate reach it.
+  // The TLS handshake is done before grpc-js gets a connection, so only peers with a valid
+  // certificate reach grpc-js.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
   const inject = (socket: Socket): void => {
     injector.injectConnection(socket);
@@ -64,7 +68,8 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   listener.on('connection', (socket) => {
     if (admission.admitConnection(socket)) receive(socket);
   });
-  // For example because there are no descriptors left. The next connection may be accepted.
+  // Accepting can fail, for example if no file descriptors are left. That is not fatal, because the
+  // next connection may succeed.
   listener.on('error', ({ message }) => {
     logger.debug({ reason: message }, 'a connection could not be accepted');
   });

@@ -1,6 +1,6 @@
 /**
- * Opens outbound streams. Each link has a channel of its own, and the stream is opened after the connection, so that
- * the first frame measures the network only.
+ * Opens outbound streams. Each link has a channel of its own, and its stream is opened only once
+ * the channel is connected, so that the delay of the first frame does not include connecting.
  */
 import { connect } from 'node:net';
 import { connectivityState } from '@grpc/grpc-js';
@@ -41,9 +41,10 @@ export class Dialer {
   }
 
   /**
-   * Reports the first failure. The core decides how long a dial without an answer may take, and calls `cancel`. A
-   * `look` is a bare TCP connection, and a `probe` begins with one: a gRPC channel costs some twenty times as much,
-   * and most dials fail after a mass failure.
+   * Starts a dial, and reports its first failure. The core decides how long a dial without an
+   * answer may take, and then calls `cancel`. A `look` is a bare TCP connection, and a `probe`
+   * begins with one. That is because a gRPC channel costs some twenty times as much, and most dials
+   * fail after a mass failure.
    */
   dial({ link, address, how }: Extract<Effect, { kind: 'dial' }>): void {
     if (how === 'link') this.#openChannel(link, address);
@@ -88,7 +89,8 @@ export class Dialer {
 
   #openChannel(link: LinkId, address: Address): void {
     let vouched: CertifiedIdentity | undefined;
-    // With TLS each channel has credentials of its own, so that `vouched` belongs to the peer of this link.
+    // With TLS each channel has credentials of its own, so that the identity in `vouched` is that
+    // of this link's peer.
     const credentials =
       this.#gate?.tls.memberChannel((peer) => {
         vouched = memberFactsIn(peer);
@@ -134,12 +136,15 @@ export class Dialer {
 }
 
 /**
- * Errors of this machine, which lacks descriptors, ports, memory or permission. They reveal nothing
- * about the peer.
+ * Matches errors that mean that this machine lacks descriptors, ports, memory or permission. Such
+ * errors reveal nothing about the peer.
  */
 export const localFailure = /\b(?:EMFILE|ENFILE|ENOBUFS|EADDRNOTAVAIL|ENOMEM|EACCES|EPERM)\b/;
 
-/** A refused connection means that the process is gone. No answer can also mean a slow machine or network. */
+/**
+ * A refused connection means that the process is gone. A missing answer does not, because the
+ * machine or the network may only be slow.
+ */
 export function causeIn(reason: string): CloseCause {
   if (reason.includes('ECONNREFUSED')) return 'refused';
   return localFailure.test(reason) ? 'ended' : 'lost';

@@ -7,7 +7,7 @@ export type MemberErrorCode =
   | 'LISTEN_FAILED'
   /** The member's certificate is for another cluster, role or node id. */
   | 'WRONG_CERTIFICATE'
-  /** Convergence is being counted for too many elections. */
+  /** Too many convergence counts, for different elections, are running or have just ended. */
   | 'TOO_MANY_COUNTS'
   /** The member is stopping or has stopped. */
   | 'CLOSED';

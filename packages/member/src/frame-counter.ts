@@ -10,7 +10,7 @@ export interface FrameCounts {
   readonly bytesReceived: number;
   /** Frames of a kind that this build does not know. They are ignored. */
   readonly framesUnknown: number;
-  /** Frames that broke a rule. Each closed its link. */
+  /** Frames that violated the protocol. The link of each such frame was closed. */
   readonly framesMalformed: number;
 }
 

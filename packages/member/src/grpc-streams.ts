@@ -1,4 +1,7 @@
-/** grpc-js's two kinds of duplex stream, as the one `FrameStream` that a link needs. */
+/**
+ * Adapts grpc-js's client and server duplex streams to `FrameStream`, the interface that a link
+ * uses.
+ */
 import { status } from '@grpc/grpc-js';
 import type { ClientDuplexStream, ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
 import type { CloseCause } from '@herald/core';
@@ -14,7 +17,8 @@ export function dialedStream(
   let cause: CloseCause = 'ended';
   call.on('error', (error: ServiceError) => {
     reason = `${status[error.code]}: ${error.details}`;
-    // The member has answered, so it is alive.
+    // A denied permission is an answer, so the other member is alive and the link does not count as
+    // lost.
     cause = error.code === status.PERMISSION_DENIED ? 'ended' : 'lost';
   });
   return {
@@ -27,7 +31,8 @@ export function dialedStream(
       // 'status' is always the last event: after the data, an error or a cancellation.
       call.on('status', () => {
         release();
-        // The error event is emitted after the status event in the same turn.
+        // Wait, because grpc-js emits the error event after the status event, in the same turn of
+        // the event loop.
         setImmediate(() => {
           listener(reason, cause);
         });
@@ -44,7 +49,8 @@ export function acceptedStream(
   return {
     ...framesOf(call),
     abort: (reason = 'link aborted') => {
-      // This is how grpc-js ends a server's stream with an error status. It cannot reset one.
+      // Emitting an error is how a grpc-js server ends a stream with an error status. The server
+      // has no way to reset a stream.
       call.emit('error', { code: status.ABORTED, details: reason });
     },
     onEnd: (listener) => {
@@ -54,7 +60,8 @@ export function acceptedStream(
         listener(reason, cause);
       };
       call.on('end', () => {
-        // A connection that breaks also ends the stream, and cancels it within the same turn.
+        // Wait before reporting a graceful end. A broken connection also ends the stream, and
+        // grpc-js then cancels the stream in the same turn of the event loop.
         setImmediate(() => {
           end('peer ended the stream', 'ended');
           call.end();

@@ -1,6 +1,7 @@
 /**
- * Logs why a member could not join another one: address, cause and remedy. Each cause is logged once for an address,
- * and again only after another cause, or after a link to that address.
+ * Logs why a member could not join another one: address, cause and remedy. Each cause is logged
+ * once for an address. It is logged again only if a different cause occurred there in between, or a
+ * link to that address came up.
  */
 import { limits } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
@@ -14,23 +15,33 @@ import type { MemberLogger } from './options.ts';
 /** A new member learns of the others within this time after its first link. */
 const countAfterMs = 1000;
 
-/** No process listens at that address, or not yet. */
+/** Matches errors that mean that no process listens at the dialled address, or none does yet. */
 const notRunning = /ECONNREFUSED|Name resolution failed|ENOTFOUND|EAI_AGAIN/;
 
-/** How the dialer explains a certificate of another cluster. One that has expired may be of this cluster. */
+/**
+ * Matches the dialer's explanations for a certificate of another cluster. An expired certificate
+ * does not match, because it may belong to this cluster.
+ */
 const foreignCertificate = /not signed by an authority that we trust|not that of a member of our/;
 
-/** Members that speak TLS end plain connections like this, and so do members that are stopping. */
+/**
+ * A member that uses TLS ends a plain-text connection at once. So does a member that is stopping.
+ */
 const endedAtOnce =
   'it ended the connection at once, as members do that speak TLS: give --keys, or start that one with --insecure';
 
-/** No operator has given this address, so there is none to correct. */
+/**
+ * The message for an address that no operator has configured, so there is no setting to correct.
+ */
 const stoppedAbruptly = 'connection refused: that member has stopped without leaving the cluster';
 
-/** How long a refusal counts although the member no longer answers, because it may be restarting. */
+/**
+ * How long a member's refusal is remembered after that member has stopped answering, because it may
+ * only be restarting.
+ */
 const refusalKeptMs = 120_000;
 
-/** Errors of grpc-js, the system and the core, in the words of an operator. */
+/** Translates errors of grpc-js, the system and the core into explanations for an operator. */
 const explanations: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, 'connection refused: start that member, or correct the address'],
   [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, 'host not found: correct the address'],
@@ -44,7 +55,7 @@ const explanations: readonly (readonly [RegExp, string])[] = [
     'this machine cannot open a connection: it lacks descriptors (ulimit -n), ports, memory or the permission',
   ],
   [
-    // In plain text only. With TLS the dialer knows the cause.
+    // This applies only without TLS. With TLS, the dialer reports the exact cause.
     /Last error: (?:Failed to connect|.*ECONNRESET|.*socket hang up)/,
     endedAtOnce,
   ],
@@ -57,8 +68,8 @@ export class JoinLog {
   readonly #joinAddresses: Set<Address>;
   readonly #configuredAddresses: Set<Address>;
   /**
-   * Addresses of members that left gracefully and that no operator has configured. No answer is
-   * expected there.
+   * Addresses of members that left gracefully and that no operator has configured. It is normal
+   * that dials to them fail.
    */
   readonly #vacatedAddresses = new Set<Address>();
   /** Dials without a result so far. */
@@ -69,7 +80,7 @@ export class JoinLog {
   #hasJoined = false;
   /** Members that answered and refused this one. */
   readonly #refusals = new Map<Address, { readonly cause: string; readonly atMs: number }>();
-  /** Whether a member has answered that would accept this one. */
+  /** Whether any member that has answered would accept this member. */
   #isAccepted = false;
 
   constructor(
@@ -85,20 +96,29 @@ export class JoinLog {
     this.#closing = closing;
   }
 
-  /** Why all members that answered refuse this one. Undefined while it has a link, and while no member has answered. */
+  /**
+   * Why this member is refused, if all members that answered refuse it. Undefined while this member
+   * has a link, and while no member has answered.
+   */
   get refusal(): string | undefined {
     const [first] = this.#isAccepted || this.#isLinked ? [] : this.#refusals;
     return first && `${first[0]}: ${first[1].cause}`;
   }
 
-  /** Logs the last cause for each address, because those lines may be far above. */
+  /**
+   * Logs that isolation began or ended. The first message repeats the last failure of each address,
+   * because the original lines may be far back in the log.
+   */
   isolated(isIsolated: boolean): void {
     const tried = Object.fromEntries(this.#loggedCauses);
     if (isIsolated) this.#logger[this.#isLastMember ? 'info' : 'warn']({ tried }, 'isolated');
     else this.#logger.info({}, 'isolated no more');
   }
 
-  /** @param isConfigured Whether an operator has named them, or a host name that stands for them. */
+  /**
+   * @param isConfigured Whether an operator configured these addresses, directly or through a host
+   *   name that resolves to them.
+   */
   introduced(addresses: readonly Address[], isConfigured: boolean): void {
     const sets = [this.#joinAddresses, ...(isConfigured ? [this.#configuredAddresses] : [])];
     for (const known of sets) {
@@ -135,7 +155,10 @@ export class JoinLog {
     if (this.#joinAddresses.size > 0) this.#logFirstJoin(address);
   }
 
-  /** The member at that address refuses this one. Some reasons are part of normal operation. */
+  /**
+   * The member at the dialled address refused a link with this member. Some reasons for that are
+   * part of normal operation.
+   */
   refused({ address, reason, detail }: Extract<Effect, { kind: 'refused' }>): void {
     for (const [link, dialled] of this.#dials) if (dialled === address) this.#dials.delete(link);
     if (['full', 'duplicate', 'self', 'superseded'].includes(reason)) {
@@ -148,7 +171,7 @@ export class JoinLog {
         ? `wrong cluster: ${detail}; correct --cluster, or the address`
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
-    // That member would accept us under another node id.
+    // If only our node id is taken, the other member would accept us under a different one.
     if (detail.includes('is taken by')) this.#isAccepted = true;
     else this.#addRefusal(address, cause);
     this.#logCause(address, cause);
@@ -202,7 +225,8 @@ export class JoinLog {
 
   #expireRefusal(address: Address): void {
     const { cause = '', atMs = 0 } = this.#refusals.get(address) ?? {};
-    // Such a connection may have been ended by a process that is not a member.
+    // If the connection was merely ended, the process at that address may not be a member, so the
+    // earlier refusal no longer counts.
     const mayBeAnother = /ended (?:it|the connection)/.test(cause);
     if (mayBeAnother || nowMs() - atMs > refusalKeptMs) this.#refusals.delete(address);
   }

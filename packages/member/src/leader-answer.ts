@@ -17,12 +17,16 @@ export function leaderAnswer(
   const held = engine.held(election);
   const behind = isBehind(held?.sealed.record.version, minVersion);
   const ask = behind ? membersToAsk(engine.links()) : [];
-  // A spread here took 3 % of the CPU of an overloaded member on Node 20.
+  // The fields are listed one by one, because an object spread took 3 % of the CPU of an overloaded
+  // member on Node 20.
   const { carried, sentAtMs, status, validForMs } = answerFieldsOf(held, nowMs);
   return { status, carried, validForMs, sentAtMs, behind, ask, nodeId: engine.self.nodeId };
 }
 
-/** Addresses for a caller that knows a newer change than this member. Electors are first, since they know changes first. */
+/**
+ * The addresses to suggest to a caller that knows a newer change than this member does. Electors
+ * come first in the list, because they learn of changes first.
+ */
 function membersToAsk(links: readonly LinkView[]): Address[] {
   return [...links]
     .sort((a, b) => Number(b.peer.role === 'elector') - Number(a.peer.role === 'elector'))

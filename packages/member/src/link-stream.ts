@@ -1,7 +1,8 @@
 /**
- * The stream of one link. Frames are written at the end of a turn, and pushes share a message if the peer's protocol
- * allows it. While the peer does not read, only the newest push of each election waits, and a bounded queue of other
- * frames. So a slow peer costs little memory and never causes a backlog.
+ * The stream of one link. Frames are written at the end of a turn of the event loop, and pushes
+ * share a message if the peer's protocol allows it. While the peer does not read, the stream keeps
+ * only the newest push of each election and a bounded queue of other frames. So a slow peer costs
+ * little memory and never causes a backlog.
  */
 import type { CloseCause, Frame } from '@herald/core';
 import { pushesProtocol, PushQueue } from '@herald/wire';
@@ -14,8 +15,9 @@ import type {
 } from '@herald/wire';
 
 /**
- * Frames other than pushes that may wait for a blocked stream. A healthy link has one or two in transit. But a new
- * member learns of up to 512 others at once, each in a frame of its own if it has much metadata.
+ * How many frames, other than pushes of leader records, may wait for a blocked stream. A healthy
+ * link has one or two in transit. But a new member learns of up to 512 members at once, and each of
+ * those needs its own frame if it has much metadata.
  */
 export const controlQueueMax = 1024;
 
@@ -35,7 +37,7 @@ export interface FrameStream {
 }
 
 export interface LinkStreamListener {
-  /** Called before the frames of a message that has several. */
+  /** Called for a message with several pushes, before `frame` is called for each of them. */
   pushes?(message: PushesFrame): void;
   frame(frame: IncomingFrame): void;
   ended(reason: string, cause: CloseCause): void;
@@ -98,8 +100,9 @@ export class LinkStream {
   }
 
   /**
-   * Ends the stream after the frames that wait. Neither frames nor the end are reported any more. Resolves when the peer
-   * has read all and ended its side, or when the stream is cancelled after `closeGraceMs`.
+   * Ends the stream after writing the queued frames. From now on, the listener is told of neither
+   * frames nor the end. Resolves when the peer has read everything and ended its side, or when the
+   * stream is cancelled after `closeGraceMs`.
    */
   async close(): Promise<void> {
     if (this.#isEnded) return;
@@ -120,11 +123,15 @@ export class LinkStream {
     this.#stream.abort(reason);
   }
 
-  /** The last frames are written to a blocked stream, too: they are bounded, and may say that the member leaves. */
+  /**
+   * The last frames are written even if the stream is blocked, because their number is bounded and
+   * they may announce that this member leaves.
+   */
   #flush({ isLast = false } = {}): void {
     this.#isFlushScheduled = false;
-    // Pushes and other frames take turns: the greeting is first, and news of a leader never waits behind a list of
-    // members.
+    // Pushes of leader records alternate with other frames, so that news of a leader never waits
+    // behind a list of members. Another frame goes first, because the greeting must open the
+    // stream.
     for (let isPushNext = false; !this.#isEnded; isPushNext = !isPushNext) {
       if (this.#isBlocked && !isLast) return;
       const message = isPushNext

@@ -1,7 +1,7 @@
 /**
  * The streams that carry a member's links. A stream is ended here, before the engine sees its
- * frames, if its host opens too many links, floods it with frames, or sends a record without a
- * trusted signature.
+ * frames, if the remote host opens too many links, floods the stream with frames, or sends a record
+ * without a trusted signature.
  */
 import type { Server } from '@grpc/grpc-js';
 import { TokenBucket } from '@herald/core';
@@ -31,7 +31,7 @@ export interface LinkStreamsOptions {
   readonly joinLog: JoinLog;
   readonly logger: MemberLogger;
   readonly newLinkId: () => LinkId;
-  /** Gives the engine what has happened on links. */
+  /** Passes an event on a link to the engine. */
   readonly feed: (input: Input) => void;
 }
 
@@ -102,19 +102,22 @@ export class LinkStreams {
     }
   }
 
-  /** To be called when a batch was closed, because its pushes have waited for that. */
+  /**
+   * Writes the queued frames of all links. Call this after a batch of records was closed, because
+   * the pushes of those records wait until then.
+   */
   flush(): void {
     for (const stream of this.#streams.values()) stream.flush();
   }
 
-  /** Ends a link after the frames that wait. */
+  /** Ends a link after writing its queued frames. */
   close(link: LinkId, reason: string): void {
     this.#options.batches.close();
     void this.#streams.get(link)?.close();
     this.#remove(link, reason);
   }
 
-  /** Ends all links after the frames that wait. Resolves when the last one has ended. */
+  /** Ends all links after writing their queued frames. Resolves when the last link has ended. */
   async closeAll(): Promise<void> {
     this.#isClosed = true;
     this.#dialer.close();

@@ -5,10 +5,13 @@ import type { Engine } from '@herald/core/engine';
 import type { ListMembersRequest, MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { Twins } from './twins.ts';
 
-/** Members in one page, whatever its reader asks for: usually some 50 kB, and at most 300 kB. */
+/**
+ * The most members in one page, even if the caller asks for more. A page usually has some 50 kB,
+ * and at most 300 kB.
+ */
 export const membersPerPageMax = 500;
 
-/** Members in one sample that are chosen at random, whatever its reader asks for. */
+/** The most members that are chosen at random for one sample, even if the caller asks for more. */
 export const sampleBounds = { nodesMax: 64, electorsMax: 16 } as const;
 
 /** Members that left are listed for this time. */
@@ -28,7 +31,7 @@ interface Index {
   readonly idsByAddress: ReadonlyMap<Address, readonly NodeId[]>;
   readonly nodes: NodeId[];
   readonly electors: NodeId[];
-  /** The ids of all members in order, once a page has needed them. */
+  /** The ids of all members, sorted. The list is built when a page first needs it. */
   ids?: NodeId[];
 }
 
@@ -53,7 +56,10 @@ export class MemberLists {
     );
   }
 
-  /** The cost depends on the size of the answer, unless the members have changed since the last one. */
+  /**
+   * The cost depends only on the size of the answer, unless the members have changed since the
+   * previous answer.
+   */
   answer(request: ListMembersRequest, nowMs: number): MemberList {
     const { addresses = [], pageSize = membersPerPageMax, pageToken = '' } = request;
     const { sampleSize = 0 } = request;

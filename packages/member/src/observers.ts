@@ -1,4 +1,4 @@
-/** All observers of one member: that of its options, and those added later. */
+/** All observers of one member: the observer from the member's options, and those added later. */
 import type { HeldRecord, MemberView } from '@herald/core';
 import { harmless } from '@herald/wire';
 import type { MemberObserver } from './options.ts';

@@ -27,11 +27,17 @@ export const silentLogger: MemberLogger = {
   error: () => undefined,
 };
 
-/** Called synchronously, so it must be quick. An error that it throws becomes a process warning. */
+/**
+ * The member calls an observer synchronously, so the observer must be quick. An error that the
+ * observer throws becomes a process warning.
+ */
 export interface MemberObserver {
   /** The member holds a newer record. `isChange` is false for a renewal. */
   applied?(held: HeldRecord, isChange: boolean): void;
-  /** A member joined (no `previous`), changed its status or reachability, restarted, or was forgotten (no `view`). */
+  /**
+   * A member joined (`previous` is undefined), changed its status or reachability, restarted, or
+   * was forgotten (`view` is undefined).
+   */
   memberChanged?(view: MemberView | undefined, previous: MemberView | undefined): void;
 }
 
@@ -41,7 +47,7 @@ export interface MemberSettings {
   /** Stable name of this member, unique in the cluster. */
   readonly nodeId: NodeId;
   readonly role: Role;
-  /** Where to listen. The system chooses a port for 0. */
+  /** Where to listen. If the port is 0, the system chooses a free one. */
   readonly listen: { readonly host: string; readonly port: number };
   /** The address that others dial. Default: the host of `listen` with the port that was opened. */
   readonly advertise?: Address;
@@ -62,11 +68,14 @@ export interface MemberSettings {
    * than a thousand members and clients are behind one router.
    */
   readonly connectionsPerAddressMax?: number | undefined;
-  /** The member's own certificate and the authorities that it trusts. Plain text without it. */
+  /**
+   * The member's own certificate and the authorities that it trusts. Without this option, the
+   * member uses plain text.
+   */
   readonly tls?: TlsKeeper | undefined;
   /** @internal An elector's certificates for etcd. The member only reports when they expire. */
   readonly etcdTls?: (() => EtcdMaterial) | undefined;
-  /** Checks the signatures of records. All records are accepted without it. */
+  /** Checks the signatures of records. Without this option, the member accepts all records. */
   readonly trust?: RecordCheck;
   /** Signs the records that this member publishes. Members with `trust` reject unsigned records. */
   readonly signer?: RecordSigner;

@@ -3,12 +3,12 @@
  * user's service.
  *
  * Node serves all ready sockets in one turn, however long that takes. So only a few requests are
- * answered at once, and the others wait for later turns, which adds little delay while turns are
- * short. If requests wait for long, the member cannot keep up and refuses them. A refusal costs
- * almost as much as an answer, so its benefit is that it tells the client to back off.
+ * answered in each turn, and the others wait for later turns, which adds little delay while turns
+ * are short. If requests wait for long, the member cannot keep up and refuses them. A refusal costs
+ * almost as much as an answer, but it tells the client to back off.
  *
- * Requests for the member list never wait. A client sends one only after an answer, and needs the
- * list to move to a node.
+ * Requests for the member list never wait. A client asks for the list only after it has had an
+ * answer, and needs the list to switch to a node.
  */
 import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
@@ -18,23 +18,35 @@ import type { MemberLogger } from './options.ts';
 import { unchanged } from './unchanged-call.ts';
 
 export const questionLimits = {
-  /** Questions that one turn may always serve: some 6 ms of CPU. */
+  /**
+   * How many client requests one turn of the event loop may always serve. They take some 6 ms of
+   * CPU.
+   */
   perTurn: 16,
   /**
-   * A turn serves this share of the waiting questions if that is more than `perTurn`. This bounds
-   * the queue to the questions of four turns.
+   * A turn of the event loop serves this share of the waiting requests, if that is more than
+   * `perTurn`. So the queue holds at most the requests that arrive in four turns.
    */
   sharePerTurn: 1 / 4,
-  /** A question that has waited longer is refused. Clients give up after 1 s by default, and the refusal must be sooner. */
+  /**
+   * A request that has waited longer than this is refused. Clients give up after 1 s by default, so
+   * the refusal must reach them before then.
+   */
   waitMsMax: 200,
   /**
    * Nothing is refused unless more than this many connections wait, because a few callers cannot be
    * the cause of an overload.
    */
   handful: 16,
-  /** One in this many questions is answered however long it has waited, so that a crowd drains. */
+  /**
+   * One in this many overdue requests is answered instead of refused, so that a crowd of clients
+   * gradually gets served.
+   */
   answerEvery: 8,
-  /** How long a refused client is asked to stay away. Its calls wait for 5 s by default, so it can ask again in time. */
+  /**
+   * How long a refused client is asked to wait before it retries. A client's calls time out after
+   * 5 s by default, so it can still ask again in time.
+   */
   pushbackMs: 2_000,
 } as const;
 
@@ -62,7 +74,10 @@ export class QuestionQueue {
   readonly #afterTurn: (callback: () => void) => void;
   readonly #throttle: LogThrottle;
   readonly #waiting: Question[] = [];
-  /** Questions that were served in this turn. While it is above 0, the end of the turn is awaited. */
+  /**
+   * How many requests were served in this turn of the event loop. While the count is above 0, a
+   * callback is scheduled for the end of the turn.
+   */
   #served = 0;
   #overdue = 0;
 
@@ -80,7 +95,10 @@ export class QuestionQueue {
     this.#throttle = new LogThrottle(nowMs);
   }
 
-  /** A call waits before its request is read. grpc-js ignores both its start and its refusal once it is cancelled. */
+  /**
+   * Queues a call before its request is read. If the caller cancels a queued call, it is harmless
+   * to start or refuse the call later, because grpc-js ignores both.
+   */
   readonly interceptor: ServerInterceptor = ({ path }, call) => {
     if (!paths.has(path)) return unchanged(call);
     if (this.#served < questionLimits.perTurn && this.#waiting.length === 0) {

@@ -1,7 +1,8 @@
 /**
- * Refuses records without a trusted signature: they are neither applied nor passed on. Members pass on only verified
- * records, so an unsigned or badly signed record or batch also ends its link. An unknown key does not, because members
- * replace their trusted keys one after the other during a rotation.
+ * Refuses records without a trusted signature: they are neither applied nor passed on. Members pass
+ * on only verified records, so an unsigned or badly signed record or batch also ends its link. A
+ * record with an unknown key does not end the link, because members replace their trusted keys one
+ * after the other during a rotation.
  */
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';
@@ -15,7 +16,7 @@ export type GateVerdict =
   { readonly kind: 'pass' | 'drop' } | { readonly kind: 'close'; readonly reason: string };
 
 export interface RecordGateOptions {
-  /** Undefined: all records pass. */
+  /** Checks signatures. If it is undefined, all records are accepted. */
   readonly trust: RecordCheck | undefined;
   readonly batches: Batches;
   /** The record that this member holds. */
@@ -52,14 +53,16 @@ export class RecordGate {
 
   judge(sealed: SealedRecord, link: LinkId): GateVerdict {
     const { held, trust } = this.#options;
-    // Lazy links bring each change several times. A record is held only while its key is trusted.
+    // A copy of the held record needs no second check, because a record is held only while its key
+    // is trusted. Such copies are common, because lazy links deliver each change several times.
     if (trust === undefined || isCopy(sealed, held(sealed.record.election)?.sealed)) return pass;
     const objection = trust.objectionTo(sealed);
     return objection === undefined ? pass : this.#refuse(objection, sealed, link);
   }
 
   /**
-   * Must be called before `judge`, which then has nothing left to verify for the message's records.
+   * Verifies the signature of a whole batch. Call this before `judge`, which then need not verify
+   * the records of the batch one by one.
    */
   judgeBatch(message: PushesFrame, link: LinkId): GateVerdict {
     const [first] = message.pushes;

@@ -24,7 +24,10 @@ import type { Member } from './member.ts';
 
 /** Pause between two look-ups while the member has no link. */
 const aloneEveryMs = 5_000;
-/** All linked members together look each name up about this often, however many they are. */
+/**
+ * How often the fleet as a whole looks up each name, approximately. The more members are linked,
+ * the less often each of them does it.
+ */
 const fleetEveryMs = 2_000;
 
 /** Whether the host has to be looked up, and may stand for several members. */
@@ -38,13 +41,13 @@ interface ResolvedName {
   /** All addresses of the name, including the member's own. */
   readonly hosts: string;
   /**
-   * The addresses to dial. If the name stands for one other member, it is dialled by name, so that
-   * gRPC tries each of its addresses.
+   * The addresses to dial. If the name stands for just one other member, the list holds the name
+   * itself, so that gRPC tries each address of that member.
    */
   readonly seeds: readonly Address[];
 }
 
-/** Introduces the members behind these names, until the member stops. */
+/** Resolves seed host names and gives the addresses to the member, until the member stops. */
 export class SeedNames {
   readonly #member: Member;
   readonly #listening: AddressInfo;
@@ -66,8 +69,8 @@ export class SeedNames {
   }
 
   /**
-   * If a look-up fails, the last result stays. The first time it is the name itself, so that dialling it reports the
-   * error.
+   * Resolves a name. If the look-up fails, the previous result stays. If there is no previous
+   * result, the name itself is used, so that dialling it reports the error.
    */
   async #lookUp(name: Address): Promise<ResolvedName> {
     const host = hostOf(name);
@@ -76,7 +79,8 @@ export class SeedNames {
       const all = await lookup(host, { all: true, hints: ADDRCONFIG });
       const four = all.filter(({ family }) => family === 4);
       const six = all.filter(({ family }) => family === 6);
-      // A member has at most one address of each family.
+      // A member has at most one address in each IP family, so the longer of the two lists names
+      // the most members.
       const members = six.length > four.length ? six : four;
       const hosts = members.map(({ address }) => address).toSorted();
       const others = hosts.filter((ip) => !this.#isOwn(ip, port));
@@ -103,7 +107,8 @@ export class SeedNames {
     this.#resolvedNames.set(name, found);
     const all = new Set(this.#fixedSeeds);
     for (const { seeds } of this.#resolvedNames.values()) for (const seed of seeds) all.add(seed);
-    // The address behind a name that is dialled by name has changed.
+    // A seed that is dialled by name is removed and added again, because the address behind the
+    // name has changed.
     const added = found.seeds.filter((seed) => seed === name || !before?.seeds.includes(seed));
     const gone = before?.seeds.filter((seed) => seed === name || !all.has(seed));
     this.#member.introduce(added, undefined, gone);

@@ -9,8 +9,8 @@ import { MemberError } from './errors.ts';
 const sharedForMs = 1000;
 
 /**
- * The limit on counts that are running or shared. Callers can invent election names, and members
- * forward only ten requests a second.
+ * The most convergence counts that may be running or kept for sharing. A limit is needed because
+ * callers can invent election names, while members forward only ten count requests a second.
  */
 const countsMax = 8;
 
@@ -33,7 +33,7 @@ export class SharedCounts {
   }
 
   /**
-   * @param newest What this member holds now. Results for older changes are not shared.
+   * @param newest The version that this member holds now. A count of an older change is not reused.
    * @throws MemberError `TOO_MANY_COUNTS`, or `CLOSED` if the member stops meanwhile.
    */
   async ask(

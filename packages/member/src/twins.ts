@@ -1,13 +1,21 @@
 /**
- * Notices ids that two running processes use. Each outbids the other's generation several times a second, so the table of
- * members has one entry for both, whose address keeps changing.
+ * Detects node ids that two running processes use at once. Each process raises its generation above
+ * the other's several times a second. So the member table has one entry for both, and the address
+ * in that entry keeps changing.
  */
 import type { Address, Contact, NodeId } from '@herald/core';
 import { dropOldest } from './oldest.ts';
 
-/** Generations of new processes come from the clock, so a restart is a far larger step than a few missed bids. */
+/**
+ * The largest rise of a generation that suggests two processes competing for one id. It allows for
+ * a few missed updates. A restart causes a far larger rise, because a new process takes its
+ * generation from the clock.
+ */
 const bidStepMax = 32;
-/** Longer than the pause between two reports of a conflict over the own id. */
+/**
+ * How long a sign of a duplicate id is remembered. This is longer than the pause between two
+ * reports of a conflict over this member's own id.
+ */
 const rememberedMs = 15_000;
 const idsMax = 1_024;
 
@@ -15,21 +23,21 @@ interface Change {
   /** The address that the table had before. */
   readonly other: Address;
   readonly atMs: number;
-  /** False after a single change, because a member that moves makes one too. */
+  /** False after a single change of address, because a member that merely moves also causes one. */
   readonly isTwin: boolean;
 }
 
 export class Twins {
   readonly #changes = new Map<NodeId, Change>();
 
-  /** Takes a change of another member's entry. */
+  /** Records that another member's entry in the table has changed. */
   replaced(before: Contact, { address, generation, nodeId }: Contact, nowMs: number): void {
     if (address === before.address || generation - before.generation > bidStepMax) return;
     const isTwin = this.#recent(nodeId, nowMs) !== undefined;
     this.#remember(nodeId, { other: before.address, atMs: nowMs, isTwin });
   }
 
-  /** Takes another process with this member's own id. */
+  /** Records that another process uses this member's own id. */
   met({ address, nodeId }: Contact, nowMs: number): void {
     this.#remember(nodeId, { other: address, atMs: nowMs, isTwin: true });
   }

@@ -1,6 +1,7 @@
 /**
- * The watches of one member. A watch stores no answers: its reader gets the newest one when there is news and the
- * reader is ready. So a slow reader skips outdated answers, and costs nothing meanwhile.
+ * The watches of one member. A watch stores no answers: its reader gets the newest answer when
+ * there is news and the reader is ready. So a slow reader skips outdated answers, and costs nothing
+ * meanwhile.
  */
 import type { ElectionName } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
@@ -14,7 +15,10 @@ export interface WatchOptions {
 
 /** Controls a watch from the reader's side. */
 export interface Watch {
-  /** Requests one answer: the current one at first, and then the next one. */
+  /**
+   * Requests one answer. The first call gets the current answer, and each later call gets the next
+   * answer.
+   */
   readonly ready: () => void;
   readonly cancel: () => void;
 }
@@ -31,7 +35,7 @@ interface Watcher {
 export class Watchers {
   readonly #read: (election: ElectionName) => LeaderAnswer;
   readonly #byElection = new Map<ElectionName, Set<Watcher>>();
-  /** Watchers that are ready and have news. */
+  /** Watchers whose reader is ready for an answer, and that have a new one. */
   #due = new Set<Watcher>();
   #isClosed = false;
 
@@ -46,7 +50,10 @@ export class Watchers {
     return size;
   }
 
-  /** Renewals are news only for watches that include them. */
+  /**
+   * Tells the watches of an election that there is a new answer. A renewal reaches only the watches
+   * that asked for renewals.
+   */
   notify(election: ElectionName, isRenewal: boolean): void {
     for (const watcher of this.#byElection.get(election) ?? []) {
       if (!isRenewal || watcher.includeRenewals) this.#addNews(watcher);
@@ -59,7 +66,10 @@ export class Watchers {
     for (const election of this.#byElection.keys()) this.notify(election, false);
   }
 
-  /** @param take Called once after each `ready()`. Undefined means that the member stops, and that nothing follows. */
+  /**
+   * @param take Called with one answer after each `ready()`. It receives undefined when the member
+   *   stops, and is not called again after that.
+   */
   open(
     election: ElectionName,
     { includeRenewals = false, repeatMs }: WatchOptions,
@@ -89,7 +99,9 @@ export class Watchers {
     };
   }
 
-  /** A watch for a loop. It ends when the signal is aborted or the member stops. */
+  /**
+   * A watch to use in a `for await` loop. It ends when the signal is aborted or the member stops.
+   */
   async *iterate(
     election: ElectionName,
     { signal, ...options }: WatchOptions & { readonly signal?: AbortSignal },
@@ -123,8 +135,8 @@ export class Watchers {
   }
 
   /**
-   * Watchers are served in the next turn, after other members have been sent the news. All that are due share one
-   * answer, which is encoded once.
+   * Watchers are served in the next turn of the event loop, after the news has been sent to other
+   * members. All watchers of an election share one answer, which is encoded once.
    */
   #serveSoon(watcher: Watcher): void {
     if (this.#due.size === 0) setImmediate(() => this.#serve());

@@ -18,15 +18,20 @@ import { unchanged } from '../unchanged-call.ts';
 /**
  * Why a connection or a call was refused.
  *
- * - `untrusted`, `expired`, `no-certificate`: the peer has no valid certificate of a trusted authority.
+ * - `untrusted`, `expired`, `no-certificate`: the peer has no valid certificate of a trusted
+ *   authority.
  * - `not-tls`: plain text, or something else that is not TLS 1.3.
  * - `handshake`: the peer gave up, or was too slow. Port checks count here, too.
- * - the others: the certificate is valid, but not for this; see `IdentityRefusal`.
+ * - the others: the certificate is valid, but does not allow this connection or call; see
+ *   `IdentityRefusal`.
  */
 export type GateRefusal =
   'untrusted' | 'expired' | 'no-certificate' | 'not-tls' | 'handshake' | IdentityRefusal;
 
-/** Refusals by reason. All reasons are present, so that alerts find them before the first event. */
+/**
+ * Refusals by reason. Every reason has a count from the start, so that an alert finds its metric
+ * before the first refusal.
+ */
 export type GateRefusals = Readonly<Record<GateRefusal, number>>;
 
 export const noGateRefusals: GateRefusals = {
@@ -81,14 +86,15 @@ export class Gatekeeper {
       return false;
     }
     if (!socket.authorized) {
-      // OpenSSL's name of the error: a string, although its type says Error.
+      // This is OpenSSL's name for the error. It is a string, although it is typed as Error.
       const problem = String(socket.authorizationError);
       const reason = problem === 'CERT_HAS_EXPIRED' ? 'expired' : 'untrusted';
       this.refuse(reason, problem, socket.remoteAddress);
       return false;
     }
     this.#identities.set(certificate, readIdentity(certificate.subjectaltname));
-    // grpc-js asks at each call, and Node would parse the certificate each time.
+    // Cache the certificate, because grpc-js asks for it at each call, and Node would parse it each
+    // time.
     socket.getPeerCertificate = () => certificate as never;
     return true;
   }
@@ -97,7 +103,8 @@ export class Gatekeeper {
   refuse(reason: GateRefusal, detail: string, from: string | undefined): void {
     this.#refusals[reason]++;
     const peer = from && plainPeer(from);
-    // Port checks of balancers and other members end like this, so it does not mean that anything is misconfigured.
+    // Port checks by load balancers and other members also end in a failed handshake, so this is no
+    // sign of a misconfiguration.
     if (reason === 'handshake') {
       this.#logger.debug({ reason, detail, peer }, 'refused a connection');
       return;
@@ -107,7 +114,7 @@ export class Gatekeeper {
     this.#logger.warn({ reason, detail, peer, suppressed }, 'refused a connection or a call');
   }
 
-  /** The identity that the certificate proves for the member that opened the stream. */
+  /** The identity of the member that opened the stream, as its certificate proves it. */
   vouchedFor(call: Authenticated): CertifiedIdentity | undefined {
     const result = this.#identityOf(call);
     return result.kind === 'identity' ? memberFactsIn(result.identity) : undefined;
@@ -150,8 +157,8 @@ export class Gatekeeper {
 }
 
 /**
- * Other members would refuse a member that shows the certificate of another one.
- *
+ * Checks that this member's certificate matches its cluster, role and node id. Other members would
+ * refuse it otherwise.
  * @throws MemberError `WRONG_CERTIFICATE`
  */
 export function checkOwnIdentity(

@@ -1,11 +1,13 @@
 /**
- * Bounds the TLS handshakes in progress. Each costs both ends several milliseconds of CPU. If a fleet starts together
- * and all handshakes begin at once, each takes as long as all of them: callers time out and dial again, and none
- * succeeds. The newest connection is next, because its caller is most likely still waiting (adaptive LIFO: Maurer,
- * "Fail at Scale", ACM Queue 2015).
+ * Bounds the TLS handshakes in progress. Each costs both ends several milliseconds of CPU. If a
+ * fleet starts together and all handshakes begin at once, each takes as long as all of them:
+ * callers time out and dial again, and none succeeds. The newest connection is served first,
+ * because its caller is most likely still waiting (adaptive LIFO: Maurer, "Fail at Scale", ACM
+ * Queue 2015).
  *
- * Only a few begin in each turn of the event loop, so they wait if turns are long, and only then. They never stop,
- * because links and operators cannot be told from clients before their handshake.
+ * Only a few handshakes begin in each turn of the event loop, so connections wait only if turns are
+ * long. Handshakes are never suspended altogether, because members and operators cannot be
+ * distinguished from clients before their handshake.
  */
 import type { Socket } from 'node:net';
 
@@ -21,7 +23,7 @@ export interface HandshakeQueueOptions {
    * others. A longer time protects slow machines from more work than they can do.
    */
   readonly slotMs: number;
-  /** How long a connection may take until its handshake begins, in milliseconds. */
+  /** How long a connection may wait for its handshake to begin, in milliseconds. */
   readonly timeoutMs: number;
 }
 
@@ -37,7 +39,10 @@ const defaults: HandshakeQueueOptions = {
   timeoutMs: 10_000,
 };
 
-/** A TLS hello has a few hundred bytes, so a peer that sends this much is not waiting for an answer. */
+/**
+ * The most bytes that a connection may send before its handshake begins. A TLS hello has a few
+ * hundred bytes, so a peer that sends this much is not waiting for an answer as TLS requires.
+ */
 const helloBytesMax = 16_384;
 
 interface Waiting {
@@ -67,10 +72,11 @@ export class HandshakeQueue {
   }
 
   /**
-   * Takes a new connection. It waits for the first bytes, and then for a slot.
+   * Takes a new connection. The connection waits until its first bytes have arrived, and then for a
+   * free handshake slot.
    *
-   * @param begin Starts the handshake on the socket, which still has the bytes that were received. Calls `done` when
-   * the handshake has ended or failed.
+   * @param begin Starts the handshake on the socket, which still has the bytes that were received.
+   *   Calls `done` when the handshake has ended or failed.
    * @param givenUp Called instead if the handshake never begins. The socket is then destroyed.
    */
   enter(
@@ -109,8 +115,8 @@ export class HandshakeQueue {
     const timer = setTimeout(() => {
       waiting.giveUp('was silent, or waited, too long');
     }, this.#options.timeoutMs).unref();
-    // This listener is never removed. Later users of the socket notice a broken connection when it
-    // closes.
+    // This listener ignores errors and is never removed. Code that uses the socket later notices a
+    // broken connection when the socket closes.
     socket.on('error', () => undefined);
     socket.on('data', onData).on('end', onEnd).on('close', onEnd);
   }

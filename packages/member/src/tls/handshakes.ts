@@ -7,13 +7,19 @@ import { createServer } from 'node:tls';
 import type { Gatekeeper } from './gatekeeper.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 
-/** Three round trips and some milliseconds of CPU. Even a machine under full load is fast enough. */
+/**
+ * A handshake takes three round trips and some milliseconds of CPU, so even a machine under full
+ * load finishes within this time.
+ */
 const handshakeTimeoutMs = 10_000;
 
 /** One queue for all servers of a process, because they share the event loop that handshakes block. */
 const queue = new HandshakeQueue();
 
-/** So many waiting handshakes take over a second of CPU, which is longer than a client waits by default. */
+/**
+ * A backlog of this many handshakes is logged. It takes over a second of CPU, which is longer than
+ * a client waits by default.
+ */
 const backlogLogged = 256;
 
 const plainText = /WRONG_VERSION|HTTP_REQUEST|UNSUPPORTED_PROTOCOL|PACKET_LENGTH|NO_SHARED|ALPN/i;
@@ -27,16 +33,20 @@ export function secured(
   gate: Gatekeeper,
   admitted: (socket: Socket) => void,
 ): (socket: Socket) => void {
-  // It does not listen. The queue passes connections to it.
+  // This TLS server does not listen on a port. The handshake queue passes connections to it.
   const handshakes = createServer({
     ...gate.tls.serverContext(),
     ALPNProtocols: ['h2'],
     requestCert: true,
-    // The gatekeeper rejects with a reason. Node would only end the connection.
+    // The gatekeeper rejects bad certificates instead, because it reports a reason. Node would only
+    // end the connection.
     rejectUnauthorized: false,
     handshakeTimeout: handshakeTimeoutMs,
   });
-  /** Frees the slot of a handshake, by address and port of the peer. */
+  /**
+   * For each handshake in progress, the function that frees its slot in the queue. The key is the
+   * address and port of the peer.
+   */
   const inProgress = new Map<string, () => void>();
   handshakes.on('secureConnection', (socket) => {
     inProgress.get(peerOf(socket))?.();
