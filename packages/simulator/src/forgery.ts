@@ -15,7 +15,7 @@ export type Forgery = (member: number, frame: Frame) => Frame;
 export type BatchForgery = (member: number, batch: PushesFrame) => PushesFrame;
 
 const liarSigner = simulatedSigner(2, simulatedCluster);
-/** The electors' own key, as it signs for another cluster. */
+/** Signs with the electors' real key, but for another cluster. */
 const elsewhereSigner = simulatedSigner(1, parseClusterName('elsewhere'));
 
 /** The highest possible epoch. */
@@ -36,7 +36,7 @@ export const forgeries = {
 
 const ways = Object.values(forgeries);
 
-/** Each of `liars` replaces this share of the records that it sends. */
+/** Each member in `liars` replaces this share of the records that it sends with forgeries. */
 export function forger(liars: ReadonlySet<number>, share: number, random: Random): Forgery {
   return (member, frame) => {
     if (frame.kind !== 'push' || !liars.has(member) || random() >= share) return frame;
@@ -74,7 +74,7 @@ export const batchLies = {
   'replays the signature of an earlier batch': ({ pushes }, earlier) => ({ ...earlier, pushes }),
 } as const satisfies Record<string, BatchLie>;
 
-/** Each of `liars` lies about this share of the batches that it sends. */
+/** Each member in `liars` forges this share of the batches that it sends. */
 export function batchForger(
   liars: ReadonlySet<number>,
   share: number,

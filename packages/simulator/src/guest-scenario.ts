@@ -1,6 +1,6 @@
 /**
- * A scenario from a package that depends on this one. It brings its own simulated world, and may be
- * asynchronous.
+ * A scenario that is defined in a package that depends on the simulator. Such a scenario brings its
+ * own simulated world, and may be asynchronous.
  */
 
 export interface GuestScenario {
@@ -17,7 +17,7 @@ export interface GuestScenario {
 }
 
 export interface GuestRun {
-  /** Rejects with the first promise that is broken. */
+  /** Plays the scenario. Rejects as soon as one of Herald's guarantees is violated. */
   readonly play: () => Promise<void>;
   readonly figures: () => Readonly<Record<string, number>>;
   readonly nowMs: () => number;

@@ -1,6 +1,6 @@
 /**
- * One simulated process and its machine. Like a real one in `@herald/member`, it has one thread
- * that handles inputs in order and one timer, and it carries out effects immediately. It makes no
+ * One simulated process and its machine. Like a real member in `@herald/member`, it has one timer
+ * and one thread. It handles inputs in order, and carries out effects immediately. It makes no
  * protocol decisions, and `network.ts` decides what happens to a stream. A restarted process is a
  * new `Host` with the same index.
  */
@@ -29,8 +29,8 @@ import { electorSigner, simulatedTrust } from './signing.ts';
 const timerMsMin = 1;
 
 /**
- * A pause that other members must tolerate, as from garbage collection or a busy machine. A longer
- * one may be mistaken for death.
+ * The longest pause that other members must tolerate, such as one from garbage collection or a busy
+ * machine. They may mistake a longer pause for death.
  */
 const toleratedPauseMs = 1000;
 
@@ -45,7 +45,7 @@ export interface HostEnvironment {
   hostAt(address: Address): Host | undefined;
   /** What arrives when this member sends a frame; by default the frame itself. */
   corrupt(member: number, frame: Frame): Received;
-  /** Like `corrupt`, for a message with several records. */
+  /** Like `corrupt`, but alters a message that holds several records. */
   corruptBatch(member: number, batch: PushesFrame): PushesFrame;
   /** Whether the receiver's check finds a batch forged. */
   isForged(batch: PushesFrame, batches: Batches): boolean;
@@ -68,16 +68,17 @@ export class Host implements SimulatedMember {
   readonly contact: Contact;
   readonly engine: Engine;
   alive = false;
-  /** It left gracefully, and does not come back. */
+  /** Whether the process left gracefully. If so, it does not come back. */
   hasLeft = false;
   pausedUntilMs = 0;
   /**
-   * When it was last dead, paused or cut off. Others may be wrong about it for a while afterwards.
+   * When this process was last dead, paused or cut off. Other members may have a wrong view of it
+   * for a while afterwards.
    */
   disturbedAtMs = -Infinity;
   /** Factor on the cost of each task. */
   slowness = 1;
-  /** The tasks that its thread has yet to handle, in the order of arrival. */
+  /** The tasks that this process has yet to handle, in the order of arrival. */
   readonly inbox: (() => void)[] = [];
   readonly #world: HostEnvironment;
   readonly #clock: MemberClock;
@@ -88,19 +89,19 @@ export class Host implements SimulatedMember {
   #queues: Map<LinkId, PushQueue> | undefined;
   /** Dials that have not been answered yet. */
   readonly #dials = new Set<LinkId>();
-  /** Set if it shares a thread with others. */
+  /** Set if this process shares a thread with others. */
   #thread: SharedThread | undefined;
-  /** Whether its next look at the inbox is planned. */
+  /** Whether this process is already scheduled to take the next task from its inbox. */
   #turnPlanned = false;
   #busyUntilMs = 0;
-  /** When its timer fires, in virtual time. */
+  /** When the timer of this process fires, in virtual time. */
   #wakeAtMs = Infinity;
   /**
-   * Its timer fired during a pause. As in a real event loop, the inputs that had arrived come
-   * first.
+   * Whether the timer fired while the process was paused. As in a real event loop, the inputs that
+   * arrived during the pause are handled before the timer.
    */
   #wakeOwed = false;
-  /** Its timer fired while it was busy. At most one wake waits in the inbox. */
+  /** Whether the timer fired while the process was busy. At most one wake waits in the inbox. */
   #wakeQueued = false;
 
   /** @param before the process that ran on this machine until it ended */
@@ -136,7 +137,7 @@ export class Host implements SimulatedMember {
     this.#armTimer();
   }
 
-  /** How long a new task would wait for the thread that it shares. */
+  /** How long a new task would wait for the thread that this process shares with others. */
   get backlogMs(): number {
     return Math.max(0, (this.#thread?.freeAtMs ?? 0) - this.#world.nowMs);
   }
@@ -147,7 +148,7 @@ export class Host implements SimulatedMember {
     return held !== undefined && recordStatus(held, nowMs) === 'current';
   }
 
-  /** Its elector issues these records at one moment. */
+  /** Makes the elector of this process issue these records at the same moment. */
   publish(records: readonly SealedRecord[], ageMs: number): void {
     for (const sealed of records) this.#batches.issued(sealed);
     this.#batches.close();
@@ -191,7 +192,10 @@ export class Host implements SimulatedMember {
     this.#later(this.pausedUntilMs - nowMs, () => this.#resume());
   }
 
-  /** Makes the process share a thread with others. With `undefined` it gets its own again. */
+  /**
+   * Makes the process share a thread with others. If `thread` is undefined, the process gets its
+   * own thread again.
+   */
   share(thread: SharedThread | undefined): void {
     this.#thread = thread;
     if (thread === undefined) return;
@@ -211,7 +215,8 @@ export class Host implements SimulatedMember {
   arrive(end: StreamEnd, arrival: Delivery): void {
     const { network, nowMs } = this.#world;
     if (!this.alive || end.life !== this.contact.generation || !end.open) {
-      // The machine does not know this stream, so it resets it, unless it has no power.
+      // The receiving machine does not know this stream, so it answers with a reset, unless the
+      // machine has no power.
       const isNews = arrival !== 'ended' && arrival !== 'lost' && end.other.open;
       if (isNews && !network.isDark(end.member)) network.write(end, 'lost', nowMs);
     } else if (arrival === 'ended' || arrival === 'lost') {
@@ -243,7 +248,7 @@ export class Host implements SimulatedMember {
     if (refusal !== undefined) this.#breakOff(link, `record refused: ${refusal}`);
   }
 
-  /** The other end has not answered for so long that the machine gives the stream up. */
+  /** Gives up a stream, as the machine does when the other end has not answered for too long. */
   expire(end: StreamEnd, sinceMs: number): void {
     if (this.#world.network.giveUp(end, sinceMs)) this.#take(closed(end.link, 'timed out', 'lost'));
   }
@@ -262,7 +267,7 @@ export class Host implements SimulatedMember {
   #enqueue(task: () => void): void {
     if (!this.alive) return;
     this.inbox.push(task);
-    // A member with such a backlog is effectively paused.
+    // A member whose backlog is longer than a tolerated pause counts as paused.
     const behindMs = this.inbox.length * this.#world.frameCostMs * this.slowness;
     if (behindMs > toleratedPauseMs) this.disturb();
     if (this.#thread !== undefined) this.#standInLine(this.#thread);
@@ -285,7 +290,7 @@ export class Host implements SimulatedMember {
 
   #turn(): void {
     this.#turnPlanned = false;
-    // The frames that it has sent meanwhile may have made it busy again.
+    // The process may be busy again, because of the frames that it has sent in the meantime.
     if (this.#thread === undefined && this.#busyUntilMs > this.#world.nowMs) this.#planTurn();
     else this.#takeNext();
   }
@@ -373,8 +378,9 @@ export class Host implements SimulatedMember {
   }
 
   /**
-   * A connection needs both directions. A machine without a process refuses it. Otherwise the
-   * machine accepts it at once, and the process, which may be paused, handles it in its turn.
+   * Simulates a dial, which succeeds only if packets pass in both directions. A machine without a
+   * process refuses the connection. Any other machine accepts it at once, and its process, which
+   * may be paused, handles the connection after its earlier tasks.
    */
   #dial({ address, how, link }: Extract<Effect, { kind: 'dial' }>): void {
     const { network } = this.#world;

@@ -2,7 +2,10 @@
 import { describeBreak } from './checks/broken-promise.ts';
 import type { SimulationResult } from './run.ts';
 
-/** These fields are always present, so that a reader need not know which scenario measures what. */
+/**
+ * These fields are always present, so that a program that reads the report need not know which
+ * scenario measures what.
+ */
 const figureNames = [
   'hopsP99',
   'hopsMax',

@@ -39,8 +39,8 @@ const wanJitterShare = 0.05;
 /** One frame in this many is lost by the network and retransmitted by TCP. */
 const wanFramesPerRetransmission = 1000;
 /**
- * The shortest retransmission delay of TCP, and the longest that is drawn here (Pareto, exponent
- * 1.5).
+ * The bounds of a retransmission delay: TCP's minimum, and the simulation's maximum. Delays are
+ * drawn from a Pareto distribution with exponent 1.5.
  */
 const retransmissionMsMin = 200;
 const retransmissionMsMax = 2000;

@@ -26,13 +26,13 @@ export class MemberClock {
     return this.#lastReadMs;
   }
 
-  /** When, in virtual time, the clock will show this reading or just more. */
+  /** The virtual time at which the clock will show this reading, or slightly more. */
   virtualMs(readingMs: number): number {
     if (readingMs === Infinity) return Infinity;
     const elapsedMs = readingMs / this.#rate;
     const virtualMs = this.#startedAtMs + elapsedMs;
-    // Rounding may give a slightly early time, because the terms are large while their sum is near
-    // zero. A timer must never fire early.
+    // Rounding may give a slightly early time, because large numbers are added and their sum is
+    // near zero. Correct for that, because a timer must never fire early.
     return (virtualMs - this.#startedAtMs) * this.#rate >= readingMs
       ? virtualMs
       : virtualMs + 4 * Number.EPSILON * Math.max(elapsedMs, Math.abs(virtualMs));

@@ -1,8 +1,8 @@
 /**
  * The simulated network. A stream behaves like TCP: it is ordered, and reliable as long as both
- * ends reach each other. Data that is written while they do not is buffered by the sender, until
- * the path heals or the sender gives up. A running machine answers for a process that is gone, and
- * a machine without power answers nothing.
+ * ends reach each other. While the ends are cut off from each other, the sender buffers what is
+ * written, until the path heals or the sender gives up. If a process is gone, its machine still
+ * answers with a refusal or a reset. A machine without power answers nothing.
  */
 import type { Frame, LinkId, Random } from '@herald/core';
 import type { PushesFrame } from '@herald/wire';
@@ -11,7 +11,7 @@ import type { Latency } from './latency.ts';
 /** Linux gives a connection up after some 15 minutes of unanswered retransmissions (tcp_retries2 = 15). */
 export const streamGivesUpMs = 15 * 60_000;
 
-/** Retransmissions come at intervals that double, but no longer than this (TCP_RTO_MAX). */
+/** The interval between retransmissions doubles each time, up to this limit (TCP_RTO_MAX). */
 const retransmitMsMax = 120_000;
 
 /**
@@ -38,7 +38,10 @@ export class StreamEnd implements EndOwner {
   readonly link: LinkId;
   /** The one-way delay, which is the same in both directions. */
   readonly delayMs: number;
-  /** The other end. It points to this end until the stream is connected. */
+  /**
+   * The other end of the stream. Until the stream is connected, this field refers to this end
+   * itself.
+   */
   other: StreamEnd = this;
   /** False once this end was closed, or received the end of the stream. */
   open = true;
@@ -80,7 +83,10 @@ export class Network {
   readonly #ends: Map<LinkId, StreamEnd>[] = [];
   readonly #sides: Side[] = [];
   readonly #dark = new Set<number>();
-  /** Directed pairs of sides between which nothing passes, one number each. */
+  /**
+   * The pairs of partition sides between which no packet passes. Each pair has a direction, and is
+   * encoded as one number.
+   */
   readonly #cuts = new Set<number>();
   readonly #stalled = new Set<StreamEnd>();
 
@@ -129,7 +135,10 @@ export class Network {
     this.#cuts.add(cutKey(from, to));
   }
 
-  /** All sides reach each other again; what stalled is sent again. */
+  /**
+   * Ends the partition, so that all sides reach each other again. Data that was stalled is sent
+   * again.
+   */
   heal(nowMs: number): void {
     this.#cuts.clear();
     this.#sides.fill(home);
@@ -191,8 +200,8 @@ export class Network {
   }
 
   /**
-   * Drops the data that has been stalled since `sinceMs`, and closes the end. Returns whether it
-   * was still open.
+   * Drops the data that has been stalled since `sinceMs`, and closes the end. Returns whether the
+   * end was still open.
    */
   giveUp(end: StreamEnd, sinceMs: number): boolean {
     if (end.stalled === undefined || end.stalledSinceMs !== sinceMs) return false;

@@ -5,14 +5,14 @@ import type { PushesFrame } from '@herald/wire';
 
 export interface SimulatedMember {
   readonly index: number;
-  /** Its current contact. The generation grows with each restart. */
+  /** The member's current contact. Its generation grows with each restart. */
   readonly contact: Contact;
   readonly engine: Engine;
   readonly alive: boolean;
   readonly pausedUntilMs: number;
   /**
-   * When it was last started, killed, paused or cut off. For a long pause, this is the time at
-   * which it ends.
+   * When the member was last started, killed, paused or cut off. For a long pause, this is the time
+   * at which the pause ends.
    */
   readonly disturbedAtMs: number;
 }
@@ -22,7 +22,7 @@ export interface SimulationObserver {
   started?(member: SimulatedMember): void;
   /** Called if the fleet starts already formed, with all members knowing each other. */
   formed?(): void;
-  /** It left or died. */
+  /** Called when a member has left or died. */
   ended?(member: SimulatedMember): void;
   /**
    * Called after every input that a member handled. Checks that must hold at every step belong

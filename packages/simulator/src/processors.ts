@@ -1,7 +1,7 @@
 /**
- * Processors that members share, with a CPU cost for everything that they do. Without them a
- * handshake costs the same as a frame, and a fleet that reacts to slowness with handshakes looks
- * healthy.
+ * Processors that members share, with a CPU cost for everything that they do. Without this model, a
+ * handshake would cost no more than a frame. A fleet that reacts to slowness with more handshakes
+ * would then look healthy.
  */
 import type { Effect, Input } from '@herald/core';
 import type { SharedThread } from './host.ts';
@@ -9,9 +9,9 @@ import type { SimulatedMember, SimulationObserver } from './observer.ts';
 import type { Simulation } from './simulation.ts';
 
 /**
- * The CPU milliseconds that a real member with keys needs on Node 20, with P-384 for handshakes.
- * The prices of tasks and sends add up to the 3 ms a second that it uses when idle. The price of a
- * state is an estimate. Only the ratios matter.
+ * The CPU cost of each operation in milliseconds, for a real member with keys on Node 20, with
+ * P-384 for handshakes. The costs of tasks and sends add up to the 3 ms per second that an idle
+ * member uses. The cost of a member state is an estimate. Only the ratios matter.
  */
 const prices = {
   /** A frame that is received, or a wake. */
@@ -19,7 +19,7 @@ const prices = {
   send: 0.25,
   /** Each state of a member in a frame. */
   state: 0.02,
-  /** A bare TCP connection, of which the dialler is charged both ends. */
+  /** A bare TCP connection. The cost of both ends is charged to the dialler. */
   connect: 0.45,
   /** Each end of a TLS connection with its gRPC stream. */
   handshake: 12,
@@ -61,7 +61,10 @@ export class Processors implements SimulationObserver {
     simulation.observers.push(this);
   }
 
-  /** Makes the processors so slow that the work since the last reading would take this share of them. */
+  /**
+   * Slows the processors down until the work since the last reading would use the share `load` of
+   * their capacity.
+   */
   slowTo(load: number): void {
     this.#scale *= load / this.read().load;
     const freeAtMs = this.#simulation.nowMs;
@@ -108,7 +111,8 @@ export class Processors implements SimulationObserver {
     this.#done.pricedMs += prices.task + extraMs;
     const thread = this.#threadOf(index);
     if (thread === undefined) return;
-    // The host has charged the task itself.
+    // Only the extra cost is added here, because the host has already charged the basic cost of the
+    // task.
     thread.freeAtMs = Math.max(thread.freeAtMs, this.#simulation.nowMs) + extraMs * this.#scale;
     if (thread.freeAtMs - this.#simulation.nowMs > stoppedMs)
       this.#simulation.host(index).disturb();

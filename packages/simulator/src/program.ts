@@ -135,7 +135,10 @@ export function programWith(guests: Guests): ProgramDefinition {
   };
 }
 
-/** Fails at the start, instead of after an hour of work whose figures cannot be saved. */
+/**
+ * Checks that the report can be written. A bad path then fails at the start, instead of after an
+ * hour of work whose figures cannot be saved.
+ */
 function checkWritable(path: string): void {
   try {
     appendFileSync(path, '');

@@ -1,6 +1,6 @@
 /**
- * Records for simulations. They are sealed as an elector seals them, with real bytes and
- * signatures.
+ * Records for simulations. They are encoded and signed as an elector would do it, with real bytes
+ * and signatures.
  */
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { ElectionName, SealedRecord } from '@herald/core';
@@ -12,7 +12,7 @@ export const simulatedElection = parseElectionName('simulated');
 /** For how long a lease of the simulated etcd lives without a renewal. */
 export const simulatedLeaseMs = 3000;
 
-/** What an elector would seal at this version. */
+/** The signed record that an elector would issue at this version. */
 export function simulatedRecord(
   epoch: number,
   options: {

@@ -17,7 +17,7 @@ export interface SimulationPlan {
 
 export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
   readonly scenario: string;
-  /** Why the run is broken; undefined when all promises held. */
+  /** Why the run failed; undefined if all of Herald's guarantees held. */
   readonly broken: Error | undefined;
   readonly figures: Figures;
   readonly virtualSeconds: number;
@@ -51,13 +51,13 @@ export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): Simul
     scenario.play(stage);
     stage.finish();
   } catch (error) {
-    // An engine that throws breaks a promise too.
+    // An exception from an engine fails the run, just as a violated guarantee does.
     broken = asError(error);
   }
   return { ...run, broken, figures: stage.figures, virtualSeconds: stage.nowMs / 1000, ...costs() };
 }
 
-/** Like `play`, for a guest scenario, which has no nodes. */
+/** Like `play`, but for a scenario from another package. Such a scenario has no nodes. */
 export async function playGuest(
   scenario: string,
   guest: GuestScenario,

@@ -16,11 +16,14 @@ const renewEveryMs = simulatedLeaseMs / 3;
 const watchSpreadMs = 5;
 
 export class SimulatedEtcd {
-  /** Further elections that the leader leads. Their records are issued together with its own, as a batch. */
+  /**
+   * Further elections that the same elector leads. Their records are issued in one batch with the
+   * record of the main election.
+   */
   shards: readonly ElectionName[] = [];
   readonly #simulation: Simulation;
   readonly #electors: readonly number[];
-  /** All that was ever sealed, by election, version and issuer. */
+  /** Every signed record that was ever issued, by election, version and issuer. */
   readonly #sealed = new Map<string, SealedRecord>();
   /** When each version was issued. */
   readonly #issuedAtMs = new Map<string, number>();
@@ -37,7 +40,7 @@ export class SimulatedEtcd {
     this.#electors = electors;
   }
 
-  /** The elector beside the leader; undefined until the first election. */
+  /** The index of the elector that leads; undefined until the first election. */
   get leader(): number | undefined {
     return this.#leader;
   }
@@ -52,7 +55,9 @@ export class SimulatedEtcd {
     return this.#changedAtMs;
   }
 
-  /** What was sealed at this version by this issuer, if anything was. */
+  /**
+   * The signed record that was issued for the same election, version and issuer, if there was one.
+   */
   sealedAs(record: LeaderRecord): SealedRecord | undefined {
     return this.#sealed.get(keyOf(record));
   }

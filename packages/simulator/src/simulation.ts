@@ -45,18 +45,18 @@ export interface SimulationOptions {
    * Default: 0.
    */
   readonly sendCostMs?: number;
-  /** How far the rates of the members' clocks are from 1 at most. */
+  /** The most by which the rate of a member's clock differs from 1. */
   readonly clockSkew?: number;
   /** Members begin one after another over this time. */
   readonly startOverMs?: number;
   /**
-   * All members know each other from the start and only have to find their links, which saves the N
-   * × N states of joining.
+   * If true, all members know each other from the start and only have to find their links. That
+   * saves simulating the N × N member states that joining would send.
    */
   readonly formed?: boolean;
 }
 
-/** Quartz: 100 ppm. */
+/** The tolerance of a quartz clock: 100 ppm. */
 const defaultClockSkew = 0.0001;
 
 /** Besides the electors, a member gets this many other seeds, as it would from a DNS name. */
@@ -75,11 +75,11 @@ export class Simulation implements HostEnvironment {
   forgery: Forgery | undefined;
   batchForgery: BatchForgery | undefined;
   /**
-   * Whether states were forged or frames garbled, so that some states may have been announced by no
-   * member.
+   * Whether states were forged or frames garbled. If so, members may hold states that no member
+   * announced.
    */
   isLying = false;
-  /** Records that arrived and that no elector has signed. */
+  /** How many received records were refused because no elector had signed them. */
   recordsRefused = 0;
   /** Counts of received messages that had a batch signature. */
   readonly batches = { accepted: 0, refused: 0 };
@@ -209,8 +209,8 @@ export class Simulation implements HostEnvironment {
   }
 
   /**
-   * Makes these members share one thread, on which each task takes `taskMs`. With undefined, each
-   * gets its own thread again.
+   * Makes these members share one thread, on which each task takes `taskMs`. If `taskMs` is
+   * undefined, each member gets its own thread again.
    */
   crowd(members: readonly number[], taskMs: number | undefined): void {
     const thread = taskMs === undefined ? undefined : { taskMs, freeAtMs: this.nowMs };
@@ -276,7 +276,7 @@ export class Simulation implements HostEnvironment {
     for (const host of this.#hosts) host.setTimer(this.#random() * this.#startOverMs);
   }
 
-  /** @param before the process that ran in its place */
+  /** @param before The process that ran on the same machine before this one. */
   #newHost(contact: Contact, known: readonly MemberRecord[] = [], before?: Host): Host {
     const clock = new MemberClock(this.#options.clockSkew ?? defaultClockSkew, this.#random);
     const engine = new Engine({

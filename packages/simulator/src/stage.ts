@@ -20,20 +20,23 @@ import { Simulation } from './simulation.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { duration, share } from './wording.ts';
 
-/** Members 0 to 2 are electors, as in the main job. */
+/** Members 0 to 2 are electors. */
 export const electors: readonly number[] = [0, 1, 2];
 
-/** A round is jittered by a fifth; then the repair itself crosses a few links. */
+/**
+ * The longest time that a repair takes. Jitter can lengthen a round by a fifth, and the repair then
+ * has to cross a few links.
+ */
 export const withinOneRoundMs = defaultTuning.roundMs * 1.2 + 100;
 
 /**
- * After a mass failure, a change counts as spreading "at once" if this share of the members, or all
- * but one, have it within this time.
+ * After a mass failure, a change counts as spreading "at once" if the share `atOnceShare` of the
+ * members, or all but one of them, have it within `atOnceMs`.
  */
 const atOnceMs = 200;
 const atOnceShare = 0.995;
 
-/** From the start of the last member to a membership that is complete everywhere. */
+/** The time allowed from the start of the last member until every member knows all others. */
 const formsWithinMs = 20_000;
 
 /** Long enough for a few renewals. */
@@ -42,7 +45,10 @@ const treeWithinMs = 4000;
 /** The traffic that a start or a change causes is over within this time. */
 const settlesWithinMs = 10_000;
 
-/** How long traffic is measured: some rounds and beats, so that jitter evens out. */
+/**
+ * How long traffic is measured. The time spans several rounds and heartbeats, so that jitter evens
+ * out.
+ */
 const idleMs = 10_000;
 
 /** The worst value of each figure in one run. A figure that was not measured is absent. */
@@ -70,9 +76,9 @@ export type Figures = Partial<
 
 /** One change of leader, as it spread. */
 export interface ChangeSpread {
-  /** When each member applied it, milliseconds after it was published. */
+  /** When each member applied the change, in milliseconds after it was published. */
   readonly afterMs: ReadonlyMap<number, number>;
-  /** Hops of all copies that were news, ascending. */
+  /** The hop count of each copy of the change that was new to its receiver, in ascending order. */
   readonly hops: readonly number[];
   /** Eager pushes of this very change, not of its renewals, per live member. */
   readonly pushes: number;
@@ -81,9 +87,15 @@ export interface ChangeSpread {
 export interface ChangeOptions {
   /** Default: all live electors. */
   readonly publishers?: readonly number[];
-  /** Whether nearly all members must have it at once, even though many just died. */
+  /**
+   * Whether nearly all members must get the change at once, even though many members have just
+   * died.
+   */
   readonly atOnce?: boolean;
-  /** Members that need not get it despite their links, because they are paused or cut off. */
+  /**
+   * Members that need not get the change although they have links, because they are paused or cut
+   * off.
+   */
   readonly except?: ReadonlySet<number>;
   readonly withinMs?: number;
 }
@@ -97,11 +109,14 @@ export class Stage {
   readonly spread: SpreadMeter;
   readonly agreement: Agreement;
   readonly figures: Figures = {};
-  /** For the scenario's own choices, so that they do not depend on the network's. */
+  /**
+   * Randomness for the scenario's own choices, so that they do not depend on the network's random
+   * choices.
+   */
   readonly random: Random;
   /** Logs a line about the run. */
   readonly log: (line: string) => void;
-  /** Members that were to be started at the beginning. */
+  /** How many members the run starts with. */
   readonly expected: number;
   readonly seed: number;
   readonly startOverMs: number;
@@ -185,8 +200,8 @@ export class Stage {
   }
 
   /**
-   * Starts all members under a leader and waits until they know each other. The renewals build the
-   * tree, so that a newcomer's state is sent to each member only once.
+   * Starts all members under a leader and waits until they know each other. The leader's renewals
+   * build the broadcast tree, so that a newcomer's state is sent to each member only once.
    */
   form(): void {
     this.etcd.runCampaigns();
@@ -197,7 +212,10 @@ export class Stage {
     this.wait(treeWithinMs);
   }
 
-  /** Measures the traffic when there are only renewals, beats and rounds. */
+  /**
+   * Measures the idle traffic, which consists only of renewals, heartbeats and the periodic
+   * comparison of hashes.
+   */
   measureIdle(): void {
     this.wait(settlesWithinMs);
     const { bytes, frames } = this.#sentPerSecond();
@@ -262,7 +280,10 @@ export class Stage {
     this.#expect('P3', found === live && applied === live, () => complaint);
   }
 
-  /** The electors publish a new leader, and all that are connected must have it within a round. */
+  /**
+   * Makes the electors publish a new leader. Expects every connected member to have the change
+   * within one round of repair.
+   */
   change(options: ChangeOptions = {}): void {
     const { publishers = this.#liveElectors(), withinMs = withinOneRoundMs } = options;
     const reached = this.connected();
@@ -310,8 +331,8 @@ export class Stage {
   }
 
   /**
-   * Lets time pass, and expects that members never disagree with the truth for longer than
-   * `momentMs`.
+   * Lets time pass. Expects that no period in which some member has a wrong view of another lasts
+   * longer than `momentMs`.
    */
   expectAgreement(ms: number, momentMs: number): void {
     let wrongSinceMs = Infinity;
@@ -333,7 +354,10 @@ export class Stage {
     this.expectUnlisted(members, startMs, withinMs, `${counted(members.length, 'member')} ${how}`);
   }
 
-  /** Expects that no member lists those that died at `startMs` as reachable after `withinMs`. */
+  /**
+   * Expects that, within `withinMs` of `startMs`, no live member lists these members as reachable
+   * any more. They died at `startMs`.
+   */
   expectUnlisted(members: readonly number[], startMs: number, withinMs: number, who: string): void {
     const { agreement } = this;
     const gone = (): boolean => members.every((member) => agreement.listing(member) === 0);
@@ -371,7 +395,7 @@ export class Stage {
     return electors.filter((index) => this.simulation.members[index]?.alive === true);
   }
 
-  /** Waits until all beliefs are correct, and returns how long that took. */
+  /** Waits until every member has a correct view of all others, and returns how long that took. */
   #agreed(withinMs: number, complaint: string): number {
     const { agreement, spread } = this;
     const startMs = this.nowMs;

@@ -1,10 +1,10 @@
 /**
  * Compares each member's view of every other member, called a belief, with the truth. The counts
- * are updated incrementally, so a step costs only as much as it changes. This decides when the
- * membership has converged, and which healthy members were declared unreachable.
+ * are updated incrementally, so a step costs only as much as it changes. The comparison decides
+ * when the membership has converged, and which healthy members were declared unreachable.
  *
  * A running member must be listed as reachable, in its current generation. A member that died or
- * left must not be. Every member is assumed to be right about itself.
+ * left must not be listed as reachable. Every member is assumed to be right about itself.
  */
 import { compareRecords } from '@herald/core';
 import type { Effect, Input, MemberView, NodeId } from '@herald/core';
@@ -13,22 +13,26 @@ import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
 /**
- * For this long after a member was dead, cut off or paused for long, others may still be wrong
- * about it.
+ * For this long after a member's death, partition or long pause, other members may still have a
+ * wrong view of it.
  */
 const excusedMs = 30_000;
 
 /**
- * A belief has two bits for its kind, and above them fourteen for the generation. 0 means unknown.
+ * One member's view of another (a belief) is packed into one number. The lowest two bits say
+ * whether the other is reachable, unreachable or has left, and the next fourteen hold its
+ * generation. 0 means unknown.
  */
 const beliefs = { reachable: 1, unreachable: 2, left: 3 } as const;
 const kinds = 4;
 const generations = 2 ** 14;
 
-/** Enough to check all beliefs of 2,000 members. */
+/**
+ * The most pairs of members that the final check compares. This covers all pairs of 2,000 members.
+ */
 const beliefsLookedAt = 4_100_000;
 
-/** The conditions that can excuse a wrong belief. */
+/** The conditions that can excuse a member's wrong view of another. */
 interface Conditions {
   readonly nowMs: number;
   readonly network: { readonly isWhole: boolean };
@@ -38,19 +42,22 @@ interface Conditions {
 interface ObservedMember {
   member: SimulatedMember;
   /**
-   * The generation that it claims now. It is higher than any that was claimed in its name, even by
-   * a garbled frame.
+   * The generation that the member announces now. It is higher than any generation that others
+   * announced in its name, even through a garbled frame.
    */
   generation: number;
-  /** What it believes of others, by their index: two bytes each, since there are N × N of them. */
+  /**
+   * This member's view of each other member, by index. An entry has only two bytes, because the
+   * fleet has N × N entries.
+   */
   row: Uint16Array;
   /**
-   * How many running members list it as reachable: in any generation (`listed`), and in its latest
-   * (`listedRight`).
+   * How many running members list this member as reachable: in any generation (`listed`), and in
+   * its latest generation (`listedRight`).
    */
   listed: number;
   listedRight: number;
-  /** When the last of them stopped listing it. */
+  /** When the last running member stopped listing this member as reachable. */
   unlistedAtMs: number;
   declaredAtMs: number;
 }
@@ -61,8 +68,8 @@ export class Agreement implements SimulationObserver {
   readonly #conditions: Conditions;
   #alive = 0;
   /**
-   * Correct beliefs about running members (`#right`), and wrong ones about members that are gone
-   * (`#outdated`).
+   * `#right` counts the correct views that members have of running members. `#outdated` counts the
+   * views that still list a member that is gone.
    */
   #right = 0;
   #outdated = 0;
@@ -72,7 +79,7 @@ export class Agreement implements SimulationObserver {
     this.#conditions = around;
   }
 
-  /** How many beliefs of running members are wrong. */
+  /** How many views that running members have of other members are wrong. */
   get wrong(): number {
     return this.#alive * (this.#alive - 1) - this.#right + this.#outdated;
   }
@@ -138,8 +145,8 @@ export class Agreement implements SimulationObserver {
   }
 
   /**
-   * Checks that members hold what they reported. Call it at the end of a run, because it compares
-   * every belief, or a sample in large fleets.
+   * Checks that each member's table matches the changes that the member reported. Call this only at
+   * the end of a run, because it compares every pair of members, or a sample in large fleets.
    */
   checkAgainstTables(): void {
     const every = Math.ceil(this.#subjects.length ** 2 / beliefsLookedAt);
@@ -158,7 +165,7 @@ export class Agreement implements SimulationObserver {
     }
   }
 
-  /** A few of the wrong beliefs, for the error message. */
+  /** Describes a few of the wrong views that members have of each other, for the error message. */
   examples(count: number): string[] {
     const found: string[] = [];
     for (const { member, row } of this.#subjects) {
@@ -174,7 +181,7 @@ export class Agreement implements SimulationObserver {
     return found;
   }
 
-  /** Stops tracking beliefs about a member, because another one takes its index. */
+  /** Stops tracking how others see a member, because a new member takes over its index. */
   #forgetName({ member }: ObservedMember): void {
     this.#indexOf.delete(member.contact.nodeId);
     for (const observer of this.#subjects) this.#believe(observer, member.index, 0);
@@ -280,7 +287,10 @@ function widened(row: Uint16Array, length: number): Uint16Array {
   return wider;
 }
 
-/** Whether a belief lists the member as reachable, in this generation if one is given. */
+/**
+ * Whether `belief`, one member's packed view of another, lists the other as reachable. If
+ * `generation` is given, the view must also have that generation.
+ */
 function isListed(belief: number, generation?: number): boolean {
   if (generation !== undefined) return belief === beliefIn(generation, 'reachable');
   return belief % kinds === beliefs.reachable;

@@ -1,6 +1,6 @@
 /**
  * Checks that a member's data stays within its limits. Links are checked whenever one comes up, and
- * tables only occasionally, because they are costly to count.
+ * tables only occasionally, because counting their entries is costly.
  */
 import { defaultTuning, limits } from '@herald/core';
 import type { Effect, EngineTuning, Input } from '@herald/core';
@@ -30,7 +30,8 @@ export class BoundsCheck implements SimulationObserver {
     const outbound = links.filter(({ direction }) => direction === 'outbound').length;
     const forElectors = member.contact.role === 'elector' ? limits.electorLinksMax : 0;
     const peers = new Set(links.map(({ peer }) => peer.nodeId));
-    // A fan-out of pending dials and one replacement may come up in addition to the existing links.
+    // The bound allows for the existing links, as many pending dials as the fan-out, and one
+    // replacement link.
     this.#check(member, 'outbound links', outbound, 2 * fanout + 2 + forElectors);
     this.#check(member, 'inbound links', links.length - outbound, inboundLinks + forElectors);
     this.#check(member, 'links to one member beyond the first', links.length - peers.size, 0);

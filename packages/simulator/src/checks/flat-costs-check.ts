@@ -7,10 +7,15 @@ import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** A step may visit each live member, and each member that its frames name, this many times. */
+/**
+ * One step may read the record of each live member, and of each member that the step's frames name,
+ * this many times.
+ */
 const visitsPerMember = 8;
 
-/** Extra visits for members that are forgotten in one step, or drawn to be dialled. */
+/**
+ * Extra reads of member records that a step may make, to forget members or to choose some to dial.
+ */
 const visitsBeside = 100;
 
 /** The costs per member over a period. */
@@ -30,12 +35,12 @@ export class FlatCostsCheck implements SimulationObserver {
   frames = 0;
   names = 0;
   readonly #visitsBefore = new WeakMap<SimulatedMember, number>();
-  /** Live members that each knew after its last step. */
+  /** How many live members each member knew after its last step. */
   readonly #liveBefore = new WeakMap<SimulatedMember, number>();
 
   /**
-   * This check must be the first observer and `after` the last, because other observers' queries
-   * also count as visits.
+   * Register this check as the first observer and `after` as the last. The queries of the observers
+   * in between also read member records, and must not be counted.
    */
   readonly after: SimulationObserver = {
     stepped: (member) => this.#visitsBefore.set(member, member.engine.memberVisits),

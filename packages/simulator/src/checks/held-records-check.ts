@@ -1,7 +1,7 @@
 /**
  * Checks a member's leader records after every step. Versions only go forward (P2), every held
- * record was sealed byte for byte by an elector, and no record's age is understated (P4), even
- * after pauses and stalls.
+ * record has exactly the bytes that an elector signed, and no record's age is understated (P4),
+ * even after pauses and stalls.
  */
 import { ageMs, defaultTuning, isNewer } from '@herald/core';
 import type { Effect, HeldRecord, Input, Version } from '@herald/core';
@@ -14,8 +14,8 @@ import { BrokenPromise } from './broken-promise.ts';
 const ageToleranceMs = 20;
 
 /**
- * Clocks may run slow by this share. The drift can go unnoticed for a whole beat, until a link's
- * next frame shows it.
+ * Clocks may run slow by this share. The drift can go unnoticed for a whole heartbeat interval,
+ * until the next frame on a link reveals it.
  */
 const clockSkewMax = 0.01;
 const driftMsPerHop = 2 * clockSkewMax * defaultTuning.beatMs;

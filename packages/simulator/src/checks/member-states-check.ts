@@ -1,7 +1,7 @@
 /**
  * Checks how members handle member states. A member never goes back to an older state of another
- * one (P2), even after forgetting it. It never forwards a state that the owner did not announce. It
- * refutes every suspicion of itself.
+ * member (P2), even after forgetting that member. It never forwards a state that the owner did not
+ * announce. It refutes every suspicion of itself.
  */
 import { compareRecords } from '@herald/core';
 import type {
@@ -18,10 +18,16 @@ import type { Simulation } from '../simulation.ts';
 import { BrokenPromise } from './broken-promise.ts';
 import { nameOf } from './held-records-check.ts';
 
-/** A refutation may wait for the next batch of updates, but no longer. */
+/**
+ * A member must refute a suspicion within this time, which allows it to wait only for the next
+ * batch of updates.
+ */
 const refutesWithinMs = 1000;
 
-/** A record about a member that is newer than its own, and when the member received it. */
+/**
+ * A record that a member received about itself and that is newer than its own record, with the time
+ * of arrival.
+ */
 interface Claim {
   readonly record: MemberRecord;
   readonly sinceMs: number;
@@ -31,7 +37,8 @@ export class MemberStatesCheck implements SimulationObserver {
   /** The hashes of all states that members ever announced; node ids are part of them. */
   readonly #announced = new Set<number>();
   /**
-   * For each member in its current generation, the last states that it was seen to hold of others.
+   * For each member, the last state of every other member that it was seen to hold during its
+   * current generation.
    */
   readonly #held: Map<NodeId, MemberState>[] = [];
   readonly #claims = new Map<number, Claim>();
@@ -94,7 +101,10 @@ export class MemberStatesCheck implements SimulationObserver {
     if (record !== undefined) this.#claims.set(index, { record, sinceMs: this.#simulation.nowMs });
   }
 
-  /** Called at a wake, so that even a member that was paused has had its chance to refute. */
+  /**
+   * Checks that a member has refuted a suspicion in time. This runs when the member wakes, so that
+   * even a member that was paused has had its chance.
+   */
   #checkRefuted(member: SimulatedMember): void {
     const claim = this.#claims.get(member.index);
     if (claim === undefined || this.#simulation.nowMs < claim.sinceMs + refutesWithinMs) return;

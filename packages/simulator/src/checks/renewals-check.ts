@@ -16,8 +16,8 @@ import { nameOf } from './held-records-check.ts';
 const renewsWithinMs = simulatedLeaseMs / 3 + 50;
 
 /**
- * Members are sampled this often. One that has queued work in two consecutive samples has a
- * backlog.
+ * Members are sampled this often. A member has a backlog if it has queued work in two consecutive
+ * samples.
  */
 const lookEveryMs = 100;
 
@@ -45,11 +45,11 @@ export class RenewalsCheck implements SimulationObserver {
   readonly #renewals = new Map<ElectionName, Renewals>();
   /**
    * Since when each stream end and each member has been free of faults. `#losslessSinceMs` is the
-   * same for frame loss.
+   * time since which the network has lost no frames.
    */
   readonly #soundSinceMs = new WeakMap<StreamEnd | SimulatedMember, number>();
   #losslessSinceMs = 0;
-  /** Elections of which each member holds an expired record. */
+  /** For each member, the elections whose held record has expired. */
   readonly #expired = new Map<SimulatedMember, Set<ElectionName>>();
   #waiting = new Set<SimulatedMember>();
   #lookAtMs = 0;

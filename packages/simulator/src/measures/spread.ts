@@ -44,7 +44,7 @@ export class SpreadMeter implements SimulationObserver {
     return this.#appliedAtMs;
   }
 
-  /** Hops of all copies of it that were news, ascending. */
+  /** The hop count of each copy of the change that was new to its receiver, in ascending order. */
   get hops(): readonly number[] {
     return this.#hops.toSorted((a, b) => a - b);
   }
@@ -63,7 +63,9 @@ export class SpreadMeter implements SimulationObserver {
   }
 }
 
-/** The value that this share of the sorted values do not exceed. */
+/**
+ * The quantile of a sorted list. For a share of 0.99, 99 % of the values do not exceed the result.
+ */
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN;
 }

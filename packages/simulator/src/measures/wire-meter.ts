@@ -21,7 +21,7 @@ export class WireMeter implements SimulationObserver {
     this.#isOn = true;
   }
 
-  /** Stops; returns what was sent by all members since the start. */
+  /** Stops measuring. Returns what all members have sent since the measurement started. */
   stop(): { readonly frames: number; readonly bytes: number } {
     this.#isOn = false;
     return { frames: this.#frames, bytes: this.#bytes };

@@ -13,8 +13,8 @@ import { duration } from '../wording.ts';
 import type { Scenario } from './scenario.ts';
 
 /**
- * The share of new names that belong to electors, and the shares of departing nodes that lose their
- * machine or crash.
+ * `elector` is the share of new members that are electors. `lost` and `crashed` are the shares of
+ * departing nodes that lose their machine or crash.
  */
 const shares = { elector: 0.1, lost: 0.2, crashed: 0.3 } as const;
 
@@ -53,7 +53,7 @@ export function churnOf(dayMs: number, names: number): Scenario {
         stage.log(`day ${half / 2}, ${counted(fleet.names, 'name')}: ${describe(costs)}`);
         return costs;
       });
-      // The dead are compared for one day, and kept for two.
+      // Dead members are included in table comparisons for one day, and are remembered for two.
       const [, , compared, , kept, last] = halves;
       if (compared === undefined || kept === undefined || last === undefined) return;
       expectFlat({ ...compared, records: kept.records }, last, flatWithin);
@@ -65,7 +65,10 @@ export function churnOf(dayMs: number, names: number): Scenario {
 
 export const churn = churnOf(10 * 60_000, 5000);
 
-/** Replaces members. Its machines, and so their addresses, are used again and again. */
+/**
+ * A fleet that keeps replacing its members. It reuses its machines, and so their addresses, again
+ * and again.
+ */
 class Fleet {
   names = 0;
   readonly #stage: Stage;
@@ -113,7 +116,10 @@ class Fleet {
   }
 }
 
-/** A newcomer learns all the dead. Then traffic returns to rest, although the dead are being forgotten one by one. */
+/**
+ * Expects that a new member learns of all dead members, and that traffic then returns to its idle
+ * level, even while the dead are being forgotten one by one.
+ */
 function expectNewcomerToSettle(stage: Stage, fleet: Fleet): void {
   fleet.addNode();
   stage.recover(recoversWithinMs);

@@ -5,7 +5,10 @@ import { electors, withinOneRoundMs } from '../stage.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/** The publishers of each change: three times all electors together, then each elector alone. */
+/**
+ * Which electors publish each change of leader. All electors publish the first three changes
+ * together, and then each elector publishes one alone.
+ */
 const publishings = [electors, electors, electors, ...electors.map((elector) => [elector])];
 
 export function playChanges(stage: Stage): void {
@@ -13,8 +16,8 @@ export function playChanges(stage: Stage): void {
 }
 
 /**
- * A silent link (4 s), a look and an indirect probe (3.3 s) and a suspicion detect a death within
- * this time, at any fleet size.
+ * A death is detected within this time at any fleet size. The time covers a silent link (4 s), a
+ * port check and an indirect probe (3.3 s), and the suspicion that follows.
  */
 const detectedBySilenceMs = 9000;
 const detectedByRefusalMs = 2000;
@@ -62,10 +65,14 @@ export const services: Scenario = {
 };
 
 /**
- * A pause as from garbage collection or a busy machine. It must not get any member declared dead.
+ * A short pause, such as one from garbage collection or a busy machine. It must not cause any
+ * member to be declared dead.
  */
 const shortPauseMs = 300;
-/** A pause as from a suspended machine. The member is declared dead, and must come back. */
+/**
+ * A long pause, such as one from a suspended machine. The member is declared dead, and must rejoin
+ * afterwards.
+ */
 const longPauseMs = 15_000;
 
 export const pauses: Scenario = {

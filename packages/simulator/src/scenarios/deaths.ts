@@ -4,7 +4,10 @@ import type { Scenario } from './scenario.ts';
 import type { Stage } from '../stage.ts';
 import { duration } from '../wording.ts';
 
-/** If many members die at once, most neighbours of each die too, so others have to find out. */
+/**
+ * The time allowed for detecting a mass failure. If many members die at once, most of their
+ * neighbours die too, so more distant members have to find out.
+ */
 const manyDetectedMs = 10_000;
 
 function killThirdAndLead(stage: Stage, what: 'process' | 'machine'): void {
@@ -35,8 +38,8 @@ export const powerLossThird: Scenario = {
 };
 
 /**
- * The share of one thread that all members together take at rest, with about four tasks a second
- * each.
+ * The share of one thread that all members together use while idle. Each member then handles about
+ * four tasks a second.
  */
 const crowdedAtRest = 0.4;
 const tasksPerSecond = 4;

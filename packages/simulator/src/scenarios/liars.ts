@@ -12,19 +12,21 @@ const forgedShare = 0.3;
 const forgingMs = 30_000;
 /** With these extra elections, the leader's records travel in batches. */
 const shards = ['a', 'b', 'c', 'd'].map((name) => parseElectionName(`shard-${name}`));
-/** The time for renewals that a liar withheld to be repaired or superseded. */
+/** If a lying member withholds renewals, they are repaired or superseded within this time. */
 const repairMs = 3000;
 
-/** A live member refutes every lie about it within this. */
+/** A live member refutes every lie about itself within this time. */
 const refutedWithinMs = 1000;
 
-/** A liar that answers for a dead member this often can hide the death for at most `hiddenMs`. */
+/**
+ * A liar that forges a dead member's answers this often can hide the death for at most `hiddenMs`.
+ */
 const answersEveryMs = 200;
 const hiddenMs = 60_000;
 
 /**
- * A neighbour that has invented members can introduce real ones only after some checks, which takes
- * up to this long.
+ * After a neighbour has invented members, the real members that it introduces are accepted only
+ * after some checks. The checks take up to this long.
  */
 const noticedWithinMs = 30_000;
 

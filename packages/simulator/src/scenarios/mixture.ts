@@ -21,7 +21,10 @@ const clockSkewMax = 0.01;
 const frameLossMax = 0.02;
 const corruptionMax = 0.001;
 
-/** After all kinds of faults, back-offs and refutations need this long. */
+/**
+ * The time allowed for recovery after a mixture of faults, so that back-offs can end and suspicions
+ * can be refuted.
+ */
 const recoversWithinMs = 30_000;
 
 /**

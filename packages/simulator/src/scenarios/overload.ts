@@ -11,15 +11,18 @@ const processorCount = 4;
 const restingLoad = 0.5;
 
 /**
- * The fleet is at rest again if a window has a load of at most `restingLoadMax` and leaves almost
- * no backlog.
+ * The fleet counts as idle again if, over a window of this length, its load is at most
+ * `restingLoadMax` and almost no backlog remains.
  */
 const windowMs = 5000;
 const restingLoadMax = 0.65;
 const backlogMsMax = 1000;
 
 const shortStallMs = 8000;
-/** Longer than a silent link is kept, so these members are rightly declared dead. */
+/**
+ * This stall lasts longer than a silent link is kept open, so the stalled members are rightly
+ * declared dead.
+ */
 const longStallMs = 25_000;
 const starvation = { share: 0.1, stopMs: 5000, runMs: 1500, forMs: 40_000 } as const;
 
@@ -31,7 +34,7 @@ interface Allowance {
   readonly wrongDeaths: number;
 }
 
-/** At this load, one handshake takes a member's spare CPU time of eight seconds. */
+/** At the simulated load, a member needs eight seconds of its spare CPU time for one handshake. */
 const allowances = {
   slowness: { restAfterMs: 20_000, handshakes: 3, wrongDeaths: 0 },
   longStall: { restAfterMs: 90_000, handshakes: 8, wrongDeaths: Infinity },

@@ -11,7 +11,7 @@ const healedWithinMs = 10_000;
 
 const partitionMs = 20 * 60_000;
 
-/** The side that etcd and most electors are not on. */
+/** The side of a partition that is cut off from etcd and from most electors. */
 export const away: Side = 1;
 
 /** Moves this share of the nodes to the other side, and returns them. Electors stay with etcd. */
@@ -43,8 +43,8 @@ export const partition: Scenario = {
 };
 
 /**
- * Makes changes that the other side cannot see. On each side one member leaves and one dies, and
- * one joins on etcd's side.
+ * Makes changes on each side of a partition that the other side cannot see. On each side one member
+ * leaves and one dies. On etcd's side, one member also joins.
  */
 function changeBothSides(stage: Stage, gone: ReadonlySet<number>): void {
   const { simulation } = stage;

@@ -5,7 +5,10 @@ import type { Stage, StageOptions } from '../stage.ts';
 export interface Scenario {
   /** One sentence for the list of scenarios. */
   readonly summary: string;
-  /** How this cluster differs from a calm one; drawn from the seed where it is left to chance. */
+  /**
+   * Returns how this scenario's cluster differs from one without faults. Random choices are drawn
+   * from the seed.
+   */
   readonly conditions?: (random: Random) => Partial<StageOptions>;
   /** Starts with a cluster that has formed, and must end with one that has recovered. */
   readonly play: (stage: Stage) => void;

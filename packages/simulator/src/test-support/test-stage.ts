@@ -4,7 +4,7 @@ import { Stage, electors } from '../stage.ts';
 import { simulatedElection } from '../records.ts';
 
 export class TestStage extends Stage {
-  /** All members start, and have time to find their links. */
+  /** Starts all members, and gives them time to find their links. */
   start(): this {
     this.wait(this.startOverMs + 4000);
     return this;
