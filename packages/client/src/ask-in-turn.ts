@@ -7,8 +7,8 @@ import { ask } from './question.ts';
 import type { TransportCall } from './transport.ts';
 
 /**
- * @param attemptTimeoutMs The time limit for each node except the last, which gets the call's whole limit. Default: the
- *   limit that `Pace` gives.
+ * @param attemptTimeoutMs The time limit for each node except the last, which gets the call's whole
+ *   limit. Default: `Pace.attemptTimeoutMs`.
  * @returns `undefined` if no node answered.
  */
 export async function askInTurn<Answer extends object>(

@@ -1,7 +1,8 @@
 /**
- * The loop behind `getLeader` and `withLeader`. It finds the leader, has its elector confirm it if `verify` is set,
- * acts there, and tries again if that server does not lead. `retry-policy.ts` decides when to try again. The newest
- * record decides where, so a call never returns to an older leader.
+ * The loop behind `getLeader` and `withLeader`. It finds the leader, has its elector confirm it if
+ * `verify` is set, runs `act` at the leader, and tries again if that server does not lead.
+ * `retry-policy.ts` decides when to try again. Each try goes to the leader in the newest record, so
+ * a call never returns to an older leader.
  */
 import { isSameChange, withJson } from '@herald/core';
 import { shortfall } from './belief.ts';
@@ -63,7 +64,10 @@ export async function atLeader<Result>(
   throw failedCall(followed, call);
 }
 
-/** Sleeps for `delayMs`, but no longer than until the call ends, or a change of the belief makes `isOver` true. */
+/**
+ * Sleeps for `delayMs`. Wakes early if the call ends, or if `isOver` is true after the known record
+ * has changed.
+ */
 async function untilDue(
   { belief, parts }: Followed,
   call: PendingCall,
@@ -119,7 +123,10 @@ function resultOf(
   });
 }
 
-/** Whether the newest record names another leader than `tried`, or the same one after another change. */
+/**
+ * Whether the newest record meets the call's requirement and is more than a renewal of `tried`. It
+ * may name another leader, or the same leader after a further change.
+ */
 function hasSuccessor({ belief, parts }: Followed, call: PendingCall, tried: KnownRecord): boolean {
   const { known } = belief;
   if (known === undefined || shortfall(known, call.requirement, parts.clock.nowMs()) !== undefined)

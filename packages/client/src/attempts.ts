@@ -57,12 +57,15 @@ export interface Attempt {
 /** The newest attempts of a call, and counters that cover all of its attempts. */
 export class AttemptLog {
   readonly attempts: Attempt[] = [];
-  /** Requests that have no answer yet. Each function returns its attempt as it stands now. */
+  /**
+   * Requests that have no answer yet. Each entry is a function that returns the current state of
+   * one request.
+   */
   readonly open = new Set<() => Attempt>();
   readonly #onAttempt: ((attempt: Attempt) => void) | undefined;
   /** Redirects that the call followed. */
   redirects = 0;
-  /** Further requests, not counting redirects. */
+  /** Requests after the first one, not counting redirects. */
   retries = 0;
   /** Whether any endpoint answered, even if it had no leader to name. */
   isAnswered = false;

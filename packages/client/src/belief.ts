@@ -46,7 +46,7 @@ export const untrustedDetails: Readonly<Record<RecordObjection, string>> = {
 
 /** The parts of the client that decide which records are accepted. */
 export interface BeliefParts {
-  /** Checks signatures; without it they are not checked. */
+  /** Checks the signatures of records. If `undefined`, signatures are not checked. */
   readonly trust: RecordCheck | undefined;
   readonly targets: Targets;
   readonly counters: { untrusted: number };
@@ -88,11 +88,12 @@ export class Belief {
   }
 
   /**
-   * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is known.
+   * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is
+   * known.
    *
-   * Normally this is the current lineage. But epochs can restart when the lineage is raised. So an epoch is assigned to
-   * the former lineage if it is that of the last leader before the raise, or one higher, and is also more than one
-   * ahead of the current epoch.
+   * Normally this is the current lineage. But epochs can restart when the lineage is raised. So the
+   * former lineage is returned if two conditions hold: `epoch` equals the last epoch before the
+   * raise or is one higher, and `epoch` is more than one ahead of the current epoch.
    */
   lineageOf(epoch: bigint): number | undefined {
     const current = this.#known?.sealed.record.version;
@@ -124,8 +125,8 @@ export class Belief {
   /**
    * Stores a record if it is newer than the known one.
    *
-   * @returns `same` if it describes the known change and is no newer renewal, `older` if its sender is behind, and
-   *   `refused` if it is not acceptable.
+   * @returns `same` if the record repeats the known one or an earlier renewal of it, `older` if the
+   *   sender is behind, and `refused` if the record is not acceptable.
    */
   observe(observation: Observation): 'newer' | 'same' | 'older' | 'refused' {
     const { carried, receivedAtMs, source, transitMs } = observation;
@@ -165,13 +166,13 @@ export class Belief {
 
 /** The conditions that a record must meet for one call. */
 export interface Requirement {
-  /** The lowest epoch that it accepts. */
+  /** The lowest epoch that the call accepts. */
   readonly minEpoch: bigint;
   /** The lineage of `minEpoch`. Any leader of a later lineage is accepted. Default: the record's lineage. */
   readonly lineage?: number | undefined;
   /** The maximum age of the record. */
   readonly maxAgeMs: number;
-  /** Whether it takes a leader whose record has expired. */
+  /** Whether the call accepts a leader whose record has expired. */
   readonly allowExpired: boolean;
 }
 

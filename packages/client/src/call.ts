@@ -30,9 +30,12 @@ export interface WorkProgress {
   runs: number;
   /** The work may have run, wholly or in part. Only `runAt` sets this, and the call's error reports it. */
   mayHaveRun: boolean;
-  /** The last error of the work that was considered for a retry. */
+  /** The last error that the work threw, among those that can lead to a retry. */
   lastFailure: unknown;
-  /** The newest epoch that a refusal named without its record. Nodes are asked for this epoch. */
+  /**
+   * The newest epoch that a server named when it refused the work. It is only a hint, so the client
+   * asks nodes for the record of this epoch.
+   */
   hintedEpoch: bigint;
 }
 
@@ -100,7 +103,9 @@ export class PendingCall implements Disposable {
     };
   }
 
-  /** Notes the leader that the call went to, for its observer. */
+  /**
+   * Remembers the leader that the call used, so that the call's observer can be told at the end.
+   */
   reportLeader(leader: LeaderResult): LeaderResult {
     this.#leader = leader;
     return leader;

@@ -27,7 +27,10 @@ import type { Delays } from './tuning.ts';
 import type { FailureReader } from './work-failure.ts';
 
 export interface ClientOptions extends SecurityOptions {
-  /** `host:port` of some nodes. One that answers is enough: the client learns of others from it. */
+  /**
+   * `host:port` of some nodes. It is enough that one of them answers, because the client learns of
+   * other nodes from that one.
+   */
   readonly seeds: readonly string[];
   /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
   readonly election: string;
@@ -39,8 +42,8 @@ export interface ClientOptions extends SecurityOptions {
    */
   readonly cacheMs?: number;
   /**
-   * How long one node may take to answer, in milliseconds. Default: 1000, and up to 8000 while no other node answers
-   * sooner.
+   * How long one node may take to answer, in milliseconds. Default: 1000, but the client waits up
+   * to 8000 for a slow node if no other node answers first.
    */
   readonly attemptTimeoutMs?: number;
   /**
@@ -81,14 +84,14 @@ export interface ClientOptions extends SecurityOptions {
 export interface CallOptions {
   /** Ends this call with `ABORTED`. */
   readonly signal?: AbortSignal;
-  /** How long the call may take, in milliseconds. Default: that of the client. */
+  /** How long the call may take, in milliseconds. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
 export interface ConvergenceOptions extends CallOptions {
   /**
-   * Also lists each member with the member that it got the change from, which shows the tree that the change travelled.
-   * Default: false.
+   * Also lists each member, and the member from which it received the change. This shows the tree
+   * along which the change spread. Default: false.
    */
   readonly details?: boolean;
 }

@@ -40,7 +40,7 @@ export interface ClientStats extends Readonly<ClientCounters> {
   readonly endpoints: readonly EndpointInfo[];
 }
 
-/** Follows the election that it was created for, and others on request. */
+/** A client follows the election that it was created for. `election(name)` follows further ones. */
 export interface Client extends Election, AsyncDisposable {
   /**
    * Follows another election over the same connections, until the client is closed.
@@ -52,7 +52,10 @@ export interface Client extends Election, AsyncDisposable {
   listMembers(options?: CallOptions): Promise<MemberList>;
   /** Counters for all elections together. */
   stats(): ClientStats;
-  /** Ends all calls with `CLOSED` and all watches, and frees every timer and connection. */
+  /**
+   * Rejects all pending calls with `CLOSED`, ends all watches, and frees every timer and
+   * connection.
+   */
   close(): Promise<void>;
 }
 

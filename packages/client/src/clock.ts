@@ -31,8 +31,9 @@ const excusesMax = 3;
 const excuseMaxMs = 1_000;
 
 /**
- * P13.3: a timer for time-outs of other processes. If it fires late, this process was paused or busy, and an answer may
- * be waiting in its socket. The timer then waits again for as long as it was late, a few times at most.
+ * P13.3: a timer for waiting on another process. If the timer fires late, our own process was
+ * paused or busy, and the answer may already be in our socket. So the timer waits again for as long
+ * as it was late. It does this a few times at most.
  */
 export function startPatientTimer(
   clock: Clock,

@@ -1,6 +1,7 @@
 /**
- * Implements `verify` by asking the leader's elector. Only its answer that it leads confirms the leader. If it does not
- * lead and sends a newer record, the call follows that record. In other cases the call asks again later.
+ * Implements `verify` by asking the leader's elector. The leader is confirmed only if the elector
+ * answers that it leads. If the elector does not lead and sends a newer record, the call follows
+ * that record. In other cases the call asks again later.
  */
 import { isSameChange } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';

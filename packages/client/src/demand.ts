@@ -1,6 +1,7 @@
 /**
- * Tracks the calls and followers that need the leader of one election, and the time of the last call. From these it
- * decides how long a node is watched, and which version the next search must find.
+ * Tracks who needs the leader of one election: pending calls, and followers such as `watchLeader`.
+ * It also keeps the time of the last call. From these it decides how long a node is watched, and
+ * which version the next search must find.
  */
 import { isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -22,9 +23,10 @@ export class Demand {
   }
 
   /**
-   * When the watch of a node ends. Without calls or followers, it stays open for as long as calls had been coming in,
-   * within `keepMinMs` and `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does not
-   * open a new watch for each call.
+   * The time at which the client stops watching a node. Once no call or follower is left, the watch
+   * stays open for as long as the preceding series of calls lasted, but at least `keepMinMs` and at
+   * most `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does
+   * not open a new watch for each call.
    */
   get endsAtMs(): number {
     if (this.#followers + this.#waiting.size > 0) return Infinity;
@@ -76,7 +78,10 @@ export class Demand {
     for (const call of this.#waiting.keys()) call.log.append(log);
   }
 
-  /** The newest known version, or a newer epoch that a call requires or got a hint of. */
+  /**
+   * The version that the next search must find. This is the newest known version, unless a call
+   * requires a newer epoch or a refusal has named one.
+   */
   minVersion(belief: Belief): Version | undefined {
     const known = belief.known?.sealed.record.version;
     let version = known && { ...known, renewal: 0 };
@@ -94,7 +99,10 @@ export class Demand {
     return shortestMs;
   }
 
-  /** A search counts towards the redirect limit of every pending call, so the call with the most redirects decides. */
+  /**
+   * The redirects that the next search may follow. They count towards the limit of every pending
+   * call, so the call that has followed the most redirects decides.
+   */
   redirectsLeft(): number {
     let most = 0;
     for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);
@@ -102,7 +110,10 @@ export class Demand {
   }
 }
 
-/** The first version of the epoch that `call` requires or got a hint of, whichever is newer. */
+/**
+ * The first version of the epoch that `call` waits for: its `minEpoch`, or the epoch that a refusal
+ * named, whichever is newer.
+ */
 export function wantedBy({ requirement, work }: PendingCall, belief: Belief): Version | undefined {
   const firstOf = (epoch: bigint, lineage?: number): Version | undefined =>
     epoch > 0n

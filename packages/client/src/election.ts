@@ -21,10 +21,12 @@ export interface Election {
   /** Whether the client was closed. */
   readonly isClosed: boolean;
   /**
-   * Returns the leader: at once if the cached record is fresh (`cacheMs`), or else after asking nodes until a leader
-   * meets the options or the deadline passes. Never returns an older version than before.
+   * Returns the leader: at once if the cached record is fresh (`cacheMs`), or else after asking
+   * nodes until a leader meets the options or the deadline passes. Never returns an older version
+   * than before.
    *
-   * @throws HeraldClientError (as a rejection) with the attempts, before the deadline.
+   * @throws HeraldClientError (as a rejection) no later than the deadline. The error lists the
+   *   attempts.
    */
   getLeader(options?: GetLeaderOptions): Promise<LeaderResult>;
   /**
@@ -51,9 +53,10 @@ export interface Election {
    */
   follow(listener: () => void): () => void;
   /**
-   * Yields the known state, if any, and then each change: a new leader, a vacancy, or a record that expired or is
-   * current again. A slow reader gets only the latest. The watch fails over between nodes, and lasts until the reader
-   * stops, its signal aborts, or the client is closed. While it finds no leader, `onTrouble` is told why.
+   * Yields the known state, if any, and then each change: a new leader, a vacancy, or a record that
+   * expired or is current again. A slow reader gets only the latest. The watch fails over between
+   * nodes, and lasts until the reader stops, its signal aborts, or the client is closed. While it
+   * finds no leader, it calls `onTrouble` with the reason.
    */
   watchLeader(options?: WatchLeaderOptions): AsyncIterableIterator<LeaderUpdate, undefined>;
   /**
@@ -62,8 +65,9 @@ export interface Election {
    */
   hear(heard: HeardRecord): void;
   /**
-   * How many members hold the newest change of this election, and which are behind. All members are asked. Takes
-   * milliseconds, and up to 5 s while members do not answer. Default time-out: 10 s.
+   * Asks all members, and reports how many hold the newest change of this election and which are
+   * behind. This usually takes milliseconds, but up to 5 s if some members do not answer. Default
+   * time-out: 10 s.
    */
   convergence(options?: ConvergenceOptions): Promise<ConvergenceAnswer>;
 }

@@ -1,8 +1,9 @@
 /**
- * The members that a client may ask, shared by all of its elections: the seeds, which are never forgotten, and a sample
- * of the cluster. The client keeps two connections open: one to the *home*, which it watches, and one to the *spare*.
- * Other members are asked in a random but stable order, so that elections that fail over at the same time share one new
- * connection.
+ * The members that a client may ask, shared by all of its elections: the seeds, which are never
+ * forgotten, and a sample of the cluster. The client keeps two connections open: one to the *home*,
+ * which it watches, and one to the *spare*, which it asks next if the home fails. Other members are
+ * asked in a random but stable order, so that elections that fail over at the same time share one
+ * new connection.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';
@@ -11,15 +12,18 @@ import { clientLimits, endpointTuning as tuning } from './tuning.ts';
 interface Endpoint {
   readonly address: Address;
   readonly isSeed: boolean;
-  /** Its place in the order, lowest first. */
+  /** Decides between equally suitable endpoints: the one with the lowest turn is asked first. */
   turn: number;
-  /** False until a sample lists it as an elector. */
+  /** False until a sample of the members lists this endpoint as an elector. */
   isElector: boolean;
-  /** Ejections since its last answer. */
+  /** How often the endpoint was ejected (avoided after a failure) since its last answer. */
   failures: number;
-  /** Until then it is asked only as a last resort. 0 if it is not ejected. */
+  /** Until this time the endpoint is asked only as a last resort. 0 if it is not ejected. */
   ejectedUntilMs: number;
-  /** Until then it is not asked at all, because it is overloaded and sent a push-back. 0 if it sent none. */
+  /**
+   * Until this time the endpoint is not asked at all, because it is overloaded and has asked the
+   * client to wait (a push-back). 0 if it sent no push-back.
+   */
   pushedBackUntilMs: number;
   /** The smoothed round trip, or `undefined` until it has answered. */
   roundTripMs: number | undefined;
@@ -42,7 +46,10 @@ export class EndpointPool {
   readonly #random: Random;
   #home: Endpoint | undefined;
   #spare: Endpoint | undefined;
-  /** Above every turn so far. New endpoints get a turn below 1. */
+  /**
+   * The highest `turn` given out so far. New endpoints get a turn below 1, so they come before
+   * endpoints that were already asked.
+   */
   #lastTurn = 1;
   /** Times an endpoint was ejected. */
   ejections = 0;
@@ -66,11 +73,13 @@ export class EndpointPool {
   }
 
   /**
-   * Picks the member to ask next, in this order: home, spare, other nodes, electors, `avoid`, ejected members.
+   * Picks the member to ask next, in this order: home, spare, other nodes, electors, `avoid`,
+   * ejected members.
    *
    * @param exclude Members that are never picked.
-   * @param unanswered The number of requests without an answer so far. After one, seeds come before other nodes,
-   *   because the user chose them as reachable. After `electorsAfter`, electors do too.
+   * @param unanswered The number of requests without an answer so far. If it is at least 1, seeds
+   *   come before other nodes, because the user chose them as reachable. If it is at least
+   *   `electorsAfter`, electors also come before other nodes.
    * @returns `undefined` if all members are excluded or have sent a push-back.
    */
   pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
@@ -80,14 +89,17 @@ export class EndpointPool {
       if (ejectedUntilMs > nowMs) return 8;
       if (address === avoid) return 7;
       if (endpoint === this.#home) return 0;
-      // The spare's first failure may be only a pause, after which its connection is still open.
+      // The spare keeps its rank after one failure, because it may only have been paused, and then
+      // its connection is still open.
       if (endpoint === this.#spare && endpoint.failures < 2) return 1;
       if (isElector) return unanswered >= tuning.electorsAfter ? 3 : 5;
       return isSeed && unanswered > 0 ? 2 : 4;
     });
   }
 
-  /** The next member of that role to which no connection is open. */
+  /**
+   * Picks the next member that has `role`, is not ejected, and is neither the home nor the spare.
+   */
   pickNew(nowMs: number, role: Role): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
       const isNew = endpoint !== this.#home && endpoint !== this.#spare;
@@ -104,7 +116,10 @@ export class EndpointPool {
     return (this.#endpoints.get(address)?.ejectedUntilMs ?? 0) > nowMs;
   }
 
-  /** Whether the client expects an open connection to it, so that a request needs no handshake. */
+  /**
+   * Whether the client expects an open connection to `address`, so that a request needs no
+   * handshake.
+   */
   isConnected(address: Address): boolean {
     const endpoint = this.#endpoints.get(address);
     return endpoint?.failures === 0 && (endpoint === this.#home || endpoint === this.#spare);
@@ -131,15 +146,21 @@ export class EndpointPool {
     if (endpoint !== this.#home && !(endpoint.isElector && hasSpareNode)) this.#spare = endpoint;
   }
 
-  /** Records an answer on its watch, which shows that its connection is open. */
+  /**
+   * Records that a watch of `address` has delivered an answer, which shows that the connection is
+   * open.
+   */
   heardFrom(address: Address, nowMs: number): void {
     const endpoint = this.#endpoints.get(address);
     if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
   }
 
-  /** Makes it the home. The former home becomes the spare. */
+  /**
+   * Makes `address` the home, which is the member that the client watches. The former home becomes
+   * the spare.
+   */
   moveTo(address: Address): void {
-    // A hint can lead to a member that the sample does not have.
+    // A redirect can lead to a member that is not in the pool yet.
     const endpoint = this.#endpoints.get(address) ?? this.#add(address, false);
     if (endpoint === this.#home) return;
     this.#spare = this.#home;
@@ -147,8 +168,8 @@ export class EndpointPool {
   }
 
   /**
-   * Ejects an endpoint that gave no usable answer. Further failures during an ejection do not count, because they are
-   * the same failure as seen by other elections.
+   * Ejects an endpoint that gave no usable answer. Further failures during the ejection do not
+   * count, because they only mean that other elections have noticed the same failure.
    *
    * @param retryAfterMs The delay that its push-back asked for, or 0 if it sent none.
    */
@@ -209,7 +230,7 @@ export class EndpointPool {
     );
   }
 
-  /** The endpoint with the lowest rank, and of those the one whose turn it is. */
+  /** The endpoint with the lowest rank. Among equal ranks, the lowest `turn` wins. */
   #best(nowMs: number, rankOf: (endpoint: Endpoint) => number | undefined): Address | undefined {
     let best: Endpoint | undefined;
     let bestRank = Infinity;

@@ -79,8 +79,9 @@ export class HeraldClientError extends Error {
 }
 
 /**
- * Node prints an uncaught error with all its fields, and ignores a custom `inspect` then. It prints an accessor as one
- * line, while JSON and loggers read it like any field.
+ * Turns `field` into an accessor, to keep the output for an uncaught error short. Node prints such
+ * an error with all its fields, and ignores a custom `inspect`. But Node prints an accessor as one
+ * line, while JSON and loggers still read it like any field.
  */
 function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
   if (!Object.hasOwn(error, field)) return;
@@ -94,8 +95,9 @@ function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
 }
 
 /**
- * Sets `mayHaveRun` on `error`, because work ran before the failed call: the outer work of a nested call, or the
- * request that was redirected. The error stays the same object, because callers compare it and may have subclassed it.
+ * Sets `mayHaveRun` on `error`, because some work ran before the failed call began. Either the call
+ * was nested in other work, or it followed the redirect of an earlier request. The error stays the
+ * same object, because callers compare it and may have subclassed it.
  */
 export function afterWorkRan(error: HeraldClientError): HeraldClientError {
   // An assignment would throw if the program has frozen the error.

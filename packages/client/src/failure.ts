@@ -1,6 +1,7 @@
 /**
- * Builds the error of a call that ended without a result. If a node answered, the answers determine the code. Otherwise
- * the way the requests failed does. The message tells the user what to do.
+ * Builds the error of a call that ended without a result. If a node answered, the answers determine
+ * the code. Otherwise the code depends on how the requests failed. The message tells the user what
+ * to do.
  */
 import { ageMs } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -35,7 +36,8 @@ function judge(context: FailureContext): Judgement {
     return ['ABORTED', message, call.callerSignal?.reason];
   }
   const { attempts, isAnswered } = call.log;
-  // An elector or a leader is contacted only if a leader is known, so the known record decides then too.
+  // If the call contacted an elector or a leader, then a leader was known. So the known record
+  // determines the error, even if no node answered this call.
   const wasLed = attempts.some(({ what }) => what === 'confirm' || what === 'work');
   return isAnswered || wasLed ? judgeAnswers(context) : judgeSilence(context);
 }
@@ -149,7 +151,8 @@ function judgeSilence({ call, question }: FailureContext): Judgement {
   const unreachable = lastThatWas('unreachable');
   if (unreachable !== undefined) {
     const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
-    // After a local failure no seed can be reached, so the other attempts explain nothing.
+    // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
+    // reached. So only that failure is reported.
     const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
     if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
     const isOfTls = unreachable.detail?.includes('certificate') === true;

@@ -135,7 +135,8 @@ export class FollowedElection implements Election {
     };
     const tell = (): void => {
       cancelExpiry();
-      // The timer is set first, so if the listener sees a valid record, it is called again when that expires.
+      // The timer is set before the listener runs. So a listener that sees a valid record is always
+      // called again when the record expires.
       arm();
       notify();
     };
@@ -240,7 +241,8 @@ export class FollowedElection implements Election {
     try {
       const asked = this.#requirementOf(options);
       const verify = parseYesNo(options.verify, 'verify');
-      // With `verify` an expired record is good enough, because its elector is asked anyway.
+      // With `verify` an expired record is good enough, because the leader's elector is asked
+      // anyway.
       using call = this.#begin(
         what,
         options,
@@ -281,8 +283,9 @@ export class FollowedElection implements Election {
   }
 
   /**
-   * Rejects invalid options even if the cache could answer. An epoch without a lineage is assigned one now, so that a
-   * later raise of the lineage ends the wait.
+   * Rejects invalid options even if the cache could answer. If `minEpoch` comes without a lineage,
+   * its lineage is inferred now. So if the lineage is raised later, any leader of the new lineage
+   * satisfies the call.
    */
   #requirementOf(options: GetLeaderOptions): Requirement {
     parseCall(options, defaults.timeoutMs);

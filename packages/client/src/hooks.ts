@@ -28,7 +28,7 @@ export interface CallEnd {
   readonly attempts: readonly Attempt[];
   /** Redirects that the call followed. */
   readonly redirects: number;
-  /** Further requests, not counting redirects. */
+  /** Requests after the first one, not counting redirects. */
   readonly retries: number;
 }
 
@@ -41,8 +41,9 @@ export interface CallObserver {
 }
 
 /**
- * Functions that are called synchronously as things happen, so they must be quick. An error that one throws harms no
- * call. It goes to the listeners for `uncaughtException` if the process has any, and otherwise becomes a warning.
+ * Functions that are called synchronously as things happen, so they must be quick. If a hook
+ * throws, no call is affected. The error goes to the listeners for `uncaughtException` if the
+ * process has any, and otherwise becomes a warning.
  */
 export interface ClientHooks {
   /** Called when a call begins. It may return an observer for that call. */
@@ -61,7 +62,10 @@ export function harmless<Args extends readonly unknown[], Result>(
   return withReport(name, hook, reportFailure);
 }
 
-/** Programs that listen for uncaught exceptions expect to find these errors there. Any other program would end. */
+/**
+ * Rethrows a hook's error if the program listens for uncaught exceptions, because such a program
+ * expects the error there. Any other program would crash, so it gets a warning instead.
+ */
 function reportFailure(name: string, thrown: unknown): void {
   // Not every platform has a process.
   const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
@@ -106,7 +110,8 @@ function runWithin<T>(observer: CallObserver, leader: LeaderResult, work: () => 
   const runOnce = (): T => (ran ??= { result: work() }).result;
   harmless('aroundWork', () => {
     const returned = observer.aroundWork?.(leader, runOnce);
-    // A failure of the work itself is not the hook's, and an `async` hook passes it on.
+    // If the work fails, an `async` hook rejects with the work's error. That is not a failure of
+    // the hook, so the rejection is ignored here.
     void Promise.resolve(returned).catch(() => undefined);
   })();
   return runOnce();

@@ -1,6 +1,7 @@
 /**
- * Fetches samples of the members. From them the client learns further endpoints, so that it outlives its seeds, and the
- * addresses that it may be redirected to. Older members and custom transports answer with all members, which works too.
+ * Fetches samples of the members. A sample gives the client further endpoints, so that it keeps
+ * working after its seeds are gone. It also tells the client which addresses it may be redirected
+ * to. Older members and custom transports answer with all members, which works too.
  */
 import type { Address } from '@herald/core';
 import type { MemberInfo } from '@herald/wire';
@@ -28,7 +29,10 @@ export interface ListParts {
   readonly closing: AbortSignal;
 }
 
-/** Members that are asked in turn about an address, because one of them may not have heard of it. */
+/**
+ * How many members are asked in turn to confirm an address. One is not enough, because it may not
+ * have heard of the address.
+ */
 const checkersMax = 3;
 
 export class MemberLists {
@@ -37,7 +41,10 @@ export class MemberLists {
   #sampled = { from: '', atMs: -Infinity, lastsMs: 0 };
   #checking: Promise<void> | undefined;
   #checkAllowedAtMs = -Infinity;
-  /** The checks since the last one that found a member. */
+  /**
+   * The log of the requests that have failed to confirm an address, since the last one that
+   * succeeded.
+   */
   #failedChecks: AttemptLog;
 
   constructor(parts: ListParts) {
@@ -45,7 +52,10 @@ export class MemberLists {
     this.#failedChecks = new AttemptLog(parts.hooks.onAttempt);
   }
 
-  /** P13.4: asks the client's home for a sample if that is a new one, or the last sample is old. */
+  /**
+   * P13.4: asks the watched member (the home) for a sample of the members, if the home has changed
+   * or the last sample is old.
+   */
   refreshIfDue(): void {
     const { clock, closing, endpoints } = this.#parts;
     const nowMs = clock.nowMs();
@@ -59,8 +69,9 @@ export class MemberLists {
   }
 
   /**
-   * Whether the client may contact `address`, which it got from `namedBy`. If the address is not in the sample, a
-   * second member must confirm that it is a member. `namedBy` itself is asked only if there is no other.
+   * Whether the client may contact `address`, which it got from `namedBy`. If the address is not in
+   * the sample, a second member must confirm that the address belongs to a member. `namedBy` itself
+   * is asked only if no other member is available.
    */
   async mayAsk(address: Address, namedBy: string): Promise<boolean> {
     const { clock, closing, targets } = this.#parts;
@@ -117,7 +128,7 @@ export class MemberLists {
     }
   }
 
-  /** @returns `undefined` if it did not answer. */
+  /** @returns `undefined` if `endpoint` did not answer. */
   async #ask(
     endpoint: Address,
     sample: MemberSample,

@@ -1,8 +1,9 @@
 /**
- * Keeps the record of one election up to date. While calls are made, a single watch of one node supplies it. Calls wait
- * for that watch, and cause a request only if it cannot give them what they need. However many calls wait, there is one
- * search at a time. `watch-keeper.ts` decides when the watch moves, and `second-opinions.ts` when other members are
- * asked as well.
+ * Keeps the record of one election up to date. While calls are made, a single watch of one node
+ * supplies it. Calls wait for that watch, and cause a request only if the watch cannot give them
+ * what they need. Only one search runs at a time, no matter how many calls wait. `watch-keeper.ts`
+ * decides when the watch moves, and `second-opinions.ts` decides when other members are asked as
+ * well.
  *
  *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
  *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
@@ -50,11 +51,14 @@ export class Monitor {
   #running: { readonly task: Task; readonly search: Search } | undefined;
   /** The log of the last search. Calls that arrive during the back-off after it get a copy. */
   #lastLog: AttemptLog | undefined;
-  /** Since when searches have brought no answer. */
+  /** The time since which no search has got an answer. */
   #unansweredSinceMs: number | undefined;
   #pausedUntilMs = 0;
   #shouldAsk = false;
-  /** The last unknown version that a call wanted. It is requested once, and after that the watch has to deliver it. */
+  /**
+   * The last version that a call wanted and the client did not have. The node is asked for this
+   * version only once, and after that the call waits for the watch to deliver it.
+   */
   #askedFor: Version | undefined;
   /** No watch could be opened, so the next search uses a lookup, which a node with too many watches still answers. */
   #hasFailedToWatch = false;
@@ -91,7 +95,7 @@ export class Monitor {
     return `${last.endpoint}: has not heard of election ${this.#election}`;
   }
 
-  /** Keeps the belief up to date for a while, because a call was made. */
+  /** Keeps the record up to date for a while, because a call was made. */
   keepFresh(nowMs: number): void {
     this.#demand.addQuestion(nowMs);
     if (!this.#isActive) this.#advance();
@@ -142,14 +146,20 @@ export class Monitor {
     return found;
   }
 
-  /** Adds the attempts of the last search and of the running one to `log`, and the watch's last answer. */
+  /**
+   * Copies to `log` the attempts of the last search and of the running search, and then the watch's
+   * last answer.
+   */
   copySearchesTo(log: AttemptLog): void {
     const last = this.#lastLog ?? this.#parts.pace.failedSearch;
     for (const each of [last, this.#running?.search.log]) if (each !== undefined) log.append(each);
     if (this.#keeper.speaking !== undefined) log.note(this.#keeper.speaking.attempt);
   }
 
-  /** Reports that a call failed at the leader that the node names. The node may be behind, or may be lying. */
+  /**
+   * Reports that a call failed at the leader that the watched node names. The node may be behind,
+   * or may be lying.
+   */
   leaderFailed(): void {
     this.#keeper.leaderFailed();
   }
@@ -182,7 +192,10 @@ export class Monitor {
     return askedFor === undefined || !isSameChange(wanted, askedFor);
   }
 
-  /** Adds the attempts that a call has waited for to its log, when its wait ends. */
+  /**
+   * Called when a call stops waiting. Copies the attempts of the running search to the call's log.
+   * Also logs the watch's last answer, if the log is empty or the call has ended without a result.
+   */
   #tell({ endReason, log }: PendingCall): void {
     if (this.#running !== undefined) log.append(this.#running.search.log);
     const watch = this.#keeper.speaking;
@@ -286,7 +299,10 @@ export class Monitor {
     this.#advance();
   }
 
-  /** If nobody could be reached, all elections pause together. Other failures concern this one only. */
+  /**
+   * Sets the pause before the next search. If no member could be reached, all elections pause
+   * together. After any other failure, only this election pauses.
+   */
   #pauseAfter(task: Task, search: Search, found: Found | undefined, nowMs: number): void {
     const { endpoints, pace } = this.#parts;
     const { log, pushbackMs } = search;
@@ -327,7 +343,10 @@ export class Monitor {
     return found;
   }
 
-  /** Aborts the running search, because it was started for the node's former state. */
+  /**
+   * Called when the watched node fell silent, answered again, or was left. Aborts the running
+   * search, because the reason for that search may no longer hold.
+   */
   #nodeChanged(hasFailed: boolean): void {
     this.#abortSearch();
     this.#unansweredSinceMs = undefined;

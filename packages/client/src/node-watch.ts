@@ -1,7 +1,8 @@
 /**
- * The watch of one node, which passes its records to `Belief`. It detects two conditions. The node is *silent* if it or
- * the network hangs. Its leader is *overdue* if renewals are missing, because the node is cut off or there is no
- * leader. Only a patient timer sets either, so a pause of this process is not blamed on the node.
+ * The watch of one node, which passes its records to `Belief`. It detects two conditions. The node
+ * is *silent* if it or the network hangs. Its leader is *overdue* if renewals are missing, because
+ * the node is cut off or there is no leader. Both are detected with `startPatientTimer`, which
+ * waits longer after a pause of this process, so the node is not blamed for the pause.
  */
 import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';
@@ -19,7 +20,7 @@ export interface WatchListener {
   /** `isSilent` has changed. */
   onSilenceChanged(): void;
   onOverdue(): void;
-  /** The watch has delivered an answer at least `stableAfterMs` after its first. */
+  /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
   /** @param trouble Why the watch ended, as a text for people. */
   onEnd(trouble: string): void;
@@ -27,13 +28,19 @@ export interface WatchListener {
 
 export class NodeWatch {
   readonly endpoint: Address;
-  /** Whether a new watch would serve better: this one began slowly, or with a version that its node may never reach. */
+  /**
+   * Whether this watch should be replaced by a new one. That is the case if its first answer was
+   * slow, or if it asked for a version that the node does not have and may never get.
+   */
   readonly isProvisional: boolean;
   isSilent = false;
   isOverdue = false;
   /** The node's last answer. */
   answer: LeaderAnswer;
-  /** When the last leader that it named expires, or when it stopped naming one. */
+  /**
+   * The time from which the node names no valid leader: when its last leader's record expires, or
+   * when it stopped naming a leader.
+   */
   leaderlessAtMs: number;
   readonly #parts: ClientParts;
   readonly #belief: Belief;
@@ -45,7 +52,7 @@ export class NodeWatch {
   readonly #silenceMs: number;
   #heardAtMs = 0;
   #overdueAtMs = Infinity;
-  /** The version of the leader that it names; `undefined` while it names none. */
+  /** The version of the leader that the node names; `undefined` while the node names none. */
   #named: Version | undefined;
   #cancelTimer: CancelTimer = () => undefined;
   #isLeft = false;
@@ -71,7 +78,7 @@ export class NodeWatch {
     });
   }
 
-  /** Its last answer, as the log of a call shows it. */
+  /** The node's last answer, as an entry for a call's log. */
   get attempt(): Attempt {
     const outcome = this.answer.behind ? 'behind' : this.answer.status;
     return { endpoint: this.endpoint, what: 'lookup', durationMs: 0, outcome };
@@ -104,8 +111,8 @@ export class NodeWatch {
     const { carried, nodeId, sentAtMs } = answer;
     const { endpoint, isSilent: wasSilent } = this;
     const receivedAtMs = clock.nowMs();
-    // Any delay beyond that of the quickest answer was spent in the network, or in our socket while this process was
-    // paused.
+    // If this answer took longer than the quickest one, it spent the extra time in the network, or
+    // in our socket while this process was paused.
     const waitedMs = this.#linkClock.delayMs(sentAtMs, receivedAtMs);
     this.answer = answer;
     this.isSilent = false;
@@ -125,14 +132,14 @@ export class NodeWatch {
     const record = carried?.sealed.record;
     const isLate = isBehind(record?.version, this.#belief.known?.sealed.record.version);
     if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
-      // Further answers without a leader do not postpone the two times below.
+      // Further answers without a leader do not postpone `leaderlessAtMs` or `#overdueAtMs`.
       this.#named = undefined;
       this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
       const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
       this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
     } else if (isNewer(record.version, this.#named)) {
-      // A record is renewed every third of its validity, so two renewals are overdue at this share. The jitter keeps
-      // all clients from reacting at once.
+      // A record is renewed every third of its validity, so two renewals are missing once this
+      // share of the validity has passed. The jitter keeps all clients from reacting at once.
       const share = tuning.overdueShare + tuning.overdueSpread * random();
       const issuedAtMs = nowMs - carried.ageMs - waitedMs;
       this.#named = record.version;

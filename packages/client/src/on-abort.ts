@@ -15,7 +15,7 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     return () => undefined;
   }
   const callbacks = callbacksOf.get(signal) ?? listenTo(signal);
-  // A wrapper of its own, so that the same function may listen twice.
+  // Each call adds a new wrapper to the set, so that the same callback can be registered twice.
   const entry = (): void => {
     callback();
   };

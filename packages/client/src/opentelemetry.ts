@@ -15,9 +15,9 @@ import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 import { fieldsOf } from './thrown.ts';
 
 export interface OpenTelemetryOptions {
-  /** Default: that of the global provider. */
+  /** Default: a tracer from the global provider. */
   readonly tracer?: Tracer;
-  /** Default: that of the global provider. */
+  /** Default: a meter from the global provider. */
   readonly meter?: Meter;
 }
 

@@ -43,7 +43,7 @@ export interface OperatorOptions {
   readonly elector: string;
   /** Disposed of with the operator. */
   readonly transport: OperatorTransport;
-  /** Checks the signatures of records in its answers. Default: they are not checked. */
+  /** Checks the signatures of records in the elector's answers. Default: they are not checked. */
   readonly trustedKeys?: RecordCheck | undefined;
   readonly clock?: Clock;
 }
@@ -84,9 +84,10 @@ export interface JobOrderOptions extends JobOptions {
 export interface Operator extends AsyncDisposable {
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
-   * Ends the elector's leadership, if it leads, and makes it the last standby. With `to`, the response names the new
-   * leader, which is the first standby if `to` failed at that moment. Without `timeoutMs`, the call waits for as long
-   * as the elector reports that it waits for its work, and 5 s more.
+   * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given,
+   * the response names the new leader. That is the first standby if the elector `to` failed during
+   * the hand-over. Without `timeoutMs`, the call lasts as long as the elector reports that it is
+   * waiting for work to finish, plus 5 s.
    */
   stepDown(options: StepDownOptions): Promise<StepDownResponse>;
   /**
@@ -97,8 +98,9 @@ export interface Operator extends AsyncDisposable {
   /** Ends a pause. The elector becomes the last standby. Idempotent. */
   resume(options?: CallOptions): Promise<StatusResponse>;
   /**
-   * Raises the lineage, so that electors continue after etcd lost its history. It does so only if that is needed or
-   * `atLeast` requires it, and only when no former leader can still lead.
+   * Raises the lineage, so that electors continue after etcd lost its history. The lineage is
+   * raised only if a raise is needed or `atLeast` requires one, and only when no former leader can
+   * still lead.
    */
   raiseLineage(options?: RaiseLineageOptions): Promise<RaiseLineageResponse>;
   /** Returns when the job of an election is due, and its last runs. Any elector of the cluster can answer. */
@@ -107,7 +109,10 @@ export interface Operator extends AsyncDisposable {
   forgetRuns(options: JobOptions): Promise<JobInfo>;
   /** All jobs of the cluster, each with its last run. */
   jobs(options?: CallOptions): Promise<JobList>;
-  /** Orders a run of a job, holds it or releases it. Refused while an elector of an earlier build is a candidate. */
+  /**
+   * Requests one run of a job, puts the job on hold, or ends the hold. The request is refused while
+   * an elector of an earlier build is a candidate.
+   */
   orderJob(options: JobOrderOptions): Promise<JobInfo>;
 }
 
@@ -149,8 +154,8 @@ export function createOperatorOver(options: OperatorOptions): Operator {
     return status;
   };
   /**
-   * For an order that is answered only after a hand-over. The time-out restarts while the elector reports a hand-over,
-   * because only the elector knows how long that may take.
+   * Wraps a request that the elector answers only after a hand-over. The time-out restarts while
+   * the elector reports a hand-over, because only the elector knows how long that may take.
    */
   const patiently =
     <Answer>(
@@ -165,7 +170,8 @@ export function createOperatorOver(options: OperatorOptions): Operator {
       const watch = async (): Promise<void> => {
         await sleep(clock, handOverTuning.askEveryMs, signal);
         if (signal.aborted) return;
-        // If the elector is gone, the order fails too, and reports why.
+        // A failed status request is ignored. If the elector is gone, the main request fails too,
+        // and reports why.
         const status = await transport
           .status(elector, { election }, { signal })
           .catch(() => undefined);

@@ -1,4 +1,7 @@
-/** The options of each public function of the client, so that it can warn of others. */
+/**
+ * Lists the options of each public function of the client, so that the function can warn about
+ * unknown options.
+ */
 import { optionCheck } from '@herald/wire';
 import type {
   CallOptions,

@@ -12,7 +12,7 @@ import type { Delays } from './tuning.ts';
 export interface Hedge {
   /** The usual round trip to the member that was asked last; `undefined` if it needs a new connection. */
   readonly roundTripMs: number | undefined;
-  /** For how long nobody has answered. */
+  /** How long the client has waited without an answer from any member. */
   readonly waitedMs: number;
   /** The shortest time limit among the pending calls. */
   readonly timeoutMs: number;
@@ -25,9 +25,11 @@ export class Pace {
   readonly #backoff: Backoff;
   #slackMs = 0;
   #slackUntilMs = -Infinity;
-  /** The last search that reached nobody, until a member answers again. */
+  /**
+   * The log of the last search that reached no member. It is cleared when a member answers again.
+   */
   failedSearch: AttemptLog | undefined;
-  /** No election searches before this. */
+  /** No election starts a search before this time. */
   pausedUntilMs = 0;
 
   /** @param given The options as the program wrote them. */
@@ -40,13 +42,17 @@ export class Pace {
   }
 
   /**
-   * P13.3: the time limit of a request that does not block the next one. It is long, so a slow answer is still used.
+   * P13.3: the time limit of a request that can stay open while other members are asked. The limit
+   * is long, so a slow answer is still used.
    */
   get openTimeoutMs(): number {
     return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.questionMaxMs;
   }
 
-  /** The time limit of a request that blocks the next one. It doubles with each time-out in `log`. */
+  /**
+   * The time limit of a request that must end before the next member is asked. The limit doubles
+   * with each time-out in the given log.
+   */
   attemptTimeoutMs({ attempts }: AttemptLog): number {
     const timeouts = attempts.filter(({ outcome }) => outcome === 'timeout').length;
     return Math.min(this.openTimeoutMs, this.#delays.attemptTimeoutMs * 2 ** timeouts);
@@ -65,7 +71,10 @@ export class Pace {
     return nowMs < this.#slackUntilMs ? this.#slackMs : 0;
   }
 
-  /** Records that a node which was marked as silent answered again, `lateMs` after the usual limit. */
+  /**
+   * Records that a node answered after it was marked as silent. `lateMs` is how far the silence
+   * exceeded the usual limit.
+   */
   falseAlarm(lateMs: number, nowMs: number): void {
     this.#slackMs = Math.min(tuning.slackMaxMs, Math.max(this.slackMs(nowMs), 2 * lateMs));
     this.#slackUntilMs = nowMs + tuning.slackLastsMs;

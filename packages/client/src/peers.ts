@@ -26,7 +26,7 @@ export function peerAt(address: string): Peer {
   return peerOf(address.slice(0, colon), Number(address.slice(colon + 1)));
 }
 
-/** The server of `url`; none if it is not an absolute URL. */
+/** The server of `url` as a list of one, or an empty list if `url` is not absolute. */
 export function peersIn(url: string): Peer[] {
   if (!URL.canParse(url)) return [];
   const { hostname, port, protocol } = new URL(url);
@@ -45,7 +45,10 @@ function serversAt(address: string): Peer[] {
   return [peerOf(hostname, 80), peerOf(hostname, 443)];
 }
 
-/** Whether there are peers, and each is the server at `address`. False when in doubt; never rejects. */
+/**
+ * Whether `peers` is not empty and every peer is the server at `address`. False when in doubt.
+ * Never rejects.
+ */
 export async function areAllAt(peers: readonly Peer[], address: string): Promise<boolean> {
   const server = serversAt(address).find(({ port }) =>
     peers.every((peer) => (peer.port ?? port) === port),

@@ -34,7 +34,7 @@ const outcomes: Readonly<Record<string, AttemptOutcome>> = {
   UNTRUSTED: 'untrusted',
 };
 
-/** Asks, and writes to the log how that ended. Never rejects. */
+/** Sends the request and logs its outcome. Never rejects. */
 export async function ask<Answer>(question: Question<Answer>): Promise<QuestionEnd<Answer>> {
   const { clock, endpoint, log, signal, what, whenEnded = 'pending' } = question;
   const asking = new AbortController();

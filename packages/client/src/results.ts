@@ -16,7 +16,7 @@ interface RecordFacts {
   readonly ageMs: number;
   /** Hops between the issuing elector and the node that answered. */
   readonly hops: number;
-  /** Where it came from. */
+  /** Where the record came from. */
   readonly source: Source;
 }
 
@@ -28,7 +28,7 @@ export interface LeaderFacts extends RecordFacts {
   readonly leaderId: NodeId;
   /** Where the service that leads is reached: Herald's electors publish `host:port`. */
   readonly address: string;
-  /** Where the elector beside it answers; `undefined` for a leader that is not Herald's. */
+  /** The address of the leader's elector; `undefined` for a leader that is not Herald's. */
   readonly electorAddress: Address | undefined;
   /** The leader's metadata, such as a zone or a version. */
   readonly metadata: Readonly<Record<string, string>>;
@@ -42,7 +42,10 @@ export interface LeaderFacts extends RecordFacts {
  */
 export interface VacancyFacts extends RecordFacts {
   readonly status: 'vacant';
-  /** A candidate that is not Herald's holds the election, and the electors do not vouch for it. */
+  /**
+   * True if the election is held by a candidate from outside Herald that the electors do not vouch
+   * for.
+   */
   readonly unknownHolder: boolean;
 }
 
@@ -60,7 +63,7 @@ export interface LeaderResult extends LeaderFacts {
   readonly attempts: readonly Attempt[];
   /** Redirects that the call followed. */
   readonly redirects: number;
-  /** Further requests, not counting redirects. */
+  /** Requests after the first one, not counting redirects. */
   readonly retries: number;
 }
 

@@ -26,7 +26,7 @@ export interface Retry {
 export const retry: Retry = { kind: 'retry', retryAfterMs: 0, isPushback: false };
 
 export type NextTry =
-  /** At once, at the newer leader. */
+  /** Retry at once, at the newer leader. */
   | { readonly kind: 'follow' }
   | { readonly kind: 'wait'; readonly delayMs: number; readonly endsWithNews: boolean };
 
@@ -46,7 +46,7 @@ export class RetryPolicy {
     this.#log = log;
   }
 
-  /** @param isOvertaken A newer leader is known than the one that was tried. */
+  /** @param isOvertaken Whether the client knows of a newer leader than the one that it tried. */
   next({ isPushback, retryAfterMs }: Retry, isOvertaken: boolean): NextTry {
     const mayFollow = this.#log.redirects < clientLimits.redirectsMax;
     if (isOvertaken && mayFollow && !isPushback) {

@@ -22,17 +22,23 @@ export interface SearchPlan {
   readonly election: ElectionName;
   /** With `watch`, the node that answers keeps sending updates on the stream in `Found`. */
   readonly how: 'lookup' | 'watch';
-  /** The newest version that is known or hinted at; a node that holds an older one answers *behind*. */
+  /**
+   * The newest version that the client knows, or that a call waits for. A node that holds an older
+   * version answers *behind*.
+   */
   readonly minVersion: Version | undefined;
-  /** Hints that may still be followed. */
+  /** How many redirects the search may still follow. */
   readonly redirectsMax: number;
-  /** Further members that may be asked because others are slow, busy or behind. One that fails is always replaced. */
+  /**
+   * How many further members may be asked because others are slow, busy or behind. Asking another
+   * member after a failure does not count towards this limit.
+   */
   readonly hedgesMax: number;
   /** The member to ask first. Default: the best one. */
   readonly first?: Address | undefined;
   /** A member that is asked only if all others have failed. */
   readonly avoid?: Address | undefined;
-  /** Since when nobody has answered, earlier searches included. */
+  /** The time since which no member has answered, in this search or in earlier ones. */
   readonly sinceMs: number;
   /** The shortest time limit among the pending calls. */
   readonly timeoutMs: number;
@@ -51,7 +57,10 @@ export interface Found extends Stream {
   /** The member knows less than the client. */
   readonly isBehind: boolean;
   readonly roundTripMs: number;
-  /** The usual round trip to that member before this one; 0 if there was none. */
+  /**
+   * The usual round trip to the member, as measured before this request; 0 if there was no
+   * measurement.
+   */
   readonly usualMs: number;
   readonly receivedAtMs: number;
 }
@@ -67,7 +76,10 @@ export class Search {
   /** In the order in which they were asked. */
   readonly #open = new Set<Stream>();
   #hedgesLeft: number;
-  /** The first answer that was behind. If there is no better one, its member is watched until it has caught up. */
+  /**
+   * The first answer from a member that is behind. If no better answer arrives, the client watches
+   * that member until it has caught up.
+   */
   #behind: Found | undefined;
   #isCheckingHint = false;
   #cancelHedge: CancelTimer = () => undefined;
@@ -136,7 +148,8 @@ export class Search {
       answer = await transport.lookup(endpoint, request, { signal });
     } else {
       counters.watches++;
-      // The stream outlives this question, unless its time is up.
+      // The stream stays open after its first answer. It is aborted here if that answer does not
+      // arrive in time.
       onAbort(signal, () => {
         abort(controller);
       });
@@ -209,7 +222,10 @@ export class Search {
     }
   }
 
-  /** Follows the redirect of a member that is behind, if the target is a member too and redirects are left. */
+  /**
+   * Follows the redirect of a member that is behind, if the target is a member too and the limit on
+   * redirects is not reached.
+   */
   async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
     const { counters, endpoints, lists, targets } = this.#parts;
     const mayFollow = (address: Address): boolean =>
@@ -240,7 +256,10 @@ export class Search {
     return this.#asked.length < clientLimits.asksPerSearchMax;
   }
 
-  /** Continues after a request without a usable answer. Ejected members are left to the next search. */
+  /**
+   * Continues after a request without a usable answer. Ejected members are not asked here, but the
+   * next search may ask them.
+   */
   #goOn(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;
     const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
@@ -249,8 +268,8 @@ export class Search {
   }
 
   /**
-   * Schedules the next hedge, which leaves open requests open. If all members have been asked, one is asked again,
-   * because a request can get lost.
+   * Schedules the next hedge: a request to one more member, while the earlier requests stay open.
+   * If all members have been asked, one of them is asked again, because a request can get lost.
    */
   #armHedge(asked: Address): void {
     const { clock, counters, delays, endpoints, pace } = this.#parts;

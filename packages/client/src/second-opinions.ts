@@ -1,10 +1,12 @@
 /**
- * P13.1: decides when a client asks a member other than its watched node, and which one, for all of its elections. A
- * node that reports no leader may be cut off or lying, but nearly always there really is no leader. So the first
- * opinion is requested at once from the spare, whose connection is open. Later ones become rarer but never stop, and
- * few of them open a connection.
+ * P13.1: decides when a client asks a member other than its watched node (a second opinion), and
+ * which member it asks. One schedule serves all of the client's elections. A node that reports no
+ * leader may be cut off or lying, but nearly always there really is no leader. So the first opinion
+ * is requested at once from the spare, the member to which the client keeps a second connection.
+ * Later opinions become rarer but never stop, and few of them open a connection.
  *
- * While all is well, the same request keeps a spare connected, and finds a node for a client that watches an elector.
+ * While all is well, the same request keeps a spare connected, and finds a node for a client that
+ * watches an elector.
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';
@@ -36,16 +38,22 @@ type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random 
 
 export class SecondOpinions {
   readonly #parts: Parts;
-  /** The last subject in the set gets the next opinion. */
+  /** The watched elections. The last one in the set gets the next second opinion. */
   #subjects = new Set<Subject>();
   readonly #dials: TokenBucket;
-  /** When the latest trouble began, or the client last moved. */
+  /** When a leader last became overdue, or the client last moved to another member. */
   #sinceMs = 0;
-  /** New connections since then, including those for which there was no member. */
+  /**
+   * Counts the new connections since `#sinceMs`, including those that were skipped because no
+   * member was available.
+   */
   #turn = 0;
   #askedAtMs = -Infinity;
   #open = 0;
-  /** A slow opinion means that members are busy, or this process is. No connection is opened before this. */
+  /**
+   * No connection is opened before this time. It is set after each second opinion, because a slow
+   * answer means that the members or this process are busy.
+   */
   #busyUntilMs = 0;
   #cancelRound: CancelTimer = () => undefined;
 
@@ -64,7 +72,10 @@ export class SecondOpinions {
     if (this.#subjects.size === 0) this.#cancelRound();
   }
 
-  /** Makes `endpoint` the client's home. Elections that are overdue elsewhere ask it at once. */
+  /**
+   * Makes `endpoint` the client's home, the member that it watches. An election that still watches
+   * another member asks `endpoint` at once if its leader is overdue.
+   */
   moveTo(endpoint: Address): void {
     const { endpoints } = this.#parts;
     if (endpoints.home === endpoint) return;
@@ -76,7 +87,7 @@ export class SecondOpinions {
     }
   }
 
-  /** The leader of `subject` has become overdue. */
+  /** Called when the renewals of the leader of `subject` have become overdue. */
   suspect(subject: Subject): void {
     this.#subjects.delete(subject);
     this.#subjects.add(subject);
@@ -130,10 +141,11 @@ export class SecondOpinions {
   }
 
   /**
-   * Picks a member that has not been asked yet, because the spare may be cut off too. The third of every four is an
-   * elector, because all nodes may be cut off. If an elector has published that there is no leader, the elector comes
-   * fourth instead, a minute later. That record shows that the node hears the electors, and that their trouble is with
-   * etcd.
+   * Picks a member that has not been asked yet, because the spare may be cut off too. The third
+   * pick of every four is an elector, because all nodes may be cut off. If the node holds an
+   * elector's record that there is no leader, an elector is the fourth pick instead, a minute
+   * later. Such a record shows that the node still hears the electors, and that the electors'
+   * trouble is with etcd.
    */
   #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
@@ -149,7 +161,11 @@ export class SecondOpinions {
     return endpoint;
   }
 
-  /** The member to ask if home and spare are not the two best, or the spare's connection would be closed as idle. */
+  /**
+   * Picks a member to ask in order to maintain the client's two connections. A request is due if
+   * the home and the spare are not the two best members, or if the spare's connection would
+   * otherwise be closed as idle.
+   */
   #upkeep(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     const { home, standing } = endpoints;
@@ -179,7 +195,10 @@ export class SecondOpinions {
   }
 }
 
-/** A silent node is replaced, and needs no opinion. */
+/**
+ * Whether the election needs a second opinion. It needs none if its node is silent, because a
+ * silent node is replaced anyway.
+ */
 function isInDoubt({ watch }: Subject): boolean {
   return watch.isOverdue && !watch.isSilent;
 }

@@ -1,7 +1,8 @@
 /**
- * Limits the addresses that a client follows: the members that a node may redirect it to, and the leaders that it
- * accepts from records. It may contact its seeds, the members that a node listed, and the addresses that its user
- * allows. This limits the harm that a bad node can do. Only its signature proves that a record is authentic.
+ * Limits the addresses that a client follows: the members that a node may redirect it to, and the
+ * leaders that it accepts from records. The client may contact its seeds, the members that a node
+ * listed, and the addresses that its user allows. This limits the harm that a bad node can do. It
+ * does not prove that a record is authentic, which only the record's signature can do.
  */
 import { refuse, takeList, takeText } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -31,7 +32,7 @@ export class Targets {
     this.#members = new Set(members);
   }
 
-  /** A member that was missing from the sample, and that another member has confirmed. */
+  /** Adds a member that was missing from the sample, after another member has confirmed it. */
   addMember(address: Address): void {
     this.#members?.add(address);
   }

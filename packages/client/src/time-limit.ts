@@ -31,7 +31,7 @@ export class TimeLimit {
     this.#maxMs = givenMs ?? handOverTuning.timeoutMaxMs;
   }
 
-  /** Milliseconds from the start. */
+  /** The current limit, in milliseconds from the start of the call. */
   get ms(): number {
     return this.#ms;
   }

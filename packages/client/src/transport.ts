@@ -53,14 +53,14 @@ export interface Transport extends AsyncDisposable {
     request: WatchLeaderRequest,
     call: TransportCall,
   ): AsyncIterable<LeaderAnswer>;
-  /** All members. If `sample` is given, the answer may be limited to that. */
+  /** Lists all members. If `sample` is given, the answer may contain only the requested sample. */
   members(endpoint: Address, call: TransportCall, sample?: MemberSample): Promise<MemberList>;
   convergence(
     endpoint: Address,
     request: ConvergenceRequest,
     call: TransportCall,
   ): Promise<ConvergenceAnswer>;
-  /** Asks the elector beside the leader. */
+  /** Asks the leader's elector to confirm that it leads. */
   confirm(elector: Address, request: ConfirmRequest, call: TransportCall): Promise<ConfirmResponse>;
 }
 

@@ -18,14 +18,21 @@ export const defaults: Delays = {
   timeoutMs: 5_000,
   /** How long a confirmed record is served from the cache. A watched node confirms it every second. */
   cacheMs: 1_500,
-  /** When a request is overdue: many round trips and a garbage collection. Unless it is set, it adapts (`pace.ts`). */
+  /**
+   * The time after which a request is overdue. It allows for many round trips and a garbage
+   * collection. Unless the user sets it, it adapts (`pace.ts`).
+   */
   attemptTimeoutMs: 1_000,
   /**
-   * When a second node is asked as well. Well above the p99 of a healthy node, so that hedges stay rare; well below
-   * what a person notices. Unless it is set, it adapts (`pace.ts`).
+   * The delay before a second node is asked as well (a hedge). It is well above the p99 latency of
+   * a healthy node, so that hedges stay rare, and well below what a person notices. Unless the user
+   * sets it, it adapts (`pace.ts`).
    */
   hedgeDelayMs: 50,
-  /** First back-off: waits a uniform random time up to this, then up to twice this, and so on. */
+  /**
+   * The first back-off is a uniformly random time up to this value. The bound doubles with each
+   * further back-off.
+   */
   backoffBaseMs: 20,
   /** Longest back-off. On average a client waits half of it, so it sends 4 requests a second while no node answers. */
   backoffCapMs: 500,
@@ -38,7 +45,10 @@ export const clientLimits = {
   attemptsKeptMax: 32,
   /** Requests of one search, including hedges, retries and redirects. */
   asksPerSearchMax: 8,
-  /** Open requests of one search. At this number, a further hedge waits until they are overdue. */
+  /**
+   * The most requests that one search has open at once. At this limit, the search asks a further
+   * member only when the open requests are overdue.
+   */
   asksAtOnceMax: 3,
   /** Seeds given to `createClient`. */
   seedsMax: 64,
@@ -70,9 +80,12 @@ export const clientLimits = {
 export const lastAnswerMs = 500;
 
 export const handOverTuning = {
-  /** The longest that a call without `timeoutMs` takes: the leader's default stop timeout of 8 s, and the successor's start. */
+  /**
+   * The longest that a call without `timeoutMs` takes. It covers the leader's default stop timeout
+   * of 8 s, plus the time that the successor needs to start.
+   */
   timeoutMaxMs: 15_000,
-  /** How often an operator that waits for a hand-over asks whether it goes on. */
+  /** How often an operator asks the elector whether a hand-over is still in progress. */
   askEveryMs: 1_000,
 } as const;
 
@@ -85,24 +98,33 @@ export const countTuning = {
 
 /** How many other members a client remembers, and how long it avoids one that has failed. */
 export const endpointTuning = {
-  /** After the first failure; doubles with each further one. */
+  /**
+   * How long a member is avoided after its first failure. The time doubles with each further
+   * failure.
+   */
   ejectBaseMs: 500,
   ejectCapMs: 30_000,
-  /** Ejections are spread by this share, so that clients do not return together. */
+  /**
+   * The length of an ejection varies at random by this share, so that clients do not all return to
+   * the member at once.
+   */
   ejectJitter: 0.2,
   /** Weight of a slower round trip in the smoothed one. */
   roundTripWeight: 0.2,
   /** Electors remembered as the last resort. */
   electorsMax: 8,
-  /** Unanswered questions of one search before electors are asked although there are nodes. */
+  /**
+   * After this many unanswered requests, a search asks electors even though there are nodes left to
+   * ask.
+   */
   electorsAfter: 3,
   /** How often the sample of members is renewed and the spare is asked. Members close idle connections after 300 s. */
   upkeepMs: 240_000,
-  /** The shortest time between two samples, for a client that moves again and again. */
+  /** The shortest time between two samples, for a client that keeps switching to another member. */
   sampleAgainMs: 3_000,
   /**
-   * The pause after an address turned out not to be a member. So a node that names false addresses costs its clients
-   * one request a second.
+   * The pause between checks after an address turned out not to belong to a member. So a node that
+   * names false addresses causes each of its clients only one request a second.
    */
   checkAgainMs: 1_000,
 } as const;
@@ -110,32 +132,45 @@ export const endpointTuning = {
 export const paceTuning = {
   /** The hedge delay for a new connection: four round trips between continents, or a handshake on a busy machine. */
   connectMs: 500,
-  /** The longest that a question stays open, and the longest hedge delay. */
+  /** The longest that a request stays open, and the longest hedge delay. */
   questionMaxMs: 8_000,
   /** The most extra time that nodes get after they were slow, and for how long they get it. */
   slackMaxMs: 4_000,
   slackLastsMs: 30_000,
-  /** The longest that two busy members keep a client from asking a third one. */
+  /**
+   * If two members report that they are busy, the client waits at most this long before it asks a
+   * third.
+   */
   pushbackMaxMs: 2_000,
 } as const;
 
 export const opinionTuning = {
   /**
-   * The shortest pause between opinions. With a lease of 3 s, the second pause ends after a crashed leader was
-   * replaced, and the fourth within 10 s of the last renewal.
+   * The shortest pause between requests for a second opinion. With a lease of 3 s, the second pause
+   * ends after a crashed leader was replaced, and the fourth pause ends within 10 s of the last
+   * renewal.
    */
   pauseMinMs: 2_200,
   pauseMaxMs: 15_000,
-  /** A pause is this share of the time since the trouble began: nine opinions in the first minute, then four. */
+  /**
+   * A pause lasts this share of the time since the trouble began. That gives nine second opinions
+   * in the first minute, and then four a minute.
+   */
   pauseShare: 0.8,
   pauseSpread: 0.1,
-  /** After an opinion, no connection is opened for this multiple of the time that it took. */
+  /**
+   * After a second opinion, no connection is opened for this many times the duration of its
+   * request.
+   */
   restPerMs: 4,
-  /** From a change of node until the spare is connected, spread up to twice this. A short script has ended by then. */
+  /**
+   * How long the client waits after a change of node before it connects to a spare member. Jitter
+   * can double the delay. A short script has ended by then.
+   */
   spareAfterMs: 1_000,
   /**
-   * The rate limit of new connections for opinions. If half of the nodes are cut off, the spare and these find the
-   * leader 15 times in 16.
+   * The rate limit of new connections for second opinions. If half of the nodes are cut off, asking
+   * the spare and three new members finds the leader 15 times in 16.
    */
   dials: { burst: 3, perSecond: 1 / 60 },
 } as const;
@@ -148,7 +183,7 @@ export const monitorTuning = {
   silenceMs: 1_250,
   /** Jitter, so that the clients of a paused node do not all turn to other nodes at once. */
   silenceSpreadMs: 100,
-  /** The longest silence while nodes are slow. */
+  /** The upper bound for `silenceMs`, which is extended while nodes are slow. */
   silenceMaxMs: 3_000,
   /**
    * A leader renews its record every third of its validity. When two renewals are overdue, other members are asked,
@@ -159,14 +194,20 @@ export const monitorTuning = {
   overdueSpread: 1 / 6,
   /** A change of leader usually takes less than this. */
   changeMs: 1_000,
-  /** A leader that is overdue again within this time is the same trouble, and does not restart the second opinions. */
+  /**
+   * If a leader is overdue again within this time, that counts as the same incident, and the
+   * schedule of second opinions does not restart.
+   */
   sameTroubleMs: 5_000,
   /**
-   * After a watch has lasted this long, the back-off is reset, because the watch's duration has already limited the
-   * rate.
+   * After a watch has lasted this long, the back-off is reset, because watches that last this long
+   * cannot cause rapid retries.
    */
   stableAfterMs: 900,
-  /** A first answer that takes longer makes all later records of its watch look too old, so the watch is opened again. */
+  /**
+   * If the first answer of a watch takes longer than this, all its later records look too old. So
+   * such a watch is opened again.
+   */
   slowStartMs: 400,
   /** Pauses before a watch is opened again. */
   reopen: { baseMs: 1_000, capMs: 60_000 },

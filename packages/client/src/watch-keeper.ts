@@ -1,6 +1,7 @@
 /**
- * Holds the watch of one election, and decides when it moves: away from a node that fell silent or knows less than
- * others, from an elector to a node, and from a provisional watch to a better one. The monitor runs the searches.
+ * Holds the watch of one election, and decides when it moves: away from a node that fell silent or
+ * knows less than others, from an elector to a node, and from a provisional watch (see
+ * `NodeWatch.isProvisional`) to a better one. The monitor runs the searches.
  */
 import { Backoff, isNewer } from '@herald/core';
 import type { Address } from '@herald/core';
@@ -17,7 +18,7 @@ import { monitorTuning as tuning } from './tuning.ts';
 export interface WatchOwner {
   /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
   onChange(hasFailed: boolean): void;
-  /** The watch has delivered an answer at least `stableAfterMs` after its first. */
+  /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
   onStable(): void;
   /** There may be a better place for the watch. */
   onMove(): void;
@@ -35,7 +36,7 @@ export class WatchKeeper {
   readonly #reopenBackoff: Backoff;
   #subject: Watched | undefined;
   #overdueAtMs = -Infinity;
-  /** The watch is not opened again before this. */
+  /** The watch is not opened again before this time. */
   reopenAtMs = 0;
   /** Why the last node was left, or the last search failed; for people. */
   trouble: string | undefined;
@@ -56,7 +57,10 @@ export class WatchKeeper {
     return this.watch?.isSilent === false ? this.watch : undefined;
   }
 
-  /** Where the watch should be opened again, if anywhere. P13.4: from an elector it follows the client's home. */
+  /**
+   * The member at which the watch should be opened again, or `undefined` if the watch should stay.
+   * P13.4: a watch at an elector moves to the client's home, if the home is a node.
+   */
   betterPlace(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     const { watch } = this;
@@ -79,7 +83,10 @@ export class WatchKeeper {
     this.reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
   }
 
-  /** Reports that a call failed at the leader that the node names. The node may be behind, or may be lying. */
+  /**
+   * Reports that a call failed at the leader that the watched node names. The node may be behind,
+   * or may be lying.
+   */
   leaderFailed(): void {
     if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
   }

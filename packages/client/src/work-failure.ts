@@ -15,8 +15,9 @@ import type { Fields } from './thrown.ts';
 
 export interface NotLeaderDetails {
   /**
-   * The newest epoch that the server knows of. Nodes are asked for it next. It is only a hint, because it comes
-   * without a record. Text is accepted, as headers have it.
+   * The newest epoch that the server knows of. It is only a hint, because it comes without a
+   * record, so the client next asks the nodes for this epoch. A string is accepted too, so you can
+   * pass the value of a header.
    */
   readonly epoch?: WholeNumber | null;
   /** The newest record that the server knows; followed at once if it is newer. */
@@ -35,7 +36,10 @@ export interface HttpResponseHead {
 
 const misdirectedRequest = 421;
 
-/** Where a `NotLeaderError` that was made from a response keeps its `Origin`. Shared by all copies of this package. */
+/**
+ * The key under which a `NotLeaderError` stores its `Origin`, if the error was made from a
+ * response. All copies of this package share the key.
+ */
 const originKey = Symbol.for('herald.NotLeaderError.origin');
 
 /** The election and the server that a refusal came from, if the response shows them. */
@@ -150,8 +154,10 @@ export type WorkFailure =
 export type FailureReader = (thrown: unknown, address: string) => WorkFailure | undefined;
 
 /**
- * A failure as Herald's own readers report it. If `peers` is set, a refusal proves that the work did not run only if
- * all of them are the leader, and an empty list proves nothing. If it is absent, the refusal counts as proof.
+ * A failure as Herald's own classifiers report it. `peers` lists the servers that refused the
+ * request or the connection. The failure proves that the work did not run only if every peer is the
+ * leader, and an empty list proves nothing. If `peers` is absent, the refusal itself counts as
+ * proof.
  */
 export type Reading = WorkFailure & {
   readonly peers?: readonly Peer[];
@@ -191,11 +197,13 @@ const connectionLost: ReadonlySet<unknown> = new Set([
 export const readSocketFailure: Reader = (thrown) => {
   const chain = causesOf(thrown);
   for (const [depth, error] of chain.entries()) {
-    // The cause of a nested call's error belongs to that call, which has already classified it.
+    // A `HeraldClientError` comes from a nested call. That call has already classified the cause,
+    // so the cause is not read again.
     if (error instanceof HeraldClientError) return undefined;
     const refusal = error instanceof NotLeaderError ? error : refusalCarriedBy(error);
     if (refusal !== undefined) return readRefusal(refusal);
-    // axios and got copy the code of the socket's error, which has the details.
+    // axios and got copy the code of the socket's error into their own. Skip to the socket's error,
+    // because it has the details.
     if (error['code'] !== undefined && error['code'] === chain[depth + 1]?.['code']) continue;
     const peers = peersNotReached(error);
     if (peers !== undefined)
@@ -221,7 +229,7 @@ function readRefusal(refusal: NotLeaderError): Reading {
 }
 
 function isConnectionLost({ code, message }: Fields): boolean {
-  // axios has the same code for a status of 500 or more.
+  // axios also uses this code for a status of 500 or more, so the message has to be checked.
   if (code === 'ERR_BAD_RESPONSE') return message === 'stream has been aborted';
   return connectionLost.has(code);
 }

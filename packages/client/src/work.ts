@@ -30,10 +30,11 @@ import type { Reading, WorkFailure } from './work-failure.ts';
 /** The second argument of the work. */
 export interface WorkContext {
   /**
-   * Aborts when the leader is replaced or resigns, and when the call ends. Work that is not idempotent first gets
-   * 500 ms for an answer that is on its way. Pass it on, because the work is not retried until it has ended, and its
-   * result is discarded after the deadline. Once the work has returned, the signal never aborts, so read a stream
-   * that should follow the leader inside the work.
+   * Aborts when the leader is replaced or resigns, and when the call ends. If the leader is gone
+   * and the work is not idempotent, the abort waits 500 ms, because an answer may be on its way.
+   * Pass the signal on to the work's requests: the work is not retried until it has ended, and its
+   * result is discarded after the deadline. The signal never aborts once the work has returned. So
+   * if a stream should end when the leader changes, read it inside the work.
    */
   readonly signal: AbortSignal;
   /**
@@ -86,7 +87,8 @@ export async function runAt<T>(
   const failure = readFailure(followed, term, error, leader, idempotent);
   log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
   if (failure === undefined) {
-    // The caller would take the error of a nested call for this call's, so it must show that this work has partly run.
+    // A `HeraldClientError` here comes from a call nested in the work. The caller will take it for
+    // the error of the outer call, so it must show that the outer work has partly run.
     throw error instanceof HeraldClientError ? afterWorkRan(error) : error;
   }
   call.work.lastFailure = error;
@@ -96,7 +98,7 @@ export async function runAt<T>(
   const { final } = failure;
   if (final !== undefined) throw call.error(final.code, final.message, final.cause);
   counters.repeats++;
-  // If the call has ended meanwhile, it reports that instead.
+  // If the call has ended meanwhile, its error reports why it ended, and not this failure.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
     throw notRepeated(followed, call, leader, failure, error);
   if (failure.kind !== 'not-leader')
@@ -126,7 +128,8 @@ function provesNothingRan(
   if (kind !== 'not-sent' && kind !== 'not-leader') return false;
   if (peers === undefined) return true;
   return new Promise((resolve) => {
-    // A name server may take longer than the call has left.
+    // Stop waiting when the call ends, because the DNS lookup may take longer than the call has
+    // left.
     const stopWaiting = call.onEnd(() => {
       resolve(false);
     });
@@ -223,7 +226,8 @@ function readFailure(
       // A refusal about another election comes from a call that the work made on its own.
       return (failure.election ?? name) === name || failure.final ? failure : undefined;
     case 'cancelled':
-      // Unless the leader was replaced or resigned, the work cancelled for a reason of its own.
+      // A cancellation is Herald's doing only if the leader was replaced or resigned. Otherwise it
+      // is the work's own error.
       return term.isOver ? failure : undefined;
     case 'busy':
       return idempotent ? failure : undefined;

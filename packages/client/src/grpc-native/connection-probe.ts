@@ -20,12 +20,18 @@ const checkEveryMs = 6_000;
  * the last data from the server.
  */
 const answerMs = 20_000;
-/** Pings that need no pause before them. One more would be safe. */
+/** How many pings may be sent without a pause between them. Servers would tolerate one more. */
 const quickPingsMax = 2;
-/** Checks between further pings: five minutes, plus a margin for varying network delay. */
+/**
+ * The number of checks to wait before each further ping. They take five minutes, plus a margin for
+ * varying network delay.
+ */
 const pauseChecks = 52;
 
-/** grpc-js shares connections between channels, and pings count for the connection. */
+/**
+ * One probe per connection, because grpc-js shares connections between channels, and a server
+ * counts the pings of each connection.
+ */
 const probes = new WeakMap<ClientHttp2Session, ConnectionProbe>();
 
 /** Wraps `picker`, so that each connection that it picks is probed from its first call on. */
@@ -70,7 +76,8 @@ class ConnectionProbe {
 
   constructor(session: ClientHttp2Session) {
     this.#session = session;
-    // Node blocks this method on HTTP/2 sockets, along with those that would disturb the session.
+    // Node blocks `setKeepAlive` on the socket of an HTTP/2 session, along with the methods that
+    // would disturb the session. So it is called through the prototype.
     Socket.prototype.setKeepAlive.call(session.socket, true, checkEveryMs);
     const looking = setInterval(() => {
       this.#check();

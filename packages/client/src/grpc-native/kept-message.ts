@@ -1,6 +1,7 @@
 /**
- * A message of a stub's call, as it was when the caller wrote it. grpc-js serializes a message at once, so callers and
- * serializers reuse their objects and buffers. A call that follows the leader sends a message late, or several times.
+ * A message of a stub's call, as it was when the caller wrote it. grpc-js serializes a message at
+ * once, so callers and serializers reuse their objects and buffers. But a call that follows the
+ * leader may send a message later, or several times, so it needs a copy.
  */
 import { status } from '@grpc/grpc-js';
 import type { InterceptorOptions } from '@grpc/grpc-js';
@@ -9,17 +10,26 @@ import type { LowerCall, MessageContext } from './replay-buffer.ts';
 
 type Method = InterceptorOptions['method_definition'];
 
-/** The last call of the chain. It has the serializer in a protected field, and no public way to send bytes. */
+/**
+ * The last call in the chain of interceptors. It keeps the serializer in a protected field, and has
+ * no public way to send bytes.
+ */
 type SerializingCall = LowerCall & { methodDefinition?: Method };
 
 export class KeptMessage {
   readonly #method: Method;
   readonly #message: unknown;
-  /** A serializer may reject a message that a later interceptor would have converted. */
+  /**
+   * The serialized message, or the serializer's error. The error is not thrown, because a later
+   * interceptor may still convert the message into a valid one.
+   */
   readonly #bytes: Buffer | Error;
   /** For later interceptors, which expect a message and not its bytes. */
   readonly #copy: unknown;
-  /** The caller has had the chance to change the message. */
+  /**
+   * True once the caller's write has returned, because the caller may have changed the message
+   * since.
+   */
   #isLate = false;
 
   /** @param call Any attempt of the call, because all have the same interceptors. */

@@ -47,7 +47,7 @@ interface Following {
   readonly key: string;
   readonly leaf: experimental.LeafLoadBalancer;
   version: unknown;
-  /** Set as soon as the leaf has made its connection. */
+  /** Set as soon as the child policy (`leaf`) has created its connection. */
   subchannel: Subchannel | undefined;
 }
 
@@ -120,7 +120,10 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     following.leaf.startConnecting();
   }
 
-  /** Passes on the leaf's state only while its address is the one that is followed. */
+  /**
+   * Creates the helper of a child policy. The helper passes on the child's state only while the
+   * child's address is the one that calls go to.
+   */
   #helperOf(owner: () => Following): Helper {
     const helper = this.#helper;
     return experimental.createChildChannelControlHelper(helper, {

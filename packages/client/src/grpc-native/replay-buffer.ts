@@ -31,7 +31,7 @@ interface Outgoing<Message> {
 export class ReplayBuffer<Message> {
   /** All messages while a replay is possible, and afterwards only the unsent ones. */
   #messages: Outgoing<Message>[] = [];
-  /** How many of `#messages` the present call was handed. */
+  /** How many of `#messages` have been passed to the current attempt. */
   #sentCount = 0;
   #canReplay = true;
   #isClosed = false;

@@ -30,7 +30,10 @@ export const settingsKey = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.h
 /** Trailing metadata of UNAVAILABLE: the code of the client's error, for programs to switch on. */
 const reasonKey = 'herald-reason';
 
-/** What `registerHeraldResolver` was given, for targets that come without settings. */
+/**
+ * The arguments of `registerHeraldResolver`. They apply to channels that were created without
+ * `leaderChannelOptions`.
+ */
 export interface Registration {
   readonly nodes: HeraldTarget['nodes'];
   readonly clientOptions: SharedClientOptions;
@@ -114,7 +117,10 @@ class LeaderResolver implements experimental.Resolver {
     return { election, stopping };
   }
 
-  /** `follow` never fails, so a call is needed to find out that no node answers. */
+  /**
+   * Calls `getLeader` to find out whether any node answers, because `follow` never reports a
+   * failure.
+   */
   async #ask(election: Election, signal: AbortSignal): Promise<void> {
     try {
       await election.getLeader({ signal });

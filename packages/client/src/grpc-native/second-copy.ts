@@ -4,7 +4,10 @@ import type { StatusObject } from '@grpc/grpc-js';
 
 const unresolved = /^(?:Failed to parse DNS address|Name resolution failed for target) dns:herald:/;
 
-/** @param metadata Of a call. A stub accepts only that of its own copy. */
+/**
+ * @param metadata The metadata of a call. A stub accepts only metadata from its own copy of
+ *   grpc-js, so the class of the metadata identifies that copy.
+ */
 export function isOfAnotherCopy(metadata: object): boolean {
   return !(metadata instanceof Metadata);
 }

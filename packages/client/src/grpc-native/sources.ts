@@ -35,10 +35,11 @@ export type SharedClientOptions = Omit<ClientOptions, 'seeds' | 'election'>;
 const shared = new Map<string, { readonly client: Client; borrowers: number }>();
 
 /**
- * The election of a target, followed by the client of all channels with the same nodes. The options are those of the
- * first channel.
+ * Returns the election that a target names. All channels with the same nodes share one client,
+ * which is created with the options of the first channel.
  *
- * @throws HeraldClientError `INVALID_ARGUMENT` when there are no nodes, or the options for security are missing.
+ * @throws HeraldClientError `INVALID_ARGUMENT` when there are no nodes, or the options for security
+ *   are missing.
  */
 export function sharedElection(
   { election, nodes }: HeraldTarget,

@@ -49,7 +49,11 @@ function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
   return leader?.epoch === epoch && leader.version.lineage === lineage;
 }
 
-/** `undefined` leaves the default, which waits out a hand-over. A client that sets `timeoutMs` wants a fixed limit. */
+/**
+ * The time limit for a call without a gRPC deadline. `undefined` selects the default limit, which
+ * is extended during a hand-over. If the client's `timeoutMs` is set, the user wants a fixed limit,
+ * so the call gets `defaults.timeoutMs` without an extension.
+ */
 function limitWithoutDeadline(election: Election): number | undefined {
   return setsTimeout(election) ? defaults.timeoutMs : undefined;
 }
@@ -60,19 +64,19 @@ export class StubCall implements LowerCall {
   readonly #settings: StubCallSettings;
   readonly #messages = new ReplayBuffer<KeptMessage>();
   #state: State = 'new';
-  /** The present call, or the last one while there is none. */
+  /** The current attempt, or the previous one between two attempts. */
   #call: LowerCall;
   #metadata = new Metadata();
   #listener: Partial<InterceptingListener> = {};
   /** A reader waits for a message. */
   #isReadDue = false;
-  /** grpc-js announces the lack of a unary answer by a message that is null. */
+  /** Set if a unary call got no answer. grpc-js signals this with a `null` message. */
   #lacksAnswer = false;
   #isCancelled = false;
   /** Set once the search for the leader has failed. Turns a refusal into the call's final status. */
   #finalStatusOf: ((refused: StatusObject) => StatusObject) | undefined;
   #attempts = 0;
-  /** The last refusal that was followed. */
+  /** The last refusal that led to a retry. */
   #refused: StatusObject | undefined;
   #sentAtMs = 0;
   /** Ends the search for the leader, which the first refusal begins. */
@@ -240,7 +244,8 @@ export class StubCall implements LowerCall {
     try {
       await election.withLeader(work, {
         allowExpired: this.#settings.allowExpired,
-        // The work fails only by refusals, and needs its signal at once.
+        // Repeating this work is safe, because it fails only if a server refuses the call. As
+        // idempotent work, it also has its signal aborted without a delay.
         idempotent: true,
         signal: searching.signal,
         ...(timeoutMs !== undefined && { timeoutMs }),
@@ -254,7 +259,8 @@ export class StubCall implements LowerCall {
         const details = 'Deadline exceeded while the leader was looked for';
         return { code: status.DEADLINE_EXCEEDED, details, metadata: new Metadata() };
       };
-      // Otherwise the call was cancelled, or the answer to its last attempt decides.
+      // In any other state, the call was cancelled already, or its last attempt is still in
+      // progress and will supply the status.
       if (this.#state === 'refused' && this.#refused !== undefined) {
         this.#end(this.#finalStatusOf(this.#refused));
       }
@@ -286,7 +292,10 @@ export class StubCall implements LowerCall {
     this.#listener.onReceiveStatus?.(explainUnresolved(this.#explained(ended)));
   }
 
-  /** Adds the last refusal to a missed deadline, whether the search or gRPC noticed it first. */
+  /**
+   * Adds the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come from
+   * gRPC or from the search for the leader, whichever noticed the deadline first.
+   */
   #explained(ended: StatusObject): StatusObject {
     if (this.#refused === undefined || ended.code !== status.DEADLINE_EXCEEDED) return ended;
     const history = `${this.#sent()}, refused last with: ${this.#refused.details}`;

@@ -48,7 +48,10 @@ export class ChannelPool<Stub extends Client> {
     return { stub: channel.stub, giveBack };
   }
 
-  /** Retires all other channels. One that is borrowed again before it has closed stays. */
+  /**
+   * Closes the channels to all other addresses, each as soon as it has no open request. A channel
+   * that is borrowed again before then stays open.
+   */
   keepOnly(addresses: readonly Address[]): void {
     for (const [address, channel] of this.#channels) {
       if (!addresses.includes(address)) this.#retire(address, channel);

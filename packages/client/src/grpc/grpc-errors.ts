@@ -53,7 +53,10 @@ export function pushbackOf(metadata: Metadata): number | 'never' | undefined {
   return /^[0-9]{1,9}$/.test(String(value)) ? Number(value) : 'never';
 }
 
-/** A push-back of "do not retry" counts as the longest ejection. */
+/**
+ * The delay that the server asked for. "Do not retry" becomes the longest time for which the client
+ * avoids an endpoint.
+ */
 function retryAfterMs(thrown: unknown): number {
   const metadata = metadataOf(thrown);
   if (metadata === undefined) return 0;

@@ -44,8 +44,9 @@ export function openSecurity(options: SecurityOptions, needsTrust: boolean): Cre
 }
 
 /**
- * Returns the options with the key folder already loaded. It is reloaded for as long as the process runs, so a client
- * that is created later, in the middle of a call, cannot fail on it.
+ * Returns the options with the key folder already loaded, and keeps reloading the folder for as
+ * long as the process runs. So a client that is created later, in the middle of a call, cannot fail
+ * because the folder is unreadable.
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` that names the option and the fix.
  */

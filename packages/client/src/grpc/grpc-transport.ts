@@ -39,7 +39,9 @@ export function createGrpcTransport(options: SecurityOptions): Transport & Opera
   return transport;
 }
 
-/** Disposes of `security` when it is disposed itself. */
+/**
+ * Creates a transport that owns `security`: disposing of the transport also disposes of `security`.
+ */
 export function createGrpcTransportOver(security: Credentials): OwnTransport & OperatorTransport {
   const plain = insecureChannel();
   // Each channel has its own subchannel pool, so closing it closes its connection at once instead of after 10 s.
@@ -112,7 +114,10 @@ function askOnce<Stub extends Client, Answer>(
   });
 }
 
-/** Members that a node keeps states of, and those that it has merely heard of. */
+/**
+ * The longest list of members that a node can have: the members whose state it stores, plus those
+ * that it has only heard of.
+ */
 const listedMax = limits.membersMax + limits.addressesMax;
 
 /** Reads all pages of the list. A node that does not support samples answers with the first page. */

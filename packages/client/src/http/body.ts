@@ -1,6 +1,6 @@
 /**
- * The body of a request, taken at the moment of the call as the standard does. The caller may change its objects
- * afterwards, and each leader gets the same bytes.
+ * The body of a request, captured when `fetch` is called, as the Fetch Standard requires. So each
+ * leader gets the same bytes, even if the caller changes its objects afterwards.
  */
 import { randomUUID } from 'node:crypto';
 import { ReplayBody } from './replay-body.ts';
@@ -10,17 +10,22 @@ type Given = NonNullable<RequestInit['body']>;
 /** A promise stands for a body of known length that is still being encoded. */
 export type Body = null | string | Blob | Uint8Array | Promise<Blob | ArrayBuffer> | ReplayBody;
 
-/** Adds the body's `content-type` to `headers`, unless the kept form implies it. */
+/**
+ * Captures `body`. Adds its `content-type` to `headers`, unless the returned value implies the
+ * type.
+ */
 export function takeBody(body: Given, headers: Headers): Body {
   if (ArrayBuffer.isView(body))
     return new Uint8Array(body.buffer, body.byteOffset, body.byteLength).slice();
-  // By tag, because the object may come from another realm or another copy of undici.
+  // The type is read from the tag, because `instanceof` fails for an object from another realm or
+  // another copy of undici.
   const tag = Object.prototype.toString.call(body).slice('[object '.length, -1);
   if (tag === 'ArrayBuffer') return new Uint8Array(body as ArrayBuffer).slice();
   if (tag === 'Blob' || tag === 'File') return body as Blob;
   if (tag === 'FormData') return handled(encodeForm(body as FormData, headers));
   if (Symbol.asyncIterator in Object(body)) {
-    // Throws the standard's TypeError for a stream that was read before, which would arrive in part or empty.
+    // If the stream was read before, `Response` throws the standard TypeError. Such a stream would
+    // otherwise arrive incomplete or empty.
     const stream = new Response(body).body;
     return stream && new ReplayBody(stream);
   }
@@ -38,8 +43,9 @@ export function takeBodyOf(source: Request | undefined): Body {
 }
 
 /**
- * Moves the body into a new `Request`, unless it was made from a stream. The difference matters because only the other
- * bodies are sent with their length. No field shows it, but the standard refuses a stream in the mode `no-cors`.
+ * Moves the body into a new `Request`, or returns `undefined` if the body was made from a stream.
+ * The difference matters because a stream is sent without a length. No field of a `Request` shows
+ * the difference, so this uses the mode `no-cors`, in which the Fetch Standard refuses a stream.
  */
 function unlessStreamed(source: Request): Request | undefined {
   const Copy =
@@ -57,8 +63,9 @@ function unlessStreamed(source: Request): Request | undefined {
 }
 
 /**
- * Encodes a form once, because each encoding has another boundary. Its files may be large and on disk, so a marker
- * stands for each while the platform encodes the rest.
+ * Encodes a form only once, because each encoding would get a different multipart boundary. The
+ * form's files may be large and on disk, so each file is replaced by a marker while the platform
+ * encodes the rest.
  */
 function encodeForm(form: FormData, headers: Headers): Promise<Blob> {
   const marker = randomUUID();

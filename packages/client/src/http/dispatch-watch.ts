@@ -1,10 +1,12 @@
 /**
- * Observes whether a request of Node's `fetch` has reached a connection. No error can show that: an abort looks the same
- * while the leader's machine is still being dialled as after the request has left. A dispatcher, however, has to notify
- * the request's handler before it writes, and the handler of an aborted request refuses then.
+ * Observes whether a request of Node's `fetch` has reached a connection. The error cannot show
+ * this, because an abort looks the same before and after the request was sent. But a dispatcher has
+ * to notify the request's handler before it writes, so this file intercepts that notification. If
+ * the request was aborted earlier, the handler refuses the write.
  *
- * It also hides redirects from `fetch` while a stream is uploaded. `fetch` keeps all of a body in memory unless
- * `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and in that mode it would drop a redirect.
+ * This file also hides redirects from `fetch` while a stream is uploaded. `fetch` keeps all of a
+ * body in memory unless `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and
+ * in that mode it would drop a redirect.
  */
 
 /** What Node's `fetch` takes as its `dispatcher`, such as an `Agent` of undici. */
@@ -13,7 +15,10 @@ export interface FetchDispatcher {
 }
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
-/** Multiple Choices, which `fetch` returns as it is. */
+/**
+ * The status that replaces a redirect's status to hide it: 300 Multiple Choices, which `fetch`
+ * returns without following it.
+ */
 const inertStatus = 300;
 
 /** What a handler gets before the first write, to abort the request with. */
@@ -22,8 +27,9 @@ type Exchange = ((reason: unknown) => void) | { abort(reason: unknown): void };
 type Handler = Partial<Record<string, (...args: unknown[]) => unknown>>;
 
 /**
- * The two generations of undici's handlers: the method that is called before the first write, the one that gets the
- * status and at which position, and the key under which all copies of undici share the default dispatcher.
+ * undici has two generations of handlers. Each entry names the method that is called before the
+ * first write, the method that receives the status, the position of the status among its arguments,
+ * and the global key under which all copies of undici share the default dispatcher.
  */
 const generations = [
   {
@@ -48,10 +54,16 @@ export class DispatchWatch {
   /** To be passed to `fetch`. */
   readonly init: { readonly dispatcher?: FetchDispatcher; readonly redirect: 'error' | 'manual' };
   #hiddenStatus: number | undefined;
-  /** Weak, because the caller's signal holds this watch, and must not hold the response. */
+  /**
+   * A weak reference, because the caller's signal keeps this watch alive and must not keep the
+   * response alive too.
+   */
   #exchange: WeakRef<Exchange> | undefined;
 
-  /** Node makes its default dispatcher on the first use of a class of `fetch`, so the request must have its `Headers`. */
+  /**
+   * Create the request's `Headers` before calling this, because Node creates its default dispatcher
+   * only when one of the classes of `fetch` is first used.
+   */
   constructor(given: FetchDispatcher | undefined, isStreamed: boolean) {
     const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];
     const dispatch = (options: never, handler: Handler): boolean => {
@@ -76,14 +88,17 @@ export class DispatchWatch {
     // `fetch` passes bodies in another form to undici's `MockAgent`.
     const { isMockActive } = (fallback ?? {}) as { isMockActive?: boolean };
     const dispatcher = { dispatch, isMockActive } as FetchDispatcher;
-    // The default is out of reach in the sandbox of Jest.
+    // In Jest's sandbox the default dispatcher is not accessible, so `fallback` can be undefined.
     this.init =
       fallback === undefined
         ? { redirect: 'manual' }
         : { dispatcher, redirect: isStreamed ? 'error' : 'manual' };
   }
 
-  /** Ends the response to a stream. If `redirect` is `error`, Node 20 and 22 forget the signal at a garbage collection. */
+  /**
+   * Aborts the response to a streamed upload. The signal is not enough: if `redirect` is `error`,
+   * Node 20 and 22 stop listening to the signal after a garbage collection.
+   */
   abort(reason: unknown): void {
     const exchange = this.#exchange?.deref();
     if (typeof exchange === 'function') exchange(reason);
@@ -96,7 +111,8 @@ export class DispatchWatch {
     if (status === undefined) return response;
     const { body, headers, statusText, url } = response;
     const revealed = new Response(body, { headers, status, statusText });
-    // undici cancels the body of a response that is collected, so the original is held.
+    // The new response keeps a reference to the original, because undici cancels the body when the
+    // original is garbage-collected.
     return Object.defineProperties(revealed, {
       url: { value: url },
       [original]: { value: response },

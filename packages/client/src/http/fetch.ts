@@ -1,6 +1,6 @@
 /**
- * `client.fetch`. Each request to the leader is one call of `withLeader`, and a redirect leads to a new call. So a failure
- * behind a redirect can never repeat the request that was answered with it.
+ * `client.fetch`. Each request to the leader is one call of `withLeader`, and a redirect leads to a
+ * new call. So a failure after a redirect never repeats the request that was redirected.
  */
 import { messageOf } from '@herald/core';
 import type { WithLeaderOptions } from '../client-options.ts';
@@ -19,10 +19,15 @@ import type { LeaderFetch, LeaderRequest } from './request.ts';
 /** The limit of the Fetch Standard. */
 const redirectsMax = 20;
 
-/** Codes of Node's `fetch` for a request or a dispatcher that no leader would make valid. */
+/**
+ * The error codes with which Node's `fetch` rejects an invalid request or dispatcher. Trying
+ * another leader would not help.
+ */
 const mistakes: ReadonlySet<unknown> = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_NOT_SUPPORTED']);
 
-/** `withLeader`, within a limit that a request shares with its redirects. */
+/**
+ * `withLeader` with an explicit time limit, so that a request and its redirects share one limit.
+ */
 type WithLeader = (
   work: Work<Response>,
   options: WithLeaderOptions,
@@ -54,7 +59,8 @@ export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderF
       return response;
     } catch (error) {
       if (first.body instanceof ReplayBody) first.body.cancel(error);
-      // Libraries recognise their own aborts by the reason, which the standard `fetch` rejects with.
+      // After an abort, reject with the signal's reason as the standard `fetch` does, because
+      // libraries recognise their own aborts by that reason.
       first.signal?.throwIfAborted();
       if (response === undefined || !(error instanceof HeraldClientError)) throw error;
       error.message += '; the request before the redirect ran';
@@ -113,7 +119,8 @@ async function tryAt(
   } catch (error) {
     if (watch.progress === 'unknown' || isMistake(error)) throw error;
     if (watch.progress === 'sent') throw new RequestFailure(lost, error);
-    // The signal's reason is left out, because `withLeader` would read it as work that was aborted after it was sent.
+    // The signal's reason is left out, because `withLeader` would conclude from it that the request
+    // was aborted after it was sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
   }
@@ -126,7 +133,10 @@ async function tryAt(
   return response;
 }
 
-/** Ends a failed try of `body`. Returns `error`, or a final one if no other try is possible. */
+/**
+ * Cleans up after a failed attempt to send `body`. Returns `error`, or an error that ends the call
+ * if the body cannot be sent again.
+ */
 function afterTry(body: ReplayBody, address: string, error: unknown): unknown {
   body.detach();
   if (body.obstacle === undefined) return error;
@@ -209,7 +219,10 @@ async function send(
   }
 }
 
-/** A function of its own, so that the listener holds the request and not the response. */
+/**
+ * Creates the abort listener. This is a separate function so that the listener's closure keeps the
+ * request alive, but not the response.
+ */
 function abortWith(
   request: LeaderRequest,
   controller: AbortController,
@@ -229,7 +242,8 @@ function withHeaders(own: Headers, added: WorkContext['headers']): Headers {
 
 /** Frees the connection of a response that nobody reads. */
 function discard(response: Response): void {
-  // It rejects if the connection has failed meanwhile, which frees it as well.
+  // `cancel` rejects if the connection has failed meanwhile, but then the connection is already
+  // freed.
   response.body?.cancel().catch(() => undefined);
 }
 

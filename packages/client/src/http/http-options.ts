@@ -5,9 +5,12 @@ import type { FetchDispatcher } from './dispatch-watch.ts';
 
 /** How `client.fetch` reaches the leader's service. */
 export interface HttpOptions {
-  /** `https` sends every request over TLS. Default: that of the URL, and `http` for a path. */
+  /** `https` sends every request over TLS. Default: the URL's scheme, and `http` for a path. */
   readonly scheme?: 'http' | 'https' | undefined;
-  /** Makes the connections, e.g. undici's `Agent` with your CA. Default: that of Node's `fetch`. */
+  /**
+   * Makes the connections, e.g. undici's `Agent` with your CA. Default: the default dispatcher of
+   * Node's `fetch`.
+   */
   readonly dispatcher?: FetchDispatcher | undefined;
 }
 

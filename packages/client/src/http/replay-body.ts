@@ -11,7 +11,10 @@ export class ReplayBody {
   /** Why the body cannot be sent again; `undefined` while it can. */
   obstacle: string | undefined;
   readonly #reader: ReadableStreamDefaultReader<Uint8Array>;
-  /** Promises, because a read that one try began may end during the next. `undefined` marks the end. */
+  /**
+   * The chunks read so far. They are promises, because a read that began in one attempt may finish
+   * during the next. `undefined` marks the end of the body.
+   */
   #kept: Promise<Chunk>[] = [];
   #keptBytes = 0;
   /** Only the newest try may read. */
@@ -39,7 +42,9 @@ export class ReplayBody {
     return new ReadableStream({ pull }, { highWaterMark: 0 });
   }
 
-  /** Ends the present try, which otherwise might go on reading beyond the limit. */
+  /**
+   * Stops the current attempt from reading, because it might otherwise read more than can be kept.
+   */
   detach(): void {
     this.#tries++;
   }

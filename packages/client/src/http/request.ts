@@ -85,7 +85,7 @@ export function parseRequest(
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: { ...rest, ...optionsOf(source), ...(hasOptions && noReferrer), ...optionsOf(init) },
       source,
-      // Last, because it locks a stream.
+      // The body is taken last, because taking it locks a stream.
       body: body === undefined || body === null ? takeBodyOf(source) : takeBody(body, ownHeaders),
     };
   });
@@ -100,9 +100,10 @@ export function urlAt(address: string, { url }: LeaderRequest): string | undefin
 }
 
 /**
- * The request that the standard sends after a redirect.
+ * Builds the request that follows a redirect, as the Fetch Standard defines it.
  *
- * @returns `undefined` if that is the same request once more, and it must not or cannot be repeated.
+ * @returns `undefined` if the redirect asks for the same request again, but the request is not
+ *   idempotent or its body cannot be sent again.
  */
 export function redirected(
   request: LeaderRequest,
@@ -145,7 +146,10 @@ function parseUrl(text: string, { scheme }: HttpOptions): URL {
   return url;
 }
 
-/** All that follows the host. Unlike `search`, it keeps the `?` of an empty query. */
+/**
+ * The part of the URL after the host. Unlike `URL.search`, the result keeps the `?` of an empty
+ * query.
+ */
 function targetOf({ href, protocol }: URL): string {
   return href.slice(href.indexOf('/', `${protocol}//`.length));
 }

@@ -61,25 +61,28 @@ export interface MemoryQuestion {
 export class MemoryEndpoint {
   readonly address: Address;
   behaviour: MemoryBehaviour = 'answers';
-  /** The delay that it asks clients for when it is `busy`, in milliseconds. */
+  /** How long this endpoint asks clients to wait when it is `busy`, in milliseconds. */
   pushbackMs = 1_000;
   /** The time from a request to its answer, in milliseconds. */
   latencyMs = 0;
-  /** The members that it redirects clients to when it is behind. */
+  /** The members that this endpoint redirects clients to when it is behind. */
   ask: readonly Address[] = [];
-  /** The nodes that it lists as members, in addition to itself and the electors of all known leaders. */
+  /**
+   * The nodes that this endpoint lists as members, in addition to itself and the electors of all
+   * known leaders.
+   */
   members: readonly Address[] = [];
   /** For an elector: until when it leads, by the network's clock. 0 if it does not lead. */
   leadsUntilMs = 0;
-  /** Signs the records that it holds. Default: they are unsigned. */
+  /** Signs the records that this endpoint holds. Default: they are unsigned. */
   seal: (record: LeaderRecord) => SealedRecord = unsigned;
-  /** Alters its answers, to simulate a dishonest node. */
+  /** Alters this endpoint's answers, to simulate a dishonest node. */
   lie: ((honest: LeaderAnswer) => LeaderAnswer) | undefined;
   readonly #clock: Clock;
   readonly #electors: () => Iterable<Address>;
   readonly #held = new Map<ElectionName, HeldRecord>();
   readonly #watchers = new Set<() => void>();
-  /** Goes up when its watches are dropped. */
+  /** Incremented each time this endpoint drops its watches. */
   #generation = 0;
 
   /** @param electors Returns the addresses of the current electors. */
@@ -89,7 +92,7 @@ export class MemoryEndpoint {
     this.#electors = electors;
   }
 
-  /** The electors beside the leaders that it knows of. */
+  /** The electors of the leaders that this endpoint knows of. */
   get electors(): readonly Address[] {
     return [...this.#held.values()].flatMap(({ sealed: { record } }) =>
       record.kind === 'leader' && record.leader.electorAddress !== undefined
@@ -207,7 +210,10 @@ export class MemoryEndpoint {
 export class MemoryNetwork {
   /** All requests so far, in order. */
   readonly questions: MemoryQuestion[] = [];
-  /** Electors that are members, beside those of the leaders that any endpoint knows of. Clients ask them if no node answers. */
+  /**
+   * Further electors to list as members. The electors of all known leaders are listed anyway.
+   * Clients ask the further ones if no node answers.
+   */
   electors: readonly Address[] = [];
   readonly #clock: Clock;
   readonly #endpoints = new Map<Address, MemoryEndpoint>();
@@ -252,8 +258,9 @@ export class MemoryNetwork {
   }
 
   /**
-   * Marks electors that are only named in a record as unreachable, so that a client accepts them as members but does
-   * not fall back on them. So calls fail in a test that breaks all of its nodes.
+   * Marks an elector as unreachable if it appears only in a record, and not in `electors`. A client
+   * then accepts it as a member but does not fall back on it. So if a test breaks all nodes, calls
+   * fail.
    */
   #asSample({ cluster, members }: MemberList): MemberList {
     const named = new Set([...this.#endpoints.values()].flatMap(({ electors }) => electors));

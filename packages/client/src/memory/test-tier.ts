@@ -32,10 +32,10 @@ export interface TestTierOptions {
 export interface TestLeader {
   /** `host:port` of the service that leads. */
   readonly address: string;
-  /** Its id. Default: derived from the epoch. */
+  /** The leader's id. Default: derived from the epoch. */
   readonly id?: string;
   readonly metadata?: Readonly<Record<string, string>>;
-  /** How long its record is valid, in milliseconds. Default: one hour. */
+  /** How long the leader's record is valid, in milliseconds. Default: one hour. */
   readonly validityMs?: number;
 }
 
@@ -119,7 +119,9 @@ export class TestTier {
     this.#publish({ kind: 'vacancy', election, version: this.#version, issuer });
   }
 
-  /** The elector beside the leader no longer confirms it; the nodes do not know that yet. */
+  /**
+   * Makes the leader's elector stop confirming that it leads. The nodes do not know of this yet.
+   */
   #depose(): void {
     if (this.#elector !== undefined) this.network.at(this.#elector).leadsUntilMs = 0;
   }

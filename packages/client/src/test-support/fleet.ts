@@ -39,7 +39,10 @@ export class Fleet implements AsyncDisposable {
   /** Members that hear nothing from the leader. */
   readonly cutOff = new Set<MemoryEndpoint>();
   nodes: readonly MemoryEndpoint[];
-  /** The epoch of the leader, which renews its record each second. `undefined` while there is none. */
+  /**
+   * The epoch of the leader, which renews its record each second. `undefined` while there is no
+   * leader.
+   */
   epoch: number | undefined = 1;
   readonly #roundTripMs: number;
   #names = 0;
@@ -96,7 +99,10 @@ export class Fleet implements AsyncDisposable {
     return { questions: questions.length, handshakes, ofElectors };
   }
 
-  /** How long it takes until the client is informed; infinite if longer than `limitMs`. */
+  /**
+   * How long it takes until the client knows the current leader of every election; `Infinity` if it
+   * takes longer than `limitMs`.
+   */
   async informedAfterMs(limitMs: number): Promise<number> {
     for (let waitedMs = 0; waitedMs <= limitMs; waitedMs += 50) {
       if (this.isInformed) return waitedMs;
@@ -139,7 +145,7 @@ export class Fleet implements AsyncDisposable {
     this.stallMembers(durationMs + 100);
   }
 
-  /** No answer arrives for this time. Then all of them do. */
+  /** Holds back all answers for `durationMs`, and then delivers them together. */
   stallMembers(durationMs: number): void {
     this.#stalledUntilMs = this.time.nowMs() + durationMs;
   }

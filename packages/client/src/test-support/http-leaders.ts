@@ -1,4 +1,7 @@
-/** HTTP servers on loopback that a tier in memory elects, for tests of how `withLeader` judges real errors. */
+/**
+ * HTTP servers on loopback that act as the leaders of an in-memory cluster. Tests use them to check
+ * how `withLeader` classifies real errors.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
@@ -42,9 +45,11 @@ export async function closedPort(): Promise<number> {
 export const atSuccessor = 'done at the successor';
 
 /**
- * Runs `work` at a leader at `address`, which is replaced once that run has ended, or when it calls `replace`.
+ * Runs `work` at a leader at `address`. The leader is replaced when that run ends, or earlier if
+ * the work calls `replace`.
  *
- * @returns `atSuccessor` if the work was repeated, else its result or the call's error.
+ * @returns `atSuccessor` if the work was repeated, and otherwise the work's result or the call's
+ *   error.
  */
 export async function failOver(
   address: string,

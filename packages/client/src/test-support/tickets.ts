@@ -99,7 +99,7 @@ export function draw(
 
 export interface TicketServer extends AsyncDisposable {
   readonly address: Address;
-  /** Metadata of the calls that arrived, in order; those it refused, too. */
+  /** The metadata of all calls that arrived, in order, including refused calls. */
   readonly seen: Metadata[];
   /** The refusal that it answers calls with. If `undefined`, it serves them. */
   refusal: NotLeader | undefined;
