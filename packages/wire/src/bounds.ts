@@ -18,14 +18,20 @@ export const wireBounds = {
   requestBytesMax: 1024,
   /** Addresses that one request for a sample of members may name. */
   addressesToCheckMax,
-  /** A request for members, with those addresses. Older members accept only `requestBytesMax`. */
+  /**
+   * A request for members, which can name up to `addressesToCheckMax` addresses. Older members
+   * accept only `requestBytesMax`.
+   */
   listRequestBytesMax: addressesToCheckMax * (limits.addressBytesMax + 3) + 1024,
   leaderAnswerBytesMax,
   /** The answer to `RaiseLineage`: two human-readable texts, a name, an id and numbers. */
   raiseAnswerBytesMax: 2 * limits.detailBytesMax + 1024,
-  /** 20 runs of 0.9 kB each (a detail text, two names and numbers), a schedule and two orders. */
+  /**
+   * The description of one job: 20 runs of 0.9 kB each (a detail text, two names and numbers), a
+   * schedule, and two operator orders (a hold and a manual run).
+   */
   jobBytesMax: limits.jobRunsMax * (limits.detailBytesMax + 384) + 2048,
-  /** Jobs in one list. At 2.6 kB each, they fit `answerBytesMax`. */
+  /** The most jobs in one list. At 2.6 kB each, they fit into `answerBytesMax`. */
   jobsMax: 5_000,
   /** Members in one list: the largest fleet that is planned for. */
   membersMax: limits.membersMax,
@@ -55,8 +61,9 @@ export const wireBounds = {
   /**
    * A generation is the wall-clock time at which a member started, in milliseconds. One that is
    * more than ten years ahead of our clock is rejected as forged. Without this limit, a forger
-   * could take over a node id for ever with a generation that cannot be outbid. With it, the real
-   * member outbids by one, which the limit allows a millisecond later.
+   * could take over a node id for ever by claiming the highest possible generation. With the limit,
+   * the real member takes its id back with the forged generation plus one, which is within the
+   * limit a millisecond later.
    *
    * The margin is ten years because clocks can be wrong by hours, or by decades after a flat
    * battery. A clock that shows a time before 2026 is treated as showing 2026.

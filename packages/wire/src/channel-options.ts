@@ -4,15 +4,17 @@ import { limits } from '@herald/core';
 import { wireBounds } from './bounds.ts';
 
 const common = {
-  // By default grpc-js waits from 1 s up to 120 s before it redials, but a fleet heals faster than
-  // that.
+  // By default grpc-js waits from 1 s up to 120 s before it redials, but members usually come back
+  // sooner than that.
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 2_000,
-  // A host that cannot be reached may have another address by now. grpc-js would look it up every 30 s.
+  // A host that cannot be reached may have another address by now. By default grpc-js looks the
+  // name up only every 30 s.
   'grpc.dns_min_time_between_resolutions_ms': 1_000,
-  // The overlay and the client do their own retries, because they know what is safe to repeat.
+  // The gossip layer and the client do their own retries, because they know what is safe to repeat.
   'grpc.enable_retries': 0,
-  // A member's address is dialled as given, without a TXT look-up for a service config or a proxy.
+  // A member's address is dialled as given: grpc-js neither looks up a service config in a DNS TXT
+  // record nor uses an HTTP proxy.
   'grpc.service_config_disable_resolution': 1,
   'grpc.enable_http_proxy': 0,
   // With TLS, members are identified by the URI in their certificates, not by host names. Without
@@ -53,9 +55,10 @@ export const channelOptions = {
     // Megabytes per connection, enough for four of the largest answers. grpc-js sets no limit by
     // default. Above the limit, the connection accepts no new streams.
     'grpc-node.max_session_memory': 64,
-    // If a machine vanishes, TCP takes a quarter of an hour to notice, and its watches stay
-    // allocated meanwhile. So each connection is pinged, at 60 bytes each way, which is little
-    // beside the beats of a link. grpc-js accepts pings from clients at any rate.
+    // If a machine vanishes, TCP takes a quarter of an hour to notice, and the server keeps that
+    // machine's watches allocated meanwhile. So the server pings each connection. A ping costs 60
+    // bytes each way, which is little compared with the heartbeats between members. grpc-js accepts
+    // pings from clients at any rate.
     'grpc.keepalive_time_ms': 20_000,
     'grpc.keepalive_timeout_ms': 10_000,
     // A connection without a call for five minutes is closed. The client redials when it needs to.

@@ -45,7 +45,9 @@ export interface DiscoveryResponse {
   readonly kind: ResourceKind;
   /** Differs for each response of a stream. */
   readonly nonce: string;
-  /** The names that exist. In a response about endpoints, each has its endpoint. */
+  /**
+   * The resources that exist. In a response about endpoints, each resource also has its endpoint.
+   */
   readonly resources: readonly { readonly name: string; readonly endpoint?: Endpoint }[];
 }
 

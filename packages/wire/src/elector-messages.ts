@@ -35,8 +35,8 @@ export const confirmResponse = message({
   /** How long this elector may keep leading without another renewal, in milliseconds. */
   leadingForMs: cappedNumber(limits.validityMsMax),
   /**
-   * The best record known here. It is this elector's own if it leads, and otherwise tells the
-   * caller where to go.
+   * The best record that this elector knows. If the elector leads, this is its own record.
+   * Otherwise the record tells the caller where to go.
    */
   best: leaderAnswer,
   /** If no leader is known, ask again after this many milliseconds. */
@@ -75,7 +75,7 @@ const jobOrder = message({
 
 const jobRun = sparse(
   message({
-    /** When it was due. Times are in milliseconds since 1970. */
+    /** When the run was due. Times are in milliseconds since 1970. */
     dueMs: counter,
     /** Starts at 1, and is higher if a run that was cut off was started again. */
     attempt: uint32,
@@ -89,7 +89,7 @@ const jobRun = sparse(
     result: choice(['running', 'ok', 'failed', 'cut-off']),
     /** A human-readable detail, such as why it failed. May be empty. */
     detail,
-    /** The operator, if it is a manual run. */
+    /** The operator who ordered the run, if it is a manual run. */
     orderedBy: optional(line(limits.nameBytesMax), ''),
   }),
 );
@@ -111,7 +111,10 @@ export const job = sparse(
     hold: optional(jobOrder),
     /** Present while a manual run is ordered and has not begun. */
     orderedRun: optional(jobOrder),
-    /** While the job is held: a candidate of an earlier build, which runs it all the same if it leads. */
+    /**
+     * Set if the job is on hold but a candidate has an earlier build that ignores holds. That
+     * candidate runs the job anyway if it leads.
+     */
     holdIgnoredBy: optional(nodeId, ''),
   }),
 );
@@ -162,9 +165,9 @@ const electionStatus = sparse(
     best: leaderAnswer,
     /** The last problem with etcd, as human-readable text; empty if there is none. */
     trouble: detail,
-    /** For how long it has led, in milliseconds; 0 unless leading. */
+    /** How long this elector has led, in milliseconds; 0 unless leading. */
     ledForMs: cappedNumber(Number.MAX_SAFE_INTEGER),
-    /** Its place among the candidates: 1 leads, 2 is next; 0 when it has none. */
+    /** This elector's place among the candidates: 1 leads, 2 is next; 0 when it has none. */
     place: uint32,
     /** `undefined` if this elector has no schedule for the election. Includes only the last run. */
     job: optional(job),
@@ -174,8 +177,8 @@ const electionStatus = sparse(
      */
     candidates: optional(uint32, 0),
     /**
-     * The only health check is that the service's port is open, which does not detect a service
-     * that hangs.
+     * True if the elector's only health check is that the service's port is open. Such a check does
+     * not detect a service that hangs.
      */
     checksPortOnly: asIs<boolean | undefined>(),
     /** Present while the leader waits for its work before it hands over. `state` is still `leading`. */
@@ -219,7 +222,10 @@ export type SetPausedRequest = ValueOf<typeof setPausedRequest>;
 export const raiseLineageRequest = message({
   /** Only report what was found and what would be done. */
   dryRun: bool,
-  /** The highest lineage that the caller knows of from elsewhere; the new one will be above it. */
+  /**
+   * The highest lineage that the caller knows of from another source. The new lineage will be
+   * higher.
+   */
   knownLineage: uint32,
   /** Raise the lineage to at least this, even if nothing is wrong. 0 sets no minimum. */
   atLeast: uint32,
@@ -247,7 +253,7 @@ export const raiseLineageResponse = message({
   clusterId: line(limits.nameBytesMax),
   /** etcd's current revision. */
   revision,
-  /** The lineage in etcd's mark; undefined when there is none that can be read. */
+  /** The lineage that is stored in etcd; undefined if it is missing or cannot be read. */
   lineageBefore: named('before', optional(lineageMark)),
   /** The highest lineage that the elector and its caller know of. */
   tierLineage: uint32,

@@ -53,7 +53,7 @@ function checkRevision(value: bigint): bigint {
   throw invalid(`must be a whole number from 0 to 2^63 - 1, got ${value}`);
 }
 
-/** A 64-bit counter that is a number here: 0 to 2^53 − 1. */
+/** A 64-bit counter on the wire, held as a JavaScript number: 0 to 2^53 − 1. */
 export const counter: Field<number> = { write: same, read: readCounter };
 
 function readCounter({ low, high }: Long): number {
@@ -63,8 +63,8 @@ function readCounter({ low, high }: Long): number {
 }
 
 /**
- * A member's start time. It is rejected if it is so far ahead of this machine's clock that the real
- * member could not outbid it.
+ * A member's start time. A value too far ahead of this machine's clock is rejected, so that the
+ * real member can always replace a forged value with a higher one.
  */
 export const generation: Field<number> = {
   write: same,

@@ -82,7 +82,10 @@ const state = converted(
 );
 
 const stateCodec = codecOf('MemberState', state, limits.frameBytesMax);
-/** Caches the bytes of each held state, as they were received or first encoded. */
+/**
+ * Caches the encoding of each member state in memory: the bytes that were received, or the result
+ * of the first encoding.
+ */
 const bytesOf = new WeakMap<MemberState, Buffer>();
 const recentStates = new RecentlyDecoded<MemberState>(wireBounds.recentStatesMax);
 
@@ -172,8 +175,8 @@ export const censusEntry: Field<CensusEntry> = message({
 });
 
 /**
- * The entries of a digest must be sorted, because an election between two entries counts as not
- * held.
+ * The entries of a digest must be sorted, because the receiver concludes that the sender has no
+ * record of any election that sorts between two neighbouring entries.
  */
 function checkDigest({ after, upTo, entries }: DigestFrame): void {
   let previous = after;
@@ -188,8 +191,8 @@ function checkDigest({ after, upTo, entries }: DigestFrame): void {
   }
 }
 
-// The two most frequent frames. They are coded by hand, because a field table would take a third
-// longer.
+// The two most frequent frames. They are encoded and decoded by hand, because the generic code for
+// field tables would take a third longer.
 
 const pushMode = choice(['eager', 'lazy', 'repair']);
 
@@ -318,7 +321,10 @@ export interface UnknownFrame {
   readonly kind: 'unknown';
 }
 
-/** What a link delivers. After a malformed frame, the link must be closed with the reason. */
+/**
+ * What a member receives from a peer. After a malformed frame, the receiver must close the
+ * connection and give the reason.
+ */
 export type IncomingFrame = Frame | UnknownFrame | Malformed;
 
 /** In the proto file a frame is a `oneof` with a field for each kind: `round_reply` for `round-reply`. */
@@ -373,7 +379,7 @@ export function decodeFrame(bytes: Uint8Array): Frame | UnknownFrame {
 export function readFrame(raw: RawFrame): Frame | UnknownFrame {
   const part = partOfRaw.get(raw.frame ?? '');
   if (part === undefined) return { kind: 'unknown' };
-  // Besides the kind's own key there is one more, `frame`, that names it.
+  // A valid frame has two keys: the field of its kind, and `frame`, which names that field.
   if (Object.keys(raw).length > 2) {
     throw new WireError('MALFORMED', undefined, 'a frame must be of one kind only');
   }

@@ -1,10 +1,11 @@
 /**
- * Wraps the callbacks of a program that Herald only informs: listeners, hooks, observers and loggers. They are called
- * in the middle of Herald's own work, so their failure must neither interrupt that work nor end the process.
+ * Wraps the user's callbacks that only receive notifications: listeners, hooks, observers and
+ * loggers. They are called in the middle of Herald's own work, so their failure must neither
+ * interrupt that work nor end the process.
  */
 import { messageOf, tryRead, visibleLines, visibleText } from '@herald/core';
 
-/** Reports what the callback of this name has thrown or rejected with. */
+/** Reports the error that the callback `name` threw or rejected with. */
 export type FailureReport = (name: string, thrown: unknown) => void;
 
 /** Wraps a callback, so that it reports a failure and returns undefined instead of throwing. */

@@ -1,7 +1,8 @@
 /**
- * A message on a link holds one frame, or all pushes that were waiting for that link. Most of a
- * message's cost is gRPC overhead that does not depend on its size, so a thousand renewals are
- * cheap if they are sent together.
+ * A message on a link (the stream between two members) holds one frame, or all pushes that were
+ * queued for that link. A push is a frame that carries a leader record. Most of a message's cost is
+ * gRPC overhead that does not depend on its size, so a thousand renewals are cheap if they are sent
+ * together.
  */
 import { limits } from '@herald/core';
 import type { Frame, PushFrame, SealedRecord } from '@herald/core';
@@ -24,7 +25,10 @@ export interface PushesFrame {
 export type SentMessage = Frame | PushesFrame;
 export type ReceivedMessage = IncomingFrame | PushesFrame;
 
-/** What a push adds to its record at most: a signature, the id of its key, and some numbers. */
+/**
+ * The most bytes that a push frame needs in addition to its record: a signature, the id of the
+ * signing key, and some numbers.
+ */
 const pushOverheadMax = 256;
 
 export function pushBytesMax({ bytes }: SealedRecord): number {
@@ -45,7 +49,9 @@ const pushCodec = codecOf('Push', push, limits.frameBytesMax);
 /** Caches encodings, because the same push is sent to several links. */
 const bytesOf = new WeakMap<PushFrame, Buffer>();
 
-/** @throws WireError `LIMIT_EXCEEDED` when it is larger than `limits.frameBytesMax`. */
+/**
+ * @throws WireError `LIMIT_EXCEEDED` if the encoded message is larger than `limits.frameBytesMax`.
+ */
 export function encodeMessage(message: SentMessage): Buffer {
   if (message.kind !== 'pushes') return encodeFrame(message);
   const { pushes, signature } = message;

@@ -36,7 +36,7 @@ export const watchLeaderRequest = message({
 });
 export type WatchLeaderRequest = ValueOf<typeof watchLeaderRequest>;
 
-/** Which kind of record an answer has, by its status. */
+/** The kind of record that an answer carries, for each status. */
 const kindFor = {
   /** A leader whose lease may still be valid. */
   current: 'leader',
@@ -53,17 +53,22 @@ export const leaderAnswer = message(
     status: choice(['current', 'expired', 'vacant', 'unknown']),
     /** `undefined` exactly when `status` is `unknown`. */
     carried: named('record', optional(carriedRecord)),
-    /** Milliseconds for which the claim can still be true; 0 unless `current`. */
+    /**
+     * How many more milliseconds the named leader may still lead; 0 unless `status` is `current`.
+     */
     validForMs: cappedNumber(limits.validityMsMax),
-    /** The caller knows a newer version; this member is pulling it. */
+    /**
+     * True if the caller knows a newer version than this member. The member is fetching that
+     * version.
+     */
     behind: bool,
     /** Members to ask instead, best first; only when `behind`. */
     ask: listOf(address, limits.contactsPerFrameMax),
     /** The member that answers. */
     nodeId,
     /**
-     * The sending time by the member's own clock (`timestamp`). A watcher compares it with that of
-     * the quickest answer to estimate the delay.
+     * When the answer was sent, by the member's own clock (`timestamp`). A watcher estimates an
+     * answer's delay by comparing its transit time with the transit time of the quickest answer.
      */
     sentAtMs: asIs<number>(),
   },
@@ -105,7 +110,10 @@ export const listMembersRequest = sparse(
     pageToken: optional(pageToken, ''),
     /** Asks for a sample with up to this many reachable nodes instead of a page. Older members send a page. */
     sampleSize: optional(uint32, 0),
-    /** The members at these addresses are in the sample too, reachable or not. At most 64. */
+    /**
+     * Asks to include the members at these addresses in the sample, whether they are reachable or
+     * not. At most 64.
+     */
     addresses: unlessEmpty(listOf(address, wireBounds.addressesToCheckMax)),
     /** Also asks when the certificates of the answering member expire. Older members ignore it. */
     withCertificates: converted<true | undefined, boolean>(
@@ -120,7 +128,10 @@ export type ListMembersRequest = ValueOf<typeof listMembersRequest>;
 const facts = message({
   status: memberStatus,
   reachability: choice(['reachable', 'unreachable']),
-  /** Another member could not reach it, and it has not refuted that yet. */
+  /**
+   * Another member has reported this member as unreachable, and this member has not refuted the
+   * report yet.
+   */
   suspected: bool,
   /** For how long it has been unreachable or gone, in milliseconds; 0 while it is reachable. */
   unreachableForMs: cappedNumber(Number.MAX_SAFE_INTEGER),
@@ -133,7 +144,7 @@ const memberInfo = sparse(
     contact,
     /** The answering member currently has a link to this member. */
     linked: bool,
-    /** It is the member that answers. */
+    /** True if this entry describes the answering member itself. */
     self: bool,
     /**
      * The smallest of the link's latest round trips in milliseconds, at most a minute; 0 if it is
@@ -141,8 +152,8 @@ const memberInfo = sparse(
      */
     roundTripMs: cappedNumber(60_000),
     /**
-     * The link is part of the broadcast tree. Other links get a change later, and only if it is
-     * still missing.
+     * True if the connection to this member is part of the broadcast tree. Other connections carry
+     * a change later, and only if the peer still lacks it.
      */
     inTree: bool,
     /** The member's labels and status; absent if only its contact is known. */
@@ -153,7 +164,7 @@ const memberInfo = sparse(
 );
 export type MemberInfo = ValueOf<typeof memberInfo>;
 
-/** The certificate of one file that expires first. */
+/** Of the certificates in one file, the one that expires first. */
 const certificateExpiry = message({
   /** `cert`, `ca`, `etcd-cert` or `etcd-ca`. Later builds may add others. */
   file: detail,
@@ -204,7 +215,9 @@ export const convergenceAnswer = message(
     live: uint32,
     /** Some of the members that answered and lack the change, at most `limits.censusBehindMax`. */
     behind: listOf(censusEntry, limits.censusBehindMax),
-    /** All that answered, when details were asked for; otherwise empty. */
+    /**
+     * One entry for each member that answered, if the request asked for details; otherwise empty.
+     */
     entries: listOf(censusEntry, limits.membersMax),
     /** The member that answers. */
     nodeId,

@@ -32,8 +32,8 @@ export interface NotLeader {
    */
   readonly known: CarriedRecord | undefined;
   /**
-   * Set if `known` names no leader to call instead. Retry the lookup or call after this many whole
-   * milliseconds, from 0 to `limits.validityMsMax`.
+   * Set if `known` names no leader to call instead. The caller should repeat its lookup or its call
+   * after this many whole milliseconds, from 0 to `limits.validityMsMax`.
    */
   readonly retryAfterMs: number | undefined;
 }
@@ -48,7 +48,7 @@ const keys = {
   election: 'herald-election',
   leader: 'herald-leader-bin',
   retryAfterMs: 'herald-retry-after-ms',
-  /** Only in HTTP. */
+  /** Used only in HTTP refusals. */
   epoch: 'herald-epoch',
   richStatus: 'grpc-status-details-bin',
 } as const;
@@ -76,7 +76,10 @@ export function notLeaderStatus(refusal: NotLeader): StatusObject {
   return { code, details, metadata };
 }
 
-/** The headers of a refusal in HTTP. They name the epoch of the record only, because proxies limit the size of headers. */
+/**
+ * The headers of a refusal in HTTP. They carry only the epoch and not the whole record, because
+ * proxies limit the size of headers.
+ */
 export function notLeaderHeaders({
   election,
   known,
@@ -173,8 +176,8 @@ function factsOf(refusal: NotLeader): Record<string, string> {
 }
 
 /**
- * The message omits the leader's address, because that of a foreign candidate may be too long for
- * the trailers.
+ * The message omits the leader's address, because a candidate from outside Herald may have an
+ * address that is too long for the trailers.
  */
 function describe(refusal: NotLeader): string {
   const { election, known, retryAfterMs } = refusal;

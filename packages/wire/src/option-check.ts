@@ -5,7 +5,10 @@
 import { nearestName } from '@herald/core';
 import type { Warn } from '@herald/core';
 
-/** An object, so that the compiler reports an option that is left out. */
+/**
+ * The names of all options. This is an object and not a list, so that the compiler reports a
+ * missing name.
+ */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /**
@@ -14,7 +17,10 @@ export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
  */
 export type OptionCheck = <Given>(given: Given, warn?: Warn) => NonNullable<Given>;
 
-/** The limit per function, because option names can come from data and be unbounded. */
+/**
+ * The most warnings for one function. A limit is needed because option names can come from data, so
+ * their number is unbounded.
+ */
 const warningsMax = 32;
 
 /** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
@@ -44,7 +50,10 @@ function describe(name: string, known: readonly string[]): string {
   return `the option ${JSON.stringify(name.slice(0, 64))} is unknown, and is ignored. ${hint}`;
 }
 
-/** Besides making typos, users get the case wrong, and omit the unit or use another one. */
+/**
+ * Finds the known option that the user probably meant. It allows for typos, the wrong case, and a
+ * unit suffix that is missing or different.
+ */
 function nearestOption(name: string, known: readonly string[]): string | undefined {
   const stemOf = (each: string): string =>
     each

@@ -32,14 +32,14 @@ export function pemBlocks(field: string, pem: Pem): readonly PemBlock[] {
     throw new WireError('MALFORMED', field, 'holds a PEM block without its end; copy it again');
   }
   const read = blocks.map(([, label = '', body = '']) => {
-    // This header marks the legacy encrypted format. No other input has headers.
+    // This header marks the legacy encrypted format. No other supported format has headers.
     if (/^\s*Proc-Type:.*ENCRYPTED/.test(body)) return { label: `ENCRYPTED ${label}`, text: '' };
     return { label, text: blockOf(label, body.replace(/\s/g, '')) };
   });
   return [...new Map(read.map((block) => [block.label + block.text, block])).values()];
 }
 
-/** @param base64 On one line. */
+/** @param base64 The content of the block, without line breaks. */
 export function blockOf(label: string, base64: string): string {
   const lines = base64.replace(/.{1,64}/g, '$&\n');
   return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;

@@ -6,7 +6,8 @@ import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
 
 /**
- * Failures of this machine, with their remedies. They reveal nothing about the peer or its address.
+ * Messages for connection errors that the local machine causes, each with its remedy. Such an error
+ * does not mean that the peer or its address is at fault.
  */
 export const localFailures = {
   EMFILE:
@@ -21,12 +22,16 @@ export const localFailures = {
   EPERM: 'this machine forbids the connection (EPERM): check its firewall and security policy',
 } as const;
 
-/** Whether `text` contains what `readableReason` returns for a failure of this machine. */
+/** Whether `text` contains one of the messages in `localFailures`. */
 export function namesLocalFailure(text: string): boolean {
   return Object.values(localFailures).some((words) => text.includes(words));
 }
 
-/** grpc-js drops the error of a failed lookup, so a lack of descriptors would look like an unknown host. */
+/**
+ * Finds the code of the system error behind `reason`. grpc-js drops the code of a failed DNS
+ * lookup, so running out of file descriptors would look like an unknown host. To tell the two
+ * apart, this tries to open a file.
+ */
 function systemErrorIn(reason: string): string | undefined {
   if (!reason.includes('Name resolution failed'))
     return /\b(?:connect|getaddrinfo) (E[A-Z]+)\b/.exec(reason)?.[1];
@@ -47,7 +52,9 @@ const wordsBySystemError: readonly (readonly [RegExp, string])[] = [
   [/Name resolution failed for target \w+:(\S+):\d+/, 'host $1 is unknown'],
 ];
 
-/** @param reason Message or details of an error of grpc-js, or of what is built on it. */
+/**
+ * @param reason The message or details of an error from grpc-js, or from code that uses grpc-js.
+ */
 export function readableReason(reason: string): string {
   const code = systemErrorIn(reason) ?? '';
   if (code in localFailures) return localFailures[code as keyof typeof localFailures];

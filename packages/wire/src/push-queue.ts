@@ -1,6 +1,6 @@
 /**
- * The pushes that wait for one link, and their grouping into messages. Only the newest push of each
- * election is kept, so a slow peer never causes a backlog.
+ * Queues the records that are to be pushed to one peer, and groups them into messages. Only the
+ * newest push of each election is kept, so a slow peer never causes a backlog.
  */
 import type { ElectionName, PushFrame } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from './link-messages.ts';
@@ -27,8 +27,8 @@ export class PushQueue {
   }
 
   /**
-   * Takes the next message: a whole batch, or as many pushes as fit, up to the next batch. The
-   * pushes of an open batch stay queued.
+   * Takes the next message. It holds either one whole signed batch, or as many pushes as fit before
+   * the next batch begins. Pushes whose batch is not signed yet stay queued.
    */
   take(): PushFrame | PushesFrame | undefined {
     const pushes: PushFrame[] = [];

@@ -75,8 +75,8 @@ const leaderRecord = converted(
       : { ...base, vacancy: { unknownHolder: record.unknownHolder ?? false } };
   },
   ({ election, version, issuer, leader, vacancy, validityMs }): LeaderRecord => {
-    // Decoders would disagree about which of two claims wins, but a record must mean the same to
-    // all.
+    // A record with both a leader and a vacancy is rejected. Decoders would disagree about which of
+    // the two wins, but a record must mean the same to every reader.
     if (leader && vacancy) throw new WireError('MALFORMED', 'claim', 'is made twice');
     if (leader) return { kind: 'leader', election, version, issuer, leader, validityMs };
     if (!vacancy) throw missing('leader');
@@ -149,7 +149,7 @@ export interface CarriedRecord {
   readonly sealed: SealedRecord;
   /** Milliseconds since the record was issued, as estimated by the sender. */
   readonly ageMs: number;
-  /** Links crossed before this one. */
+  /** How many hops between members the record made before this one. */
   readonly hops: number;
 }
 
@@ -164,8 +164,8 @@ interface RawCarried {
 }
 
 /**
- * Coded by hand, because every push and answer has one, and a field table would take a third
- * longer.
+ * Encoded and decoded by hand, because every push and every answer carries a record, and the
+ * generic code for field tables would take a third longer.
  */
 export const carriedRecord: Field<CarriedRecord> = {
   write: ({ sealed: { bytes, keyId, signature }, ageMs, hops }): RawCarried => ({

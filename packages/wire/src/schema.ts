@@ -13,8 +13,8 @@ export interface Field<Value> {
   readonly rawName?: string;
   readonly write: (value: Value) => unknown;
   /**
-   * The parameter is `never` so that each field can declare its own raw type, which the proto file
-   * guarantees.
+   * The parameter's type is `never` so that each field can declare its own raw type. The proto file
+   * guarantees that the value has that type.
    *
    * @throws WireError or InvalidValueError
    */

@@ -40,7 +40,7 @@ class Connection {
     clearTimeout(this.#timer);
   }
 
-  /** grpc-js starts no more calls on it. Those in progress may finish. */
+  /** Called when grpc-js starts no more calls on this connection. Calls in progress may finish. */
   drain(): void {
     this.#isDraining = true;
     if (this.#calls === 0) this.#endIn(lingerMs);
@@ -96,8 +96,8 @@ class Connections {
   }
 
   /**
-   * Waits one turn for the socket to exist, because Node dials even if the signal was already
-   * aborted.
+   * Cancels the dial if no channel uses the connection. It first waits one turn of the event loop
+   * for the socket to exist, because Node dials even if the signal was already aborted.
    */
   #cancelIfUnused(connection: Connection | undefined): void {
     if (this.#users > 0) return;
@@ -221,7 +221,8 @@ class OwnedChannel extends Channel {
     if (this.#isClosed) return;
     this.#isClosed = true;
     super.close();
-    // grpc-js resolves an IP address in the turn after the first call, even if the channel was closed in between.
+    // Close once more, because grpc-js resolves an IP address one turn of the event loop after the
+    // first call, even if the channel was closed in between.
     setImmediate(() => {
       super.close();
     });

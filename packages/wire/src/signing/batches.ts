@@ -19,7 +19,7 @@ export class Batches {
   readonly #trust: RecordCheck | undefined;
   /** Keyed by the first record, so that a batch is garbage-collected with it. */
   readonly #known = new WeakMap<SealedRecord, SignedBatch>();
-  /** The open batch: what this member has issued since it closed the last one. */
+  /** The open batch: the records that this member has issued since it closed the previous batch. */
   readonly #issued = new Map<ElectionName, SealedRecord>();
   #issuedBytes = 0;
 
@@ -47,7 +47,8 @@ export class Batches {
   /** Signs the open batch. */
   close(): void {
     const signer = this.#signer;
-    // The key may have been replaced meanwhile.
+    // The signing key may have been replaced since the batch was opened, so only records signed
+    // with the current key are included.
     const records = [...this.#issued.values()].filter(({ keyId }) => keyId === signer?.keyId);
     this.#issued.clear();
     this.#issuedBytes = 0;
@@ -66,7 +67,8 @@ export class Batches {
     const batch = { records: pushes.map(({ sealed }) => sealed), signature };
     const objection = this.#trust.objectionToBatch(batch);
     if (objection === undefined) this.#remember(batch);
-    // Any other objection concerns each record, and is raised when that is checked.
+    // Any other objection, such as an unknown key, also applies to each record, and is raised when
+    // the record itself is checked.
     return objection !== 'bad-signature';
   }
 

@@ -8,7 +8,9 @@ import type { SigningKey } from './keys.ts';
 import { SignedContent } from './signed-content.ts';
 
 export interface RecordSignerOptions {
-  /** The records are for this cluster, and verify in no other. */
+  /**
+   * The cluster that the records are signed for. Their signatures are invalid in any other cluster.
+   */
   readonly cluster: ClusterName | string;
   /** PEM, PKCS#8, Ed25519. */
   readonly signingKey: string;

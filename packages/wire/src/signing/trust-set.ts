@@ -34,7 +34,10 @@ export interface RecordCheck {
   readonly keyIds?: readonly string[];
   /** Why `sealed` is not accepted; `undefined` if it is. */
   objectionTo(sealed: SealedRecord): RecordObjection | undefined;
-  /** @internal The same for a batch. If it is accepted, `objectionTo` accepts its records without another check. */
+  /**
+   * @internal Why `batch` is not accepted; `undefined` if it is. Once a batch is accepted,
+   * `objectionTo` accepts its records without another check.
+   */
   objectionToBatch?(batch: SignedBatch): RecordObjection | undefined;
   /**
    * Calls `listener` whenever accepted records may have become unacceptable. Returns a function
@@ -92,8 +95,9 @@ export class TrustSet implements RecordCheck {
     if (keyId === '') return 'unsigned';
     const key = this.#keys.get(keyId);
     if (key === undefined) return 'unknown-key';
-    // No signature covers the key ids. A record with another key's id would stay trusted after its
-    // real key was removed.
+    // Every record must name the batch's key, because no signature covers the key ids. Otherwise a
+    // record could name another key, and stay trusted after the key that really signed it was
+    // removed.
     if (records.some((sealed) => sealed.keyId !== keyId)) return 'bad-signature';
     const content = this.#content.ofBatch(records);
     if (!verify(null, content, key.publicKey, signature)) return 'bad-signature';

@@ -78,8 +78,8 @@ export function openCredentials(options: CredentialOptions, needs: Needs): Crede
       '"herald certs" writes a folder of keys; for a trial on one machine say insecure: true instead';
     throw new WireError('INVALID_VALUE', what, `must be given: ${how}`);
   }
-  // A keeper is recognised by its methods, because the client and elector packages each bundle
-  // their own class.
+  // A `TlsKeeper` is recognised by its methods, because the client and elector packages each bundle
+  // their own copy of the class.
   const keeper = 'channel' in tls ? tls : within('tls', () => new TlsKeeper(tls));
   const { cluster } = keeper.identity;
   const trust =

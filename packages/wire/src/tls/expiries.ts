@@ -1,14 +1,18 @@
 /**
- * When the certificates that a process relies on expire. It relies on its own certificates and their chains, expired or not.
- * Other CAs in its files count until they expire, because peers may use them until then: an old CA that was left behind
- * after a rotation is no fault.
+ * Reports when the certificates that a process relies on expire. The process's own certificates and
+ * their chains always count, even after they have expired. Any other CA in its files counts only
+ * until it expires: peers may use it until then, but an old CA that was left behind after a
+ * rotation is not a problem.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateExpiry } from '../node-messages.ts';
 import { certificatesIn, oneLine, wallClock } from './tls-material.ts';
 import type { EtcdMaterial } from './tls-material.ts';
 
-/** Material that has passed `checkTlsMaterial` and `checkEtcdMaterial`, so the own certificate comes first. */
+/**
+ * Material that has passed `checkTlsMaterial` and `checkEtcdMaterial`, so the process's own
+ * certificate comes first.
+ */
 export interface CertificatesInUse {
   readonly tls?: { readonly material: EtcdMaterial } | undefined;
   readonly etcd?: EtcdMaterial | undefined;
@@ -51,7 +55,10 @@ function reliedOn({ ca, cert }: EtcdMaterial, nowMs: number) {
   return { cert: chain, ca: inUse.length > 0 ? inUse : authorities.slice(-1) };
 }
 
-/** Of certificates with the same name and key, the one that expires last. Ordered by expiry. */
+/**
+ * Drops certificates that were renewed: of those with the same name and key, only the one that
+ * expires last is kept. The result is ordered by expiry.
+ */
 function withoutRenewed(certificates: readonly X509Certificate[]): readonly X509Certificate[] {
   return certificates
     .toSorted(byExpiry)

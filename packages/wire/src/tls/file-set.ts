@@ -9,7 +9,10 @@ import { readText } from './text-file.ts';
 
 export type FileTexts<Name extends string> = { readonly [File in Name]?: string };
 
-/** Called for each replacement, and once for each cause of a refusal; the text is for the log. */
+/**
+ * Called each time changed files are accepted, and once for each distinct reason why they are
+ * rejected. `text` is for the log.
+ */
 export type FileReport = (outcome: 'replaced' | 'refused', text: string) => void;
 
 export interface FileSetOptions<Name extends string, Opened> {

@@ -28,7 +28,7 @@ export interface KeySources {
   readonly etcd?: EtcdPaths | undefined;
 }
 
-/** The credentials of a party, and the keys that it trusts. */
+/** The credentials of a member, client or operator, and the keys that it trusts. */
 export interface Credentials extends Disposable {
   /** Undefined in plain text. */
   readonly tls: TlsKeeper | undefined;
@@ -69,7 +69,7 @@ export class KeyFiles implements Credentials {
   readonly #etcd: FileSet<keyof EtcdSecrets, EtcdSecrets> | undefined;
   readonly #timer: NodeJS.Timeout;
   readonly #warn: (text: string) => void;
-  /** Ids of the signing keys that were trusted, and are no longer. */
+  /** Ids of the signing keys that were once trusted and have since been removed. */
   #removedKeyIds: readonly string[] = [];
 
   /**
@@ -127,7 +127,10 @@ export class KeyFiles implements Credentials {
     clearInterval(this.#timer);
   }
 
-  /** Such a key is accepted, because an operator may be undoing a rotation on purpose. */
+  /**
+   * Warns if a signing key that was removed is trusted again. The key is still accepted, because an
+   * operator may be undoing a rotation on purpose.
+   */
   #warnOfReturningKeys(trustedBefore: readonly string[]): void {
     const trusted = this.trust?.keyIds ?? [];
     for (const keyId of this.#removedKeyIds.filter((each) => trusted.includes(each))) {

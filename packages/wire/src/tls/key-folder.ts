@@ -28,7 +28,7 @@ export interface PartyPaths extends Readonly<Record<(typeof neededFiles)[number]
   readonly signingKey?: string | undefined;
 }
 
-/** The paths of those files that are in the folder. */
+/** The paths of the key files that exist in `folder`. */
 export function keyPathsIn(folder: string): KeyPaths {
   const paths = Object.entries(keyFileNames).map(
     ([name, file]) => [name, join(folder, file)] as const,
@@ -37,8 +37,8 @@ export function keyPathsIn(folder: string): KeyPaths {
 }
 
 /**
- * Returns the paths of a party's files, which must all exist. A file that is briefly missing must
- * not let a process run without it.
+ * Returns the paths of a party's files, which must all exist. Otherwise a process could start while
+ * a file is briefly missing, and keep running without that file.
  *
  * @param folder The name to use in the error.
  * @param signs Whether the party is an elector, which needs a signing key.

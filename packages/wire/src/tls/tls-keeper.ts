@@ -85,7 +85,10 @@ export class TlsKeeper {
     return credentials;
   }
 
-  /** For one channel to a member; `onPeer` gets the identity of the member before the first frame comes. */
+  /**
+   * Credentials for one channel to a member. `onPeer` is called with the member's identity before
+   * the first frame arrives.
+   */
   memberChannel(onPeer: (peer: PeerIdentity) => void): ChannelCredentials {
     return this.#newChannel('member', onPeer);
   }

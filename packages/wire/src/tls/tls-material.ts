@@ -28,7 +28,10 @@ export interface CheckedMaterial {
   readonly identity: PeerIdentity;
   /** When this process's certificate expires, in milliseconds since 1970. */
   readonly expiresAtMs: number;
-  /** For servers, which make contexts of their own. */
+  /**
+   * The options that `context` was made from. Servers need them, because they create their own
+   * contexts.
+   */
   readonly options: SecureContextOptions;
   readonly context: SecureContext;
 }
@@ -220,7 +223,10 @@ function isRoot(certificate: X509Certificate): boolean {
   return certificate.checkIssued(certificate) && certificate.verify(certificate.publicKey);
 }
 
-/** Trusted for servers and clients: what `openssl x509 -addtrust serverAuth -addtrust clientAuth` appends. */
+/**
+ * The bytes that mark a certificate as trusted for servers and clients. `openssl x509 -addtrust
+ * serverAuth -addtrust clientAuth` appends the same bytes.
+ */
 const trustedForTls = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 /**

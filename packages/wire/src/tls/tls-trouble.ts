@@ -11,7 +11,10 @@ export interface TlsTrouble {
   readonly isAnswered: boolean;
 }
 
-/** Begins the error of a peer that our own check refuses. Only the text of that error passes through grpc-js. */
+/**
+ * The prefix of the error message when our own check rejects a peer. The error is recognised by
+ * this prefix, because grpc-js passes on only its text.
+ */
 export const refusedPeerMark = 'whoever answered: ';
 
 const answered: readonly (readonly [RegExp, string])[] = [
