@@ -1,6 +1,7 @@
 /**
- * A gossip node: a member that serves clients. When it closes, it first tells balancers, then ends watches, and then
- * links and the server.
+ * A gossip node: a member that serves clients. When it closes, it first reports to load balancers
+ * that it is not serving. Then it ends the clients' watches, and finally closes its gossip
+ * connections and its server.
  */
 import { createMember, nodeServiceHandlers } from '@herald/member';
 import type { Member, MemberOptions, NodeServiceOptions } from '@herald/member';
@@ -34,7 +35,8 @@ export interface GossipNode extends AsyncDisposable {
 }
 
 /**
- * Starts a node. It answers when the promise resolves, and joins the cluster afterwards.
+ * Starts a node. The node answers callers as soon as the promise resolves, and joins the cluster
+ * afterwards.
  *
  * @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`.
  */

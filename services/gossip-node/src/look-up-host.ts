@@ -6,11 +6,17 @@ import { lookup } from 'node:dns/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { dropOldest } from '@herald/member';
 
-/** Look-ups are shared, because the process has four threads for them and each may take many seconds. */
+/**
+ * Callers share a look-up that is in progress, because the process has only four threads for
+ * look-ups, and a look-up may take many seconds.
+ */
 const lookUpsInProgress = new Map<string, Promise<readonly string[]>>();
 const lastAddresses = new Map<string, readonly string[]>();
 const lastAddressesMax = 1_024;
-/** How long a name server may take before the last addresses are used. Callers wait for a second. */
+/**
+ * How long a name server may take before the last known addresses are used instead. This must be
+ * well below the one second that callers wait.
+ */
 const nameServerTimeoutMs = 300;
 
 /**

@@ -8,7 +8,9 @@ import type { PageMember, PageOptions } from './page/index.ts';
 
 export type HttpMember = AnsweringMember & PageMember;
 
-/** `streams` bounds the number of event streams, by default to that of a process. */
+/**
+ * `streams` limits the number of event streams. By default it has the usual limit for one process.
+ */
 export function addNodeRoutes(
   routes: HttpRoutes,
   member: HttpMember,

@@ -22,11 +22,14 @@ export interface ElectionFacts {
   readonly version: Version;
   readonly leader?: { readonly id: string; readonly address: string };
   readonly unknownHolder?: true;
-  /** For how long this epoch has led, or nobody has. */
+  /** How long the leader of this epoch has led, or how long the election has had no leader. */
   readonly sinceMs: number;
   readonly ageMs: number;
   readonly validForMs: number;
-  /** Present while the leader waits for its work before it hands over. The node asks for it every 10 s. */
+  /**
+   * Present while the leader waits for its work to end before it hands over. The node asks the
+   * leader for this state every 10 s.
+   */
   readonly handOver?: { readonly step: 'finishing' | 'stopping'; readonly waitingFor: string };
 }
 
@@ -37,7 +40,7 @@ export interface ElectorFacts {
     readonly election: string;
     /** `waiting` means on standby. */
     readonly state: 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
-    /** Empty if there is none. */
+    /** The elector's trouble in this election. Empty if it has none. */
     readonly trouble: string;
   }[];
 }
@@ -46,7 +49,7 @@ export interface JobFacts {
   readonly election: string;
   /** In milliseconds since 1970. In the past if the job is overdue. */
   readonly nextDueMs?: number;
-  /** The operator, while the job is held. */
+  /** The operator who put the job on hold. Absent unless the job is on hold. */
   readonly heldBy?: string;
   readonly last?: {
     readonly dueMs: number;

@@ -29,7 +29,10 @@ export interface Dot {
   readonly hops?: number;
 }
 
-/** @param earlier Answers about the same change from members that are silent now. They keep their positions. */
+/**
+ * @param earlier Earlier answers about the same change, from members that no longer answer. These
+ *   members keep their positions.
+ */
 export function dotsOf(
   census: Census | undefined,
   members: readonly MemberSummary[],
@@ -68,7 +71,7 @@ export function dotsOf(
       count: 1,
       parent: undefined,
       ring: outside,
-      // No member is behind before all have been asked.
+      // Until the members have been asked, none of them is shown as missing the change.
       arrivalMs: isAsked ? undefined : 0,
       isAware: !isAsked,
       angle: (2 * Math.PI * index) / Math.min(others.length, dotsMax),
@@ -94,7 +97,7 @@ function foldedDots(
   const groups = new Map<string, CensusEntry[]>();
   const paths = new Map<TreePosition, string>();
   for (const position of others) {
-    // Parents come first, so the path of this one's parent is known.
+    // Parents come first in the list, so the path of this member's parent is already known.
     const path = (position.parent && paths.get(position.parent)) ?? `by ${position.entry.nodeId}`;
     paths.set(position, path);
     const zone = zoneOf(position.entry);

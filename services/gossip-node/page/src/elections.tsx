@@ -5,13 +5,16 @@ import { jobText } from './job-text.ts';
 import { leaderSummary } from './leader-summary.ts';
 import { useNow } from './use-now.ts';
 
-/** If there are more elections than this, the list has to be scrolled, so those without a leader come first. */
+/**
+ * With more elections than this, the list has to be scrolled, so elections without a leader are
+ * moved to the top.
+ */
 const unsortedMax = 6;
 
 export interface ElectionsProps {
   readonly elections: readonly ElectionFacts[];
   readonly jobs: readonly JobFacts[];
-  /** When the node sent them. */
+  /** When the node sent these elections. */
   readonly updatedAtMs: number;
   readonly isLost: boolean;
   readonly chosen: string | undefined;

@@ -2,7 +2,7 @@
 import type { ElectionFacts, ElectorFacts, MemberSummary } from './contract.ts';
 import { listed } from './texts.ts';
 
-/** Further causes would push everything else off the screen. */
+/** The most causes that are shown. More would push everything else off the screen. */
 const causesMax = 4;
 
 const roleByState = { waiting: 'standby', paused: 'paused' } as const;
@@ -28,7 +28,7 @@ export function rolesOf(
 
 export interface Outage {
   readonly headline: string;
-  /** Empty while no cause is known. */
+  /** Why nobody leads. Empty while no cause is known. */
   readonly causes: readonly string[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * Follows the node's stream of events. The browser notices a connection that was closed, and this module one that is
- * silent.
+ * Follows the node's stream of events. The browser notices if the connection is closed, and this
+ * module notices if it goes silent.
  */
 import type {
   ElectionFacts,
@@ -13,13 +13,16 @@ import type {
 import { parseVisible } from './texts.ts';
 
 /**
- * A leader renews its record every second, so a longer silence is unusual. Then the node is asked whether it still
- * answers.
+ * After this long without an event, the page checks whether the node still answers. A leader renews
+ * its record every second, so such a silence is unusual.
  */
 const silenceMs = 3_000;
 const answerWithinMs = 2_000;
 const tryAgainMs = 2_000;
-/** A balancer may have forgotten the stream although the node answers everything else. */
+/**
+ * A stream that is silent for this long is reopened even if the node answers other requests,
+ * because a load balancer may have dropped the stream's connection.
+ */
 const replaceSilentMs = 20_000;
 const asleepMs = 1_000;
 
@@ -91,7 +94,8 @@ export function followNode(onNews: (news: News) => void): () => void {
     const wasAsleep = Date.now() - nowMs - offsetMs > asleepMs;
     offsetMs = Date.now() - nowMs;
     if (wasAsleep) {
-      // Events on the old connection may be as old as the suspension.
+      // The machine was suspended, so reconnect. Events that are waiting on the old connection may
+      // date from the start of the suspension.
       lose();
       open();
       return;

@@ -7,10 +7,10 @@ import { formatSpan } from './texts.ts';
 
 export interface LeaderSummary {
   readonly tone: 'good' | 'bad' | 'unknown';
-  /** The leader, or that there is none. */
+  /** Names the leader, or states that nobody leads. */
   readonly headline: string;
   readonly detail: string;
-  /** The rest of the lease, from 0 to 1. */
+  /** The share of the lease that is left, from 0 to 1. */
   readonly leaseLeft: number;
   readonly leaseText: string;
 }

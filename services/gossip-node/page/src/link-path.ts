@@ -1,4 +1,7 @@
-/** The line of a link. It meets the rings at right angles and stays between them. */
+/**
+ * The curve that connects two members in the picture. It meets their rings at right angles, and
+ * stays between those rings.
+ */
 export interface Polar {
   /** In radians, clockwise from the top. */
   readonly angle: number;
@@ -20,7 +23,7 @@ export function pointAt(centre: Point, { angle, distance }: Polar): Point {
   return { x: centre.x + distance * Math.sin(angle), y: centre.y - distance * Math.cos(angle) };
 }
 
-/** Outer rings have more room, so they are closer together. */
+/** Outer rings are drawn closer together, because they are longer and have more room for dots. */
 export function polarOf(position: RingPosition, rings: number, radius: number): Polar {
   return { angle: position.angle, distance: radius * (position.ring / rings) ** 0.8 };
 }
@@ -33,7 +36,7 @@ export function addLink(
   to: Polar,
   part: number,
 ): void {
-  // The centre has every angle.
+  // A link from the centre runs straight, because the centre has no angle of its own.
   const turn = from.distance === 0 ? 0 : to.angle - from.angle;
   const pieces = Math.ceil((4 + 16 * Math.abs(turn)) * part);
   const start = pointAt(centre, from);

@@ -18,7 +18,8 @@ export interface PlacedName extends Point {
 
 /**
  * @param taken Points that no name may cover.
- * @param middle Names left of it are placed to the left of their dots.
+ * @param middle The x coordinate of the picture's middle. Dots to the left of it get their names on
+ *   the left.
  */
 export function placeNames(
   names: readonly Name[],

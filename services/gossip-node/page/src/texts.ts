@@ -1,6 +1,9 @@
-/** Numbers, lists and the texts of others, for people. */
+/** Formats numbers, lists and texts from other processes for display. */
 
-/** Emoji and some scripts need joiners, but never after ASCII. */
+/**
+ * Matches invisible characters. Joiners after a non-ASCII character are exempt, because emoji and
+ * some scripts need them.
+ */
 const invisible = /(?!(?<=\P{ASCII})\p{Join_Control})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /** Parses JSON from the node. Invisible characters are escaped, because they could reorder the text around them. */
@@ -37,7 +40,7 @@ export function counted(count: number, what: string): string {
 
 /** `a, b, c and 5 more`. */
 export function listed(names: readonly string[], count = names.length, namedMax = 8): string {
-  // The last name takes no more room than "1 more".
+  // If only one name would be left out, show it, because it takes no more room than "1 more".
   const named = names.slice(0, count === namedMax + 1 ? count : namedMax);
   const more = count - named.length;
   return named.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');

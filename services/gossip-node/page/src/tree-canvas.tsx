@@ -13,7 +13,7 @@ export interface TreeCanvasProps {
   readonly zones: readonly string[];
   readonly search: string;
   readonly wave: Wave;
-  /** The wave is played when this changes. */
+  /** Whenever this value changes, the spread of the news is replayed as a wave. */
   readonly playKey: string | undefined;
   readonly onTime: (ms: number | undefined) => void;
 }
@@ -63,7 +63,8 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
         aria-label={`${dots.length} members, arranged by the path of the news. The table has the same data.`}
         onPointerMove={point}
         onPointerDown={point}
-        // A finger leaves at once, but the details should remain readable.
+        // Only a mouse hides the details when it leaves. A finger leaves right after a tap, and the
+        // details should remain readable.
         onPointerLeave={({ pointerType }) => pointerType === 'mouse' && setFocus(undefined)}
       />
       {dot !== undefined && at !== undefined && (

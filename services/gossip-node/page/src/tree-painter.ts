@@ -43,7 +43,10 @@ interface Playing {
   readonly startMs: number;
   readonly slowedBy: number;
   readonly allMs: number;
-  /** Called with the time in the wave, and with undefined at its end. */
+  /**
+   * Called during a replay with the time that the wave has reached, and with undefined when the
+   * replay ends.
+   */
   readonly onTime: (ms: number | undefined) => void;
 }
 
@@ -146,7 +149,7 @@ export class TreePainter {
     if (this.#playing !== undefined) this.redraw();
   };
 
-  /** The time in the wave, at the original speed of the news. */
+  /** The time that the replayed wave has reached, converted back to the real speed of the news. */
   #time(): number {
     const { startMs, slowedBy, allMs, onTime } = this.#playing ?? {};
     if (startMs === undefined || slowedBy === undefined) return Infinity;

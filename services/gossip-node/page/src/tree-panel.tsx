@@ -13,7 +13,10 @@ import { TreeCanvas } from './tree-canvas.tsx';
 import type { CensusQuery } from './use-census.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
 
-/** The page is rendered this often while a wave is played, not for each frame. */
+/**
+ * While a wave is replayed, the page is rendered this many times in all, instead of once for each
+ * frame.
+ */
 const stepsOfWave = 30;
 
 export interface TreePanelProps {
@@ -110,7 +113,10 @@ interface LegendProps {
   readonly hasLeader: boolean;
 }
 
-/** Shows only marks that appear in the picture, and nothing if that is the leader alone. */
+/**
+ * The legend lists only the marks that appear in the picture. It is hidden if the leader's mark is
+ * the only one.
+ */
 function Legend({ dots, zones, hasLeader }: LegendProps): VNode | null {
   const marks = [
     {

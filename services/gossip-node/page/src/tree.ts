@@ -6,7 +6,10 @@
 import { hierarchy, tree } from 'd3-hierarchy';
 import type { CensusEntry } from './contract.ts';
 
-/** No update takes more hops, and one member's false answer must not shrink the picture. */
+/**
+ * The most rings that are drawn. No real update takes more hops than this, and the limit keeps one
+ * member's false answer from shrinking the picture.
+ */
 const ringsMax = 16;
 
 export interface TreePosition {

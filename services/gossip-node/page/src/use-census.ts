@@ -7,9 +7,12 @@ import type { Census, CensusEntry, ElectionFacts, MemberSummary } from './contra
 import { changeOf, holds, knowledgeOf } from './knowledge.ts';
 import { parseVisible } from './texts.ts';
 
-/** By then the news has spread, and nearly all members have it. */
+/** The delay before asking after a change of leader. By then nearly all members have the news. */
 const afterChangeMs = 500;
-/** Members often fail and return in groups. */
+/**
+ * The delay before asking after the members have changed. It is longer, because members often fail
+ * and return in groups.
+ */
 const afterMembersMs = 1_500;
 /** Interval while an answer is missing. It doubles each time. */
 const againMs = { min: 2_000, max: 32_000 } as const;
@@ -49,7 +52,7 @@ export function useCensus(
   useEffect(() => {
     if (answer === undefined) return;
     const { census, problem = '' } = answer;
-    // A node shares an answer for a second, so it may be about the previous change.
+    // A node reuses an answer for a second, so this answer may still be about the previous change.
     const isOfThis = census !== undefined && changeOf(census.newest) === change;
     if (problem === '' && isOfThis && knowledgeOf(census, members).isSettled) {
       waitMs.current = againMs.min;
@@ -62,7 +65,7 @@ export function useCensus(
   return answer?.election === election ? { ...answer, ask } : { ask };
 }
 
-/** Keeps what was known if the new answer has no census. */
+/** Keeps the previous answers of the members if the new result contains none. */
 function mergeAnswers(last: ElectionCensus | undefined, next: ElectionCensus): ElectionCensus {
   if (last?.census === undefined || last.election !== next.election) return next;
   const { census, earlier = [] } = last;

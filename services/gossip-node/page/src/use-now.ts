@@ -1,6 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 
-/** This machine's monotonic clock. The component is rendered at this interval. */
+/**
+ * Returns the time on this machine's monotonic clock, and renders the component again every
+ * `everyMs`.
+ */
 export function useNow(everyMs: number): number {
   const [, setTick] = useState(0);
   useEffect(() => {

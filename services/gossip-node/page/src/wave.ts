@@ -2,7 +2,7 @@
 import type { CensusEntry } from './contract.ts';
 import { formatSpan } from './texts.ts';
 
-/** Duration of a wave on the page. */
+/** How long the page takes to replay the spread of the news. */
 const playMs = 2_600;
 
 export interface Wave {

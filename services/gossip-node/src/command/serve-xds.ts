@@ -23,7 +23,10 @@ export const xdsListenOption = {
   group: 'Network',
 } as const;
 
-/** Returns a function that has to be called for each answer with the address of a leader. */
+/**
+ * Returns a function that counts one answer. Call it for each xDS answer that carries a leader's
+ * address.
+ */
 export function countXdsAnswers(registry: Registry): () => void {
   const answers = new Counter({
     name: 'herald_xds_answers_total',

@@ -95,7 +95,8 @@ async function answerOne(
   }
   if (onlyTypes?.includes(type) === false) return replyWith(zone, type, []);
   const leader = leaderOf(source, election);
-  // An isolated node would not have heard of a new leader.
+  // An isolated node reports a failure instead of "nobody leads", because it would not have heard
+  // of a new leader.
   if (leader === undefined) return source.isIsolated() ? serverFailure : replyWith(zone, type, []);
   switch (type) {
     case 'A':
@@ -114,7 +115,10 @@ async function answerOne(
   }
 }
 
-/** Replies with the records of this type. If there are none, the reply has the time for which that may be cached. */
+/**
+ * Replies with the records of this type. If there are none, the reply states how long resolvers may
+ * cache the empty answer.
+ */
 function replyWith(zone: string, type: string, records: readonly Answer[]): Reply {
   const answers = records.filter((record) => record.type === type);
   if (answers.length > 0) return { rcode: rcodes.ok, answers };
@@ -126,7 +130,7 @@ function readLabels(labels: string): {
   readonly electionLabels: string;
   readonly onlyTypes?: readonly string[];
 } {
-  // Herald does not know which protocol the leader speaks, so any name of a service will do.
+  // Herald does not know which protocol the leader speaks, so it accepts any service name.
   const service = /^_[^.]+\._tcp\.(.+)$/.exec(labels) ?? /^_(.+)\._tcp$/.exec(labels);
   if (service?.[1] !== undefined) return { electionLabels: service[1], onlyTypes: ['SRV'] };
   const between = /^_tcp\.(.+)$/.exec(labels)?.[1];
@@ -135,7 +139,10 @@ function readLabels(labels: string): {
     : { electionLabels: between, onlyTypes: [] };
 }
 
-/** Resolvers add one label at a time (RFC 9156), and stop at the first name that does not exist (RFC 8020). */
+/**
+ * Whether longer names exist below this one. If so, this name must exist too, because resolvers add
+ * one label at a time (RFC 9156), and stop at the first name that does not exist (RFC 8020).
+ */
 function hasNamesBelow(source: DnsSource, labels: string): boolean {
   if (labels === '_tcp' || labels === 'addr') return true;
   const elections = source.elections().map((each) => each.toLowerCase());
@@ -187,7 +194,10 @@ async function addressRecords(
   return addresses?.map((address) => addressRecord(name, address, after.ttl));
 }
 
-/** `SRV` takes host names only, so an address gets a name, and the reply also has the record of that name. */
+/**
+ * An `SRV` record can point only to a host name. So a leader's IP address gets a generated name,
+ * and the reply also carries the address record for that name.
+ */
 function serviceReply(name: string, leader: CurrentLeader, zone: string): Reply {
   const destination = destinationOf(leader);
   if (destination === undefined) return replyWith(zone, 'SRV', []);

@@ -26,11 +26,14 @@ export const dnsLimits = {
   questionBytesMax: 4_096,
   connectionsMax: 128,
   connectionIdleMs: 10_000,
-  /** The limit on datagrams that are answered at once. Only a leader with a host name takes time. */
+  /**
+   * The most UDP questions that may be in progress at the same time. A question has to wait only if
+   * the leader's host name must be looked up.
+   */
   pendingMax: 256,
 } as const;
 
-/** The names that operators know from other servers. */
+/** The names of the response codes, as operators know them from other DNS servers. */
 const rcodeNames = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'] as const;
 
 export interface DnsServer extends AsyncDisposable {
@@ -124,7 +127,10 @@ export async function startDnsServer(options: DnsServerOptions): Promise<DnsServ
   };
 }
 
-/** Both protocols share a port. If the system chooses one for TCP, it may be in use for UDP. */
+/**
+ * Listens on the same port for TCP and UDP. If the system chooses the TCP port, that port may be
+ * taken for UDP, and another one is tried.
+ */
 async function bind({ host, port }: ListenAddress, receive: Receive, triesLeft = 5) {
   const { address } = await lookup(host);
   const tcp = createServer({ allowHalfOpen: true }).listen(port, address);

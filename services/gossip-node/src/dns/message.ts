@@ -57,7 +57,8 @@ function readName(bytes: Buffer): { readonly name: string; readonly end: number 
   const labels: string[] = [];
   let at = headerBytes;
   for (let length = bytes[at++] ?? 0; length > 0; length = bytes[at++] ?? 0) {
-    // A compression pointer has nothing to point to in the first name.
+    // A length above 63 marks a compression pointer. That is invalid here, because the first name
+    // in a packet has no earlier name to point to.
     if (length > 63) return undefined;
     const label = bytes.toString('latin1', at, at + length);
     labels.push(label.replaceAll(/[^!-~]|[.\\]/g, escaped));

@@ -14,7 +14,8 @@ export function addressRecord(name: string, address: string, ttl: number): Strin
 }
 
 export function serviceRecord(name: string, target: string, port: number, ttl: number): SrvAnswer {
-  // HAProxy asks only for names with an underscore, and sends nothing to a server of weight 0.
+  // Names with an underscore get weight 1, because HAProxy asks only for those names, and sends
+  // nothing to a server of weight 0.
   const weight = name.startsWith('_') ? 1 : 0;
   return { name, type: 'SRV', ttl, data: { priority: 0, weight, port, target } };
 }
@@ -23,7 +24,10 @@ export function textRecord(name: string, data: string[], ttl: number): TxtAnswer
   return { name, type: 'TXT', ttl, data };
 }
 
-/** The minimum is the TTL of negative answers. The other times are for secondary servers, which do not exist. */
+/**
+ * The zone's `SOA` record. Its `minimum` is the TTL of negative answers. Its other times matter
+ * only to secondary servers, and there are none.
+ */
 export function authorityRecord(zone: string): Answer {
   return {
     name: zone,
@@ -43,7 +47,8 @@ export function authorityRecord(zone: string): Answer {
 
 /** A name for an address, where DNS needs one: `0a000007.addr.ZONE` for 10.0.0.7. */
 export function hostName(address: string, zone: string): string {
-  // The packet ends with the bytes of the address.
+  // To get the bytes of the address, encode a packet with its record. They are the packet's last
+  // bytes.
   const bytes = encode({ answers: [addressRecord('.', address, 0)] });
   const hex = bytes.subarray(isIPv6(address) ? -16 : -4).toString('hex');
   return `${hex}.addr.${zone}`;

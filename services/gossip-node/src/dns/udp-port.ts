@@ -1,7 +1,8 @@
 /**
- * A UDP port whose answers are sent from the address to which the question was sent, because clients drop others.
- * Node neither reports this address nor lets one choose the sender's. So for `0.0.0.0` and `::` there is a socket for
- * each address of the machine.
+ * A UDP port that sends each answer from the address to which the question was sent, because
+ * clients drop answers from any other address. Node neither reports where a datagram was sent, nor
+ * lets a program choose the source address. So for `0.0.0.0` and `::` this module opens one socket
+ * for each address of the machine.
  */
 import { createSocket } from 'node:dgram';
 import type { Socket } from 'node:dgram';

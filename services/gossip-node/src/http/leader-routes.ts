@@ -1,6 +1,6 @@
 /**
- * The HTTP routes that name leaders. If callers must not act on an answer, its status code is an error, and the last
- * known leader is added to the problem.
+ * The HTTP routes that name leaders. If callers must not act on an answer, the answer has an error
+ * status, and its problem details include the last known leader.
  */
 import type { ElectionName } from '@herald/core';
 import {
@@ -20,7 +20,10 @@ import type { LeaderAnswer } from '@herald/wire';
 import { z } from 'zod';
 import { electionPath, sendUnknownElection } from './parameters.ts';
 
-/** The smallest possible value. A change arrives within milliseconds, and a failover takes seconds. */
+/**
+ * One second is the shortest delay that `Retry-After` can state. It fits, because a change arrives
+ * within milliseconds, and a failover takes seconds.
+ */
 const retryAfterSeconds = '1';
 
 export interface LeaderSource extends Pick<AnsweringMember, 'answer'> {
@@ -142,8 +145,8 @@ function redirect(reply: HttpReply, known: KnownLeader, scheme: '' | 'http' | 'h
 }
 
 /**
- * Where browsers and proxies are redirected. A leader's address is chosen by its candidate, so only `host:port` and
- * http(s) URLs without a password are accepted.
+ * The URL to which browsers and proxies are redirected. Each candidate chooses its own address, so
+ * only `host:port` and http(s) URLs without a password are accepted.
  */
 export function redirectTarget(address: string, scheme: 'http' | 'https'): string | undefined {
   const isHostAndPort = /^[^/]+:[1-9][0-9]*$/.test(address);

@@ -14,7 +14,10 @@ import { limits } from '@herald/core';
 import { z } from 'zod';
 import { electionPath, sendUnknownElection } from './parameters.ts';
 
-/** A list of this length has about 500 kB. Callers that want a larger list set `limit`. */
+/**
+ * The default length of a list of members, which then takes about 500 kB. Callers that want a
+ * longer list set `limit`.
+ */
 const membersDefault = 1_000;
 
 const statuses = ['up', 'left'] as const;
@@ -155,7 +158,10 @@ function asRefusal(error: unknown): MemberError {
   throw error;
 }
 
-/** A filter for facts excludes members that have not published any. */
+/**
+ * A filter on a published fact, such as the zone, excludes members that have not published their
+ * facts.
+ */
 function matches({ contact, facts }: MemberInfo, query: MembersQuery): boolean {
   const { status, reachability, role, zone } = query;
   return (

@@ -62,7 +62,10 @@ export function addWatchRoute(
   });
 }
 
-/** Undefined if the id is not one of Herald's. The reader is then sent everything. */
+/**
+ * Returns undefined if the event id is not one of Herald's. The reader then gets all events, with
+ * none skipped.
+ */
 function parseEventId(lastEventId: string | string[] | undefined): Version | undefined {
   if (typeof lastEventId !== 'string') return undefined;
   try {
@@ -73,8 +76,9 @@ function parseEventId(lastEventId: string | string[] | undefined): Version | und
 }
 
 /**
- * Skips versions older than the one that the reader has seen. The member catches up if it is asked with that version.
- * The version itself is sent again, because it may have expired meanwhile.
+ * Skips versions older than `seen`, the last version that the reader received. If the member is
+ * behind, asking it with `seen` makes it catch up. `seen` itself is sent again, because it may have
+ * expired meanwhile.
  */
 async function* eventsOf(
   member: Pick<AnsweringMember, 'answer' | 'watch'>,

@@ -7,7 +7,10 @@ import type { Metrics } from './metrics.ts';
 
 /** Spanning trees are shallow, so the buckets are narrow. */
 const hopsBuckets = [0, 1, 2, 3, 4, 5, 6, 8, 10, 12, 16];
-/** From one hop on loopback to a repair by anti-entropy. */
+/**
+ * The buckets range from the time of one hop on loopback to the time of a repair by anti-entropy,
+ * the periodic comparison of records.
+ */
 const ageBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
 /** The history of an election, as this member has seen it. */
@@ -15,13 +18,13 @@ interface ElectionHistory {
   /** Lineage and epoch. */
   lastLeadership: string;
   leaderships: number;
-  /** Time without a leader, up to the last news. */
+  /** The total time without a leader, counted up to the arrival of the last record. */
   missingMs: number;
   /** When the last record expires. */
   validUntilMs: number;
 }
 
-/** Counts changes of leader and short times without one, which scrapes would miss. */
+/** Counts changes of leader and short gaps without a leader, which scrapes alone would miss. */
 export class LeaderMeter {
   readonly #histories = new Map<ElectionName, ElectionHistory>();
   readonly #metrics: Metrics;

@@ -6,7 +6,7 @@ import type { Member, MemberStats } from '@herald/member';
 import { samplesOf } from './metrics.ts';
 import type { Metrics } from './metrics.ts';
 
-/** The parts of a member that answer at once. A scrape never asks other members. */
+/** The methods of a member that answer from its own state. A scrape never asks other members. */
 type MeasuredMember = Pick<Member, 'isIsolated' | 'memberCounts' | 'stats'>;
 
 /** Adds the metrics. Their values are read at each scrape. */

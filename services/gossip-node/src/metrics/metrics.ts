@@ -5,7 +5,7 @@ export type Labels = Readonly<Record<string, string>>;
 export interface Sample {
   readonly value: number;
   readonly labels?: Labels;
-  /** Of a histogram: `_bucket`, `_sum` or `_count`. */
+  /** Set for the samples of a histogram: `_bucket`, `_sum` or `_count`. */
   readonly suffix?: string;
 }
 
@@ -77,7 +77,10 @@ export class Metrics {
   }
 }
 
-/** A state for each combination of labels. Callers give the labels of one metric in one order. */
+/**
+ * Holds a state for each combination of labels. Callers must always give the labels of a metric in
+ * the same order.
+ */
 class Series<State> {
   readonly #byLabels = new Map<string, State & { readonly labels: Labels }>();
   readonly #create: () => State;

@@ -27,11 +27,11 @@ interface Source {
   readonly read: Metric['read'];
 }
 
-/** The same in all copies of Herald in one process. */
+/** `Symbol.for` gives all copies of Herald in one process the same symbol. */
 const sources = Symbol.for('herald.metric.sources');
 
 class Collector {
-  /** A registry for OpenMetrics removes `_total` from it. */
+  /** Not readonly, because a registry for OpenMetrics removes `_total` from the name. */
   name: string;
   readonly help: string;
   readonly type: Metric['type'];
@@ -57,7 +57,7 @@ class Collector {
   }
 
   reset(): void {
-    // The counts belong to the members.
+    // Nothing to reset, because the members keep the counts.
   }
 }
 

@@ -21,7 +21,7 @@ export interface JobFacts {
   readonly election: string;
   /** In milliseconds since 1970. */
   readonly nextDueMs?: number | undefined;
-  /** The operator, while the job is held. */
+  /** The operator who put the job on hold. Absent unless the job is on hold. */
   readonly heldBy?: string;
   readonly last?: Pick<JobRun, 'dueMs' | 'electorId' | 'result'> | undefined;
 }
@@ -34,9 +34,15 @@ export interface ElectorFacts {
   readonly elections: readonly Pick<ElectionStatus, 'election' | 'state' | 'trouble'>[];
 }
 
-/** How often an elector is asked. While an election has no leader, the cause is wanted sooner. */
+/**
+ * How often the node asks an elector. It asks more often while an election has no leader, so that
+ * the page shows the cause sooner.
+ */
 const askEveryMs = { usual: 10_000, leaderless: 3_000 } as const;
-/** Electors that are asked although they do not lead. A fleet can have hundreds, which mostly share their trouble. */
+/**
+ * The most electors that the node asks besides the leaders. A fleet can have hundreds, but they
+ * mostly have the same trouble.
+ */
 const othersMax = 8;
 const electorsPerRoundMax = 16;
 const timeoutMs = 2_000;
@@ -50,7 +56,7 @@ export function createAskElector(tls: TlsKeeper | undefined): AskElector {
   return (address) =>
     new Promise((resolve, reject) => {
       const client = new ElectorClient(address, tls?.channel('elector') ?? insecureChannel());
-      // gRPC converts this time of day into a timer.
+      // gRPC takes the deadline as a time of day, and converts it into a timer.
       const deadline = new Date().getTime() + timeoutMs;
       client.status({ election: undefined }, { deadline }, (error, answer) => {
         client.close();
@@ -86,7 +92,10 @@ export class ElectorReports {
     return [...this.#electors.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** The work that this leadership was last known to wait for before it hands over. */
+  /**
+   * The work that the leader of this epoch is waiting for before it hands over, according to its
+   * last answer.
+   */
   handOverOf(election: string, epoch: bigint): HandOverFacts | undefined {
     const known = this.#handOvers.get(election);
     return known?.epoch === epoch ? known.facts : undefined;
@@ -120,7 +129,8 @@ export class ElectorReports {
         (status) => {
           if (this.#lastAskedMs.has(address)) this.#update(address, status);
         },
-        // The page shows unreachable electors anyway.
+        // Only drop the elector's last answer. The page already shows which electors are
+        // unreachable.
         () => this.#electors.delete(address),
       );
     }

@@ -13,14 +13,19 @@ import type { LeaderSource } from '../http/index.ts';
 import type { ElectorReports } from './elector-reports.ts';
 import type { Timeline } from './timeline.ts';
 
-/** Interval of updates. It grows if updates would take more than this share of a core. */
+/**
+ * The interval between updates. It grows if updates would take more than `cpuShareMax` of a core.
+ */
 export const updateEveryMs = 250;
 const cpuShareMax = 0.02;
 
 /** The whole state of one part. */
 export interface OverviewPart extends ServerEvent {
   readonly event: 'elections' | 'electors' | 'jobs' | 'members' | 'timeline';
-  /** Changes whenever the part has to be sent again. Ages do not change it. */
+  /**
+   * Changes whenever the part has to be sent again. The key stays the same if only the ages in the
+   * part have changed.
+   */
   readonly key: string;
 }
 
@@ -65,7 +70,8 @@ export class Overview {
       { event: 'timeline', data: timeline, key: JSON.stringify(timeline) },
     ];
     const tookMs = monotonicNowMs() - startMs;
-    // A little early, so that a reader that returns in time finds an update.
+    // Allow the next update a little early, so that a reader that returns after one interval always
+    // gets a fresh one.
     this.#nextUpdateMs = startMs + Math.max(updateEveryMs / 2, tookMs / cpuShareMax);
     return this.#parts;
   }

@@ -27,7 +27,10 @@ const headers = {
   vary: 'accept-encoding',
 };
 
-/** Best first. The build writes compressed files only if they are smaller. */
+/**
+ * The encodings, in order of preference. The build writes a compressed file only if it is smaller
+ * than the original.
+ */
 const encodings = [
   { name: 'br', ending: '.br' },
   { name: 'gzip', ending: '.gz' },
@@ -42,7 +45,8 @@ export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
   let files: Promise<Files> | undefined;
   const read = (): Promise<Files> =>
     (files ??= readFiles(from).catch((error: unknown) => {
-      // The cause may pass, as a lack of file descriptors does, so the next request reads again.
+      // The failure may be temporary, such as a lack of file descriptors, so the next request reads
+      // the files again.
       files = undefined;
       throw error;
     }));

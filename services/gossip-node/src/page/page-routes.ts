@@ -91,7 +91,7 @@ async function* eventsOf(
       sent.set(part.event, part.key);
       yield part;
     }
-    // An abort ends the wait, and the stream ends in order.
+    // An abort only cuts the wait short, so that the stream ends normally instead of with an error.
     await delay(updateEveryMs, undefined, { signal }).catch(() => undefined);
   }
 }

@@ -11,11 +11,15 @@ const entriesMax = 200;
 /** Members named in a shared event. Further ones are only counted. */
 const namesMax = 8;
 /**
- * Members share an event if no more than `gapMsMax` passes between two of them, and no more than `spanMsMax` in all.
+ * Changes of several members are merged into one event if each follows the previous one within
+ * `gapMsMax`, and all fall within `spanMsMax`.
  */
 const gapMsMax = 2_000;
 const spanMsMax = 15_000;
-/** The loss of a leader's member is noticed some seconds before or after its successor leads. */
+/**
+ * A lost member counts as the cause for the end of its leadership if both happen within this time.
+ * The loss is noticed some seconds before or after the successor takes over.
+ */
 const causeGapMsMax = 20_000;
 
 type LeaderKind = 'leader' | 'vacant' | 'expired';
@@ -126,7 +130,7 @@ export class Timeline {
     } else if (view.state.status === 'left') {
       if (previous?.state.status === 'up') this.#lose(nodeId, 'left', `${nodeId} left`, nowMs);
     } else if (view.reachability === 'unreachable') {
-      // A member that was lost before this one started gets no event.
+      // A member that was already unreachable when this node started gets no event.
       if (previous?.reachability !== 'reachable') return;
       this.#lose(nodeId, 'unreachable', `${nodeId} cannot be reached`, nowMs);
     } else {
@@ -148,7 +152,10 @@ export class Timeline {
     this.#addMember(kind, nodeId, nowMs);
   }
 
-  /** Adds the cause to events that ended a leadership of this member a moment ago. */
+  /**
+   * If this member's leadership ended a moment ago, adds the cause to the event that recorded the
+   * end.
+   */
   #explain(nodeId: string, cause: string, nowMs: number): void {
     for (const entry of this.#entries) {
       const isRecent = nowMs - entry.atMs <= causeGapMsMax;
@@ -175,7 +182,10 @@ export class Timeline {
     shared.lastMs = nowMs;
   }
 
-  /** No event announces an expiry: a leader counts until its last renewal is too old. */
+  /**
+   * Adds an event if the leader's record has expired. No message announces an expiry, so a leader
+   * counts as leading until its last renewal is too old.
+   */
   #addExpiry(election: ElectionName, nowMs: number): void {
     const leadership = this.#leaderships.get(election);
     if (leadership === undefined || leadership.endedMs !== undefined) return;
@@ -196,8 +206,8 @@ export class Timeline {
   }
 
   /**
-   * @param endedLeaderId The leader whose leadership ended with this event. If its member was lost, that is the
-   * default cause.
+   * @param endedLeaderId The leader whose leadership ended with this event. If that leader was lost
+   *   as a member, the loss is the event's default cause.
    */
   #add(
     atMs: number,

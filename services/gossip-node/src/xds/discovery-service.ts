@@ -11,11 +11,14 @@ import { LeaderEndpoints } from './leader-endpoints.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 export interface DiscoveryOptions {
-  /** Maximum of streams and followed elections together. */
+  /** The limit on the number of streams plus the number of elections that they follow. */
   readonly watchesMax?: number | undefined;
-  /** Called for each answer with the address of a leader. */
+  /** Called for each answer that carries a leader's address. */
   readonly endpointsSent?: (() => void) | undefined;
-  /** Ends all streams. They have no end of their own, and a server that stops would wait for them. */
+  /**
+   * When this signal aborts, all streams are ended. They never end by themselves, so a stopping
+   * server would otherwise wait for them.
+   */
   readonly closing: AbortSignal;
 }
 
@@ -54,7 +57,10 @@ class DiscoveryStream {
   readonly #subscriptions = new Subscriptions();
   /** For each followed election, the function that ends its watch. */
   readonly #unfollow = new Map<string, () => void>();
-  /** Kinds to answer as soon as the client has read the last answer. A slow client skips outdated answers. */
+  /**
+   * The kinds of resources to send as soon as the client has read the last answer. A slow client
+   * therefore skips outdated answers.
+   */
   readonly #due = new Set<ResourceKind>();
   #isWriting = false;
   #reserved = 0;

@@ -13,7 +13,10 @@ import { lookUpHost } from '../look-up-host.ts';
  */
 const noLeader: Endpoint = { host: '127.0.0.1', port: 1 };
 
-/** How often a host name is looked up again, because it may be new or have another address. */
+/**
+ * How often a leader's host name is looked up again, because the name may not have existed before,
+ * or its address may have changed.
+ */
 const lookUpEveryMs = 1_000;
 /** How long a slow look-up may delay further news. */
 const lookUpTimeoutMs = 1_000;
@@ -82,7 +85,7 @@ export class LeaderEndpoints {
   }
 }
 
-/** The address of a leader that can still lead, if it is `host:port`. */
+/** The leader's address, if the leader's record has not expired and the address is `host:port`. */
 function addressOf({ carried, status }: LeaderAnswer): Address | undefined {
   const record = carried?.sealed.record;
   if (status !== 'current' || record?.kind !== 'leader') return undefined;

@@ -24,7 +24,8 @@ export class Subscriptions {
     { names, nonce }: Pick<DiscoveryRequest, 'names' | 'nonce'>,
   ): boolean {
     const before = this.#byKind.get(wanted);
-    // This request was sent before the last answer arrived. The client will acknowledge that one, too.
+    // Ignore a request that the client sent before it received our last answer. The client will
+    // send another request to acknowledge that answer.
     if (before !== undefined && before.nonce !== nonce) return false;
     const now = new Set(names);
     this.#byKind.set(wanted, { names: now, nonce });
@@ -32,8 +33,9 @@ export class Subscriptions {
   }
 
   /**
-   * The answer with all resources of a kind, or undefined while none of them is known. Every name has a listener and
-   * a cluster, because a client would wait 15 s for missing ones.
+   * The answer with all resources of a kind, or undefined while none of them is known. Every
+   * requested name gets an xDS listener and cluster, because a client would wait 15 s for a missing
+   * resource.
    */
   answer(
     kind: ResourceKind,
