@@ -55,7 +55,7 @@ export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');
 }
 
-/** How many names a message lists. It gives only the number of the others. */
+/** The most names that a message lists. Further names are only counted. */
 const namesMax = 8;
 
 /** `a, b, c and 12 more`. */
@@ -72,7 +72,10 @@ export function formatFacts(lines: readonly (readonly [string, string])[]): stri
 }
 
 const gap = '  ';
-/** A table that is too wide first loses columns from the right, down to this number. Then its widest cells are cut. */
+/**
+ * If a table is too wide, columns are dropped from the right until this many are left. If it is
+ * still too wide, its widest cells are cut.
+ */
 const columnsKeptMin = 4;
 const cellWidthMin = 8;
 

@@ -1,6 +1,7 @@
 /**
- * Stores the cluster that commands ask unless a flag or a variable names another one. `herald use` writes it to a file in
- * the user's configuration folder, as `NAME=value` lines. Services do not read this file.
+ * Remembers which cluster commands ask when no flag or variable names one. `herald use` writes the
+ * choice to a file in the user's configuration folder, as `NAME=value` lines. Services do not read
+ * this file.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -46,7 +46,7 @@ export const useCommand = defineCommand({
         '--config is required, because this user has no home folder',
       );
     }
-    // With "/.", a file does not count.
+    // The suffix "/." makes the check fail if the path is a file instead of a folder.
     if (!forget && keys !== undefined && !existsSync(`${keys}/.`)) {
       const fix = 'give the folder that "herald certs" wrote for operators';
       throw new ProcessError('BAD_CONFIGURATION', `--keys: there is no folder ${keys}; ${fix}`);

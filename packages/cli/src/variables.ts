@@ -1,4 +1,7 @@
-/** Every variable of `herald`. They are listed here because a command does not load the others. A test keeps the list complete. */
+/**
+ * Every environment variable of `herald`. They are listed here because a running command does not
+ * load the other commands, and so cannot see their options. A test keeps the list complete.
+ */
 
 /** `herald run` and `herald once` set these for their command, which may call `herald` in turn. */
 const setForCommands = 'ATTEMPT DUE EPOCH LINEAGE';

@@ -60,8 +60,8 @@ export const overGrpc: Asking = {
 };
 
 /**
- * An address to dial. 0.0.0.0 is replaced by the loopback address, because Windows cannot dial it. That needs no warning,
- * because the command passes the address to no other process.
+ * An address to dial. 0.0.0.0 is replaced by the loopback address, because Windows cannot dial
+ * 0.0.0.0. The user is not warned, because the command passes the address to no other process.
  */
 export const address = parsedBy((given: string) =>
   takeDestination(given, 'address', { isLocal: true, warn: () => undefined }),
@@ -71,7 +71,10 @@ const timeoutMsMax = 3_600_000;
 /** Where a node and an elector of this machine listen by default. */
 export const usualMembers: readonly string[] = ['127.0.0.1:7410', '127.0.0.1:7400'];
 
-/** The list is empty if the user names no member. Only then does a command look for one on this machine. */
+/**
+ * The option `--join`. Its list is empty if the user names no member. Only then does a command look
+ * for a member on this machine.
+ */
 export const join = {
   flag: '--join <host:port>',
   env: 'HERALD_JOIN',
@@ -98,7 +101,10 @@ export const election = {
   description: 'Name of the election',
 } as const;
 
-/** For a command that can show all elections. It shows all if `HERALD_ELECTION` names several. */
+/**
+ * The option `--election` of a command that can show all elections. The command shows all of them
+ * if `HERALD_ELECTION` names several.
+ */
 export const electionFilter = {
   ...election,
   optional: true,
@@ -117,8 +123,8 @@ export const elector = {
 } as const;
 
 /**
- * For a command that has another flag beside `--join` to choose its target. The flag `--join` overrides the variables
- * `names`, unless `otherFlag` is given too.
+ * For a command whose target can be chosen by `--join` or by `otherFlag`. If the user gives
+ * `--join` without `otherFlag`, the environment variables in `names` are ignored.
  */
 export function joinOverrides(otherFlag: string, ...names: readonly string[]) {
   return (env: Environment, argv: readonly string[]): Environment => {
@@ -152,7 +158,9 @@ type SecurityChoice = ParsedOptions<typeof security>;
 
 export interface Connection {
   readonly transport: Transport & OperatorTransport;
-  /** `tls` and `trustedKeys` are undefined with `--insecure`. Signatures are not checked then. */
+  /**
+   * `tls` and `trustedKeys` are undefined with `--insecure`, and signatures are then not checked.
+   */
   readonly tls: TlsKeeper | undefined;
   readonly trustedKeys: TrustSet | undefined;
 }
@@ -169,7 +177,10 @@ interface ClientChoice extends SecurityChoice {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Returns the default addresses, or another port of this machine if they do not answer and an elector there does. */
+/**
+ * Returns the default addresses. If no member answers there, but an elector answers on another port
+ * of this machine, returns that elector's address instead.
+ */
 export async function localMembers(
   { openPorts: others, transport }: Asking,
   { insecure, timeoutMs }: Omit<ClientChoice, 'join'>,
@@ -186,7 +197,10 @@ export async function localMembers(
   return found === undefined || usual.includes(found) ? usual : [found];
 }
 
-/** Opens a client for the members of `--join`. The election `any` is a placeholder for commands that need none. */
+/**
+ * Opens a client for the members of `--join`. If the command needs no election, the client gets the
+ * placeholder name `any`.
+ */
 export async function openClient(
   asking: Asking,
   options: ClientChoice,

@@ -9,7 +9,10 @@ import type { ElectionStatus, HandOver } from '@herald/wire';
 import { formatSpan, listNames } from '../output.ts';
 
 const askEveryMs = 250;
-/** One day: the longest time limit of a call, and the longest finish timeout of a run. */
+/**
+ * The time limit of the request if the user gave none. One day is the most that a call allows, and
+ * also the longest finish timeout of a job's run.
+ */
 const orderMsMax = 86_400_000;
 
 export interface HandOverWait {
@@ -20,7 +23,10 @@ export interface HandOverWait {
   readonly election?: string;
   /** Limit of the whole wait, if the user gave one. */
   readonly timeoutMs: number | undefined;
-  /** Without `timeoutMs`, the wait fails if the elector neither answers nor reports a hand-over for this long. */
+  /**
+   * Without `timeoutMs`, the wait fails if this much time passes in which the elector neither
+   * answers the request nor reports a hand-over.
+   */
   readonly silenceMs: number;
   readonly signal: AbortSignal;
   /** Shows a line of progress to the user. */
@@ -72,14 +78,18 @@ async function* waitsOf(
 ): AsyncGenerator<ReadonlyMap<string, string>> {
   const question = { signal, timeoutMs: silenceMs, ...(election !== undefined && { election }) };
   while (await sleep(askEveryMs, true, { signal }).catch(() => false)) {
-    // If the elector is gone, the order fails too and reports the cause.
+    // A failed poll is ignored. If the elector is gone, the `step-down` or `pause` request fails
+    // too, and reports the cause.
     const status = await operator.status(question).catch(() => undefined);
     const waits = describeWaits(status?.elections ?? []);
     if (waits.size > 0) yield waits;
   }
 }
 
-/** Returns one line for all elections that wait for the same work. The keys omit the time left, because it keeps changing. */
+/**
+ * Describes what each hand-over is waiting for. Elections that wait for the same work share one
+ * line. The map's keys omit the time left, because that keeps changing.
+ */
 export function describeWaits(
   elections: readonly Pick<ElectionStatus, 'election' | 'handOver'>[],
 ): ReadonlyMap<string, string> {

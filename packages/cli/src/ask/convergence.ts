@@ -12,7 +12,10 @@ import type { Screen } from '../output.ts';
 import { askCommand, election, join, json, openClient, security, timeout } from './asking.ts';
 import type { Asking } from './asking.ts';
 
-/** No real tree is deeper. The limit keeps a member with false answers from filling the terminal with indentation. */
+/**
+ * No real tree is deeper than this. The limit keeps false answers of a member from filling the
+ * terminal with indentation.
+ */
 const indentMax = 32;
 
 type CountedMember = ConvergenceAnswer['entries'][number];

@@ -1,4 +1,7 @@
-/** An operator's orders to an elector: `herald step-down`, `herald pause` and `herald resume`. */
+/**
+ * The commands by which an operator controls an elector: `herald step-down`, `herald pause` and
+ * `herald resume`.
+ */
 import { createOperator } from '@herald/client';
 import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
@@ -26,7 +29,10 @@ import { clusterAt, formatRoute, routeTo } from './route.ts';
 import type { Addressee, Route } from './route.ts';
 import { awaitSuccessor } from './successor.ts';
 
-/** How long each question may take without `--timeout`. A pause also waits until the successors lead. */
+/**
+ * The time limit of each request if `--timeout` is not given. `pause` gets longer, because it also
+ * waits until the successors lead.
+ */
 const silenceMs = { stepDown: 5_000, pause: 10_000 } as const;
 
 const handOverTimeout = (defaultMs: number) =>
@@ -88,7 +94,8 @@ export const stepDownCommand = (asking: Asking) =>
       const status = await operator.status({ election, signal, timeoutMs });
       const route = await routeTo(addressee, status, connection, { signal, timeoutMs });
       const standbys = standbysIn(status);
-      // If the elector does not lead, its answer to the order reports that.
+      // Only a leader is checked here. An elector that does not lead reports that itself, in its
+      // answer to the step-down request.
       if (requireStandby && isLeading(status) && standbys !== 'some') {
         const why =
           standbys === 'none'
@@ -214,7 +221,8 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
         const fix = `name one elector by its id, as in "herald ${name} elector-2"; "herald members" lists them`;
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
-      // For `pause` without --timeout this is undefined, but the type that both commands share does not show that.
+      // `timeoutMs` is undefined for `pause` without --timeout. The cast is needed because the type
+      // that `pause` and `resume` share does not show that.
       const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
       const { cluster, contact } = await findMember(
         id,
@@ -271,7 +279,7 @@ function formatPaused(status: StatusResponse): string {
   );
 }
 
-/** The elections that are led by another elector with the same id as the one that answered. */
+/** The elections whose leader has the id of the answering elector, but is another process. */
 function namesakesIn({ electorId, elections }: StatusResponse): readonly string[] {
   return elections.flatMap(({ best, election, state }) => {
     const record = best.status === 'current' ? best.carried?.sealed.record : undefined;

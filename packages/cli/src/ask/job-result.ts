@@ -4,10 +4,13 @@ import type { JobInfo, JobRun } from '@herald/wire';
 import { formatSpan, formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
 
-/** The same threshold as in the alert `HeraldJobOverdue`. A failover takes only seconds, so it stays below this. */
+/**
+ * A job counts as overdue after this long, as in the alert `HeraldJobOverdue`. A failover takes
+ * only seconds, so it does not make a job overdue.
+ */
 const overdueMs = 300_000;
 
-/** A job that is held has no next due time. */
+/** A job that an operator has put on hold has no next due time, so it is never overdue. */
 export function isOverdue({ nextDueMs = Infinity }: JobInfo, nowMs: number): boolean {
   return nowMs - nextDueMs >= overdueMs;
 }

@@ -15,7 +15,10 @@ import {
 } from './asking.ts';
 import type { Asking } from './asking.ts';
 
-/** How often `herald watch` checks whether it has lost its node, which it reports on standard error. */
+/**
+ * How often `herald watch` checks whether it has lost the connection to its node. It reports a loss
+ * on standard error.
+ */
 const troubleEveryMs = 1_000;
 
 export const leaderCommand = (asking: Asking) =>
@@ -94,7 +97,8 @@ export const watchCommand = (asking: Asking) =>
         const { watchTrouble } = client.stats();
         if (watchTrouble === undefined || watchTrouble === lastTrouble) return;
         lastTrouble = watchTrouble;
-        // Until the first answer there is no node to lose, and `onTrouble` reports the cause.
+        // Before the first answer, no node can have been lost. `onTrouble` reports why there is no
+        // answer yet.
         if (client.leader === undefined) return;
         note(`herald watch: lost a node: ${visibleText(watchTrouble)}; trying others\n`);
       }, troubleEveryMs);

@@ -1,7 +1,7 @@
 /**
- * `herald lineage raise` lets electors continue after etcd was restored, wiped or replaced. It first asks members for the
- * highest lineage that they know, so that the new one is higher. It also waits until the last leader of the old history is
- * gone.
+ * `herald lineage raise` lets electors continue after etcd was restored, wiped or replaced. It
+ * first asks members for the highest lineage that they know, so that the new lineage is higher. It
+ * also waits until the last leader that was elected in etcd's old history is gone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator } from '@herald/client';
@@ -128,7 +128,10 @@ export const raiseLineageCommand = (asking: Asking) =>
     },
   });
 
-/** Repeats the order while an old leader may still be alive, until `signal` aborts. A dry run asks only once. */
+/**
+ * Repeats the request to raise the lineage for as long as an old leader may still be alive, or
+ * until `signal` aborts. A dry run asks only once.
+ */
 async function raiseWhenFree(
   note: CommandContext<typeof raiseOptions>['note'],
   raise: () => Promise<RaiseLineageResponse>,
@@ -144,7 +147,10 @@ async function raiseWhenFree(
   }
 }
 
-/** An elector of the cluster that `--join` names, preferably one that refuses etcd. Without `--join`, one of this machine. */
+/**
+ * Chooses an elector of the cluster that `--join` names, preferably one that is refusing to use
+ * etcd. Without `--join`, chooses an elector on this machine.
+ */
 async function chooseElector(
   asking: Asking,
   options: RaiseOptions,
@@ -160,7 +166,8 @@ async function chooseElector(
   const answers = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) !== 'left')
     .map(async ({ contact: { address, nodeId } }) => {
-      // The operator shares the client's connections, so it must not be disposed of here.
+      // This operator client shares the connections of `client`, so it must not be disposed of
+      // here.
       const operator = createOperator({ elector: address, ...connection });
       const status = await operator.status({ signal, timeoutMs: answerMs }).catch(() => undefined);
       if (status?.electorId !== nodeId) return [];

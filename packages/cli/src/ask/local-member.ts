@@ -1,4 +1,7 @@
-/** Finds a member on this machine for a command that names none. Electors take any free port of a range. */
+/**
+ * Finds a member on this machine if the command line names none. A search is needed because an
+ * elector takes any free port in a range.
+ */
 import { once, setMaxListeners } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -9,9 +12,15 @@ import { timeLimit } from '@herald/program/clock';
 import { electorPorts } from '@herald/program/embedding';
 
 const host = '127.0.0.1';
-/** A closed port refuses at once. One that accepts and does not answer delays the next port by this much. */
+/**
+ * How long the search waits for an answer before it also asks the next port. Only a port that
+ * accepts and then stays silent causes this delay, because a closed port refuses at once.
+ */
 const headStartMs = 250;
-/** How long a port may take to accept, and how long answers are awaited after all ports were asked. */
+/**
+ * How long a port may take to accept a connection. Also how long the search waits for answers after
+ * it has asked the last port.
+ */
 const patienceMs = 2_000;
 
 /** Returns the open elector ports of this machine. It probes by TCP, which is far cheaper than a gRPC call. */
@@ -64,7 +73,8 @@ export async function findLocalMember(search: LocalSearch): Promise<Address | un
 
   await giveHeadStart(usual);
   const rest = signal.aborted ? [] : (await others()).filter((each) => !usual.includes(each));
-  // Without an alternative, the command itself waits for the usual addresses and reports why they fail.
+  // If there is no other address to try, return at once. The command then waits for the default
+  // addresses itself, and reports why they fail.
   if (rest.length > 0) {
     for (const address of rest) await giveHeadStart([address]);
     const patience = pause(Math.min(timeoutMs, patienceMs), undefined, { ref: false });

@@ -1,4 +1,7 @@
-/** `herald members` lists the members of a cluster, and `herald links` lists the links of one member. */
+/**
+ * `herald members` lists the members of a cluster, and `herald links` lists one member's gossip
+ * connections, called links.
+ */
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
 import { ProcessError } from '@herald/program';

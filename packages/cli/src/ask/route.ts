@@ -1,13 +1,17 @@
-/** Checks and reports which cluster an order reaches, and through which process. */
+/** Checks and reports which cluster an operator's request reaches, and through which process. */
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { StatusResponse } from '@herald/wire';
 import type { Connection } from './asking.ts';
 
-/** The cluster and the process that received an order. `--json` prints these fields. */
+/**
+ * The cluster and the process that received an operator's request. `--json` prints these fields.
+ */
 export interface Route {
-  /** Undefined if the elector takes orders, but is too busy to list the members. */
+  /**
+   * Undefined if the elector accepts an operator's requests, but is too busy to list the members.
+   */
   readonly cluster: string | undefined;
   readonly via: { readonly kind: 'elector' | 'etcd'; readonly address: string };
 }
@@ -25,8 +29,9 @@ interface Call {
 }
 
 /**
- * `cluster prod, through the elector at 10.0.0.1:7400`: the first line of the answer to an order. It
- * goes to standard error, because scripts read the lines of standard output by their position.
+ * Reports where an operator's request went, such as
+ * `cluster prod, through the elector at 10.0.0.1:7400`. The line comes before the answer. It goes
+ * to standard error, because scripts read the lines of standard output by their position.
  */
 export function formatRoute({ cluster = 'unknown', via }: Route): string {
   const process = via.kind === 'etcd' ? 'etcd' : 'the elector';
@@ -38,8 +43,9 @@ export function throughElector(cluster: string | undefined, address: string): Ro
 }
 
 /**
- * Makes sure that the intended elector answers at its address. An address such as 127.0.0.1:7400 can lead to another
- * process from here, even to one with the same id in another cluster.
+ * Makes sure that the intended elector answers at its address. Dialled from this machine, an
+ * address such as 127.0.0.1:7400 can reach another process, even an elector of another cluster that
+ * has the same id.
  *
  * @param status The answer from that address.
  * @throws ProcessError `FAILED`
@@ -61,7 +67,11 @@ export async function routeTo(
   throw new ProcessError('FAILED', message);
 }
 
-/** Undefined without an answer: an overloaded member refuses this question, but still takes orders. */
+/**
+ * The name of the cluster at this address, or undefined if the member does not answer. That is no
+ * error, because an overloaded member refuses this question but still accepts an operator's
+ * requests.
+ */
 export async function clusterAt(
   address: string,
   { transport }: Connection,

@@ -1,6 +1,7 @@
 /**
- * `herald runs`: lists jobs, shows the last runs of one, and gives an operator's orders. Any elector of the cluster can answer.
- * Where none runs, as with `herald once`, etcd itself is asked.
+ * `herald runs` lists jobs, shows the last runs of a job, and sends an operator's requests about a
+ * job. Any elector of the cluster can answer. If no elector runs, as with `herald once`, the
+ * command asks etcd directly.
  */
 import { createOperator, HeraldClientError } from '@herald/client';
 import { messageOf, parseClusterName, parseElectionName } from '@herald/core';
@@ -145,7 +146,10 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
   return isWell ? exitCodes.ok : exitCodes.unwell;
 }
 
-/** A job that is held may be retired, so its last result does not count. */
+/**
+ * Whether a job needs attention. The last result of a job on hold does not count, because the job
+ * may be retired.
+ */
 function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
@@ -156,8 +160,8 @@ async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): P
   if (change === undefined) return jobs.job(election);
   if (change === 'forget') return jobs.forgetRuns(election);
   if (change !== 'now') return jobs.orderJob({ election, order: change });
-  // This read makes sure that the elector reaches etcd. If it fails, another elector can be tried,
-  // which is no longer safe once the order has been sent.
+  // This read makes sure that the elector reaches etcd. If the read fails, the command can still
+  // try another elector. That is no longer safe once the run has been requested.
   await jobs.job(election);
   return jobs.orderJob({ election, order: 'run' }).catch((error: unknown) => {
     if (!(error instanceof HeraldClientError) || error.code === 'REJECTED') throw error;
@@ -173,7 +177,10 @@ interface Answered<Answer> {
   readonly route: Route;
 }
 
-/** Asks the named etcd or members. If neither is named and no elector answers, it asks the etcd of this machine. */
+/**
+ * Asks the etcd or the members that the user named. If the user named neither, asks the electors on
+ * this machine, and if none answers, the etcd on this machine.
+ */
 async function ask<Answer>(
   asking: Asking,
   context: RunsContext,
@@ -223,20 +230,21 @@ async function askElectors<Answer>(
   }
   const electors = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
-    // The newest build first, because an earlier one shows neither holds nor manual runs.
+    // Try the newest build first, because an earlier build reports neither holds nor manual runs.
     .sort((a, b) =>
       (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }),
     );
   let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
   for (const { contact } of electors) {
     const { address, nodeId: id } = contact;
-    // The operator shares the client's connections, so it must not be disposed of here.
+    // This operator client shares the connections of `client`, so it must not be disposed of here.
     const operator = createOperator({ elector: address, ...connection });
     try {
       const status = await operator.status(call);
       const route = await routeTo({ address, cluster, id }, status, connection, call).catch(
         (error: unknown) => {
-          // The wrong process has received no order, so it is safe to try the next elector.
+          // Another process answered at this address. Nothing has been requested of it yet, so it
+          // is safe to try the next elector.
           throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
         },
       );

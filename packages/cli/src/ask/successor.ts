@@ -1,14 +1,23 @@
-/** Finds out who leads after a step-down. An elector reports that by itself only if the order named a successor. */
+/**
+ * Finds out who leads after a step-down. The elector's own answer names the new leader only if the
+ * request named a successor.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operator } from '@herald/client';
 import type { NodeId } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 
-/** A standby takes over within milliseconds. If it has crashed unnoticed, the command does not wait for its lease to end. */
+/**
+ * How long the command waits for a successor. A standby takes over within milliseconds. If the
+ * standby has crashed unnoticed, the command does not wait for the standby's lease to end.
+ */
 const patienceMs = 3_000;
 const askEveryMs = 50;
 
-/** Undefined if the elector learns of no later leader in time. The step-down has happened, so this never fails. */
+/**
+ * Returns undefined if the elector does not learn of a new leader in time. Never fails, because the
+ * step-down itself has already succeeded.
+ */
 export async function awaitSuccessor(
   operator: Pick<Operator, 'status'>,
   ended: { readonly election: string; readonly epoch: bigint },

@@ -49,7 +49,10 @@ export function checkEnd(subject: string, endMs: number, remedy: string, nowMs: 
   return finding('certificate', subject, found, leftMs < soonMs ? remedy : undefined);
 }
 
-/** Checks only the expiry of the certificate that a member presents. `checkMember` finds out whether it is trusted. */
+/**
+ * Checks only the expiry of the certificate that a member presents. `checkMember` finds out whether
+ * the certificate is trusted.
+ */
 export async function checkPeerCertificate(
   address: Address,
   { ca, cert, key }: TlsMaterial,
@@ -69,7 +72,7 @@ export async function checkPeerCertificate(
     if (certificate === undefined) return [];
     return [checkEnd(address, Date.parse(certificate.validTo), renewals.cert, Date.now())];
   } catch {
-    // `checkMember` reports a member that cannot be reached.
+    // An unreachable member is not reported here, because `checkMember` reports it.
     return [];
   } finally {
     socket.destroy();

@@ -139,8 +139,8 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
 }
 
 /**
- * Every member in `--join` must answer, but one of the default addresses is enough. If any answers, the cluster is checked
- * too.
+ * Every member that `--join` names must answer. Without `--join`, one answer from the default
+ * addresses is enough. If any member answers, the cluster is checked too.
  */
 async function members(patient: Patient): Promise<readonly Finding[]> {
   const { asking, connection, options, signal } = patient;
@@ -197,7 +197,7 @@ async function checkCluster(
 async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
   using limit = timeLimit(options.timeoutMs, signal);
   if (options.etcd.length === 0) {
-    // The etcd of this machine may belong to another cluster than the one that is named.
+    // The etcd on this machine may not belong to the cluster that `--join` names.
     if (options.join.length > 0)
       return [skipped('etcd', 'name the etcd of the cluster with --etcd')];
     return await checkLocalEtcd(localEtcd, limit.signal);

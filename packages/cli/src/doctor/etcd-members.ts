@@ -1,4 +1,7 @@
-/** Whether `--etcd` names every member of etcd. Electors use no others, so they lose etcd if the named ones are replaced. */
+/**
+ * Checks that `--etcd` names every member of etcd. Electors use only the named members, so they
+ * lose etcd if those members are replaced.
+ */
 import { isLoopback } from '@herald/program';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -25,7 +28,8 @@ export function checkMembersNamed(
   const members = new Map(
     [...views.values()].flatMap((view) => view.members).map((member) => [member.ID, member]),
   );
-  // A member can have more names than it advertises, so its id counts too.
+  // A member may be reachable at URLs that it does not advertise. So a member also counts as named
+  // if one of the given URLs answered with its id.
   const reached = new Set([...views.values()].map(({ memberId }) => memberId));
   const missing = [...members.values()].filter(
     (member) =>

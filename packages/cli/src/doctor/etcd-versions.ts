@@ -3,9 +3,12 @@
  * CHANGELOG/CHANGELOG-3.*.md). docs/ETCD.md shows the same table.
  */
 
-/** A fault of etcd. A minor version from 3.4 on that has no release in `fixedIn` never had this fault. */
+/**
+ * A fault of etcd. If `fixedIn` lists no release of a minor version (3.4 or later), that minor
+ * version never had the fault.
+ */
 export interface EtcdFault {
-  /** Completes "it can …". */
+  /** What the fault does, as the end of a sentence that begins "it can …". */
   readonly does: string;
   /** The release that fixed the fault, for each minor version. */
   readonly fixedIn: readonly string[];
@@ -16,7 +19,7 @@ export interface EtcdFault {
 export const etcdFaults: readonly EtcdFault[] = [
   {
     does: 'revoke renewed leases after its Raft leader was paused',
-    // Later releases make this rare, but do not rule it out.
+    // The releases in `fixedIn` make this fault rare, but do not rule it out.
     fixedIn: ['3.4.31', '3.5.13'],
     source: '#12528, #15247',
   },
@@ -51,7 +54,8 @@ export const etcdFaults: readonly EtcdFault[] = [
     source: '#14370',
   },
   {
-    // Electors read by transactions, which these releases refuse under the alarm NOSPACE.
+    // Electors read through transactions, and the affected releases refuse transactions while the
+    // alarm NOSPACE is raised.
     does: 'refuse reads when it is full, ending all leaderships',
     fixedIn: ['3.4.20', '3.5.7'],
     source: '#13435, #14254, #14884',

@@ -32,8 +32,8 @@ export interface EtcdFacts {
 }
 
 /**
- * The share of the quota from which etcd is reported as almost full. A full etcd refuses writes, so no elector can join an
- * election.
+ * etcd is reported as almost full once it uses this share of its quota. A full etcd refuses writes,
+ * so no elector can join an election.
  */
 const fullAt = 0.8;
 

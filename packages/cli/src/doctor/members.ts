@@ -29,7 +29,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** The answer to a lookup carries the member's clock, whichever election it asks for. */
+/** Any election name will do, because every answer to a lookup carries the member's clock. */
 const anyElection = parseElectionName('any');
 
 export async function checkMember(address: Address, questions: Questions): Promise<Finding[]> {
@@ -55,7 +55,10 @@ export async function checkMember(address: Address, questions: Questions): Promi
 /** The time between two readings. It is long enough to detect a difference of 1 % on a quiet network. */
 const clockSpanMs = 1_000;
 const readingsEach = 3;
-/** Leaders keep a tenth of the lease as a margin. A working clock stays far below this limit. */
+/**
+ * The largest accepted difference between the rates of two clocks. Leaders keep a tenth of the
+ * lease as a margin for such differences. A working clock stays far below this limit.
+ */
 const rateErrorMax = 0.02;
 
 interface ClockReading {

@@ -100,7 +100,10 @@ export async function checkPort(
   }
 }
 
-/** The addresses at which the port's owner may listen. A listener on any one local address blocks the wildcard address. */
+/**
+ * The addresses at which the process that holds this port may be listening. For a wildcard these
+ * are all local addresses, because a listener on any one of them blocks the wildcard.
+ */
 function localAddresses(address: ListenAddress): readonly string[] {
   if (!isWildcard(address)) return [joinAddress(address)];
   return Object.values(networkInterfaces())

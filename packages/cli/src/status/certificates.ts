@@ -6,7 +6,10 @@ import type { CertificateExpiry, MemberInfo } from '@herald/wire';
 import type { Connection } from '../ask/asking.ts';
 import { standingOf } from '../ask/members.ts';
 
-/** Only a sample of nodes is asked, because each costs a handshake. Nodes usually share one folder, and the alert covers all. */
+/**
+ * The command asks only a sample of the nodes, because each node costs a TLS handshake. Nodes
+ * usually share one folder of keys, and the alert on expiring certificates covers all of them.
+ */
 const nodesAskedMax = 32;
 /** The result is reused for this long, because `herald top` refreshes every second. */
 const askedEveryMs = 60_000;
@@ -31,7 +34,10 @@ interface Question {
   readonly before?: { readonly certificates?: CertificatesState | undefined } | undefined;
 }
 
-/** Undefined in plain text, unless an elector has certificates for etcd. Members of an earlier build report none. */
+/**
+ * Returns undefined if the cluster runs without TLS, unless an elector has certificates for etcd.
+ * Members of an earlier build report no certificates.
+ */
 export async function askCertificates(
   members: readonly MemberInfo[],
   { before, connection, signal, timeoutMs }: Question,
@@ -53,7 +59,8 @@ export async function askCertificates(
       const answer = await connection.transport.members(address, limit, question);
       for (const each of answer.certificates ?? []) expiries.push({ holder: nodeId, ...each });
     } catch (error) {
-      // Other checks report members that do not answer. For electors, they also report the cause.
+      // Other checks report members that do not answer, but give the cause only for electors. So a
+      // node's expired certificate is recorded here.
       if (role === 'node' && /certificate.* has expired/.test(messageOf(error))) {
         expiredNodes.push(nodeId);
       }

@@ -22,20 +22,26 @@ import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 
 /**
- * The members that know the leader are counted only for this many elections, those whose leader changed last. Each count
- * asks all members, and a member forwards only ten such questions a second for all callers together. A few counts are
- * enough: neighbours compare all their records each second, so a member with the newest change also has the older ones.
+ * The command counts the members that know the leader for at most this many elections, and picks
+ * those whose leader changed most recently. Each count asks all members, and a member forwards only
+ * ten such questions a second for all callers together. A few counts are enough, because neighbours
+ * compare all their records each second, so a member with the newest change also has the older
+ * ones.
  */
 const countsMax = 4;
 /**
- * A rate-limited member does not forward the question, so the members behind it seem not to answer. The count is then
- * repeated. Members reuse a result for a second, so the pause is longer than that, and random so that callers do not
+ * A rate-limited member does not forward a count, so the members behind it seem not to answer. The
+ * command then counts again, up to this many times in all. The pause between counts is longer than
+ * a second, because members reuse a result for a second. It is also random, so that callers do not
  * collide.
  */
 const countsPerElectionMax = 3;
 const recountMs = 1_050;
 
-/** An unreachable member is reported only for this long, because it may be gone for good. Members list it for twice as long. */
+/**
+ * The command reports an unreachable member only for this long, because the member may be gone for
+ * good. Other members keep it in their lists for twice as long.
+ */
 const lostForMsDefault = 24 * 3_600_000;
 
 export interface ClusterState {
@@ -48,14 +54,17 @@ export interface ClusterState {
   readonly members: MembersState;
   /** Ids that two running processes use. The list of members has only one of the two. */
   readonly twins?: readonly { readonly id: string; readonly addresses: readonly string[] }[];
-  /** Undefined unless more elections are led than a member can hold. */
+  /** Undefined unless more elections have a leader than a member has room for. */
   readonly overflow?: Overflow | undefined;
 }
 
 export interface Overflow {
   /** The number of elections that have a leader. */
   readonly count: number;
-  /** The elections for which the leader's own member has no room. Other members may have dropped different ones. */
+  /**
+   * The elections that the leading elector itself has no room to record. Other members may have
+   * dropped different elections.
+   */
   readonly dropped: readonly string[];
 }
 
@@ -66,13 +75,19 @@ export interface ElectionState {
   readonly leaderId: string | undefined;
   /** The address of the leader's service. */
   readonly address: string | undefined;
-  /** Where the leader's elector should answer. Set only if the leader is known from a record alone. */
+  /**
+   * The address of the leader's elector. Set only if the leader is known from its gossip record
+   * alone, and not from its own answer.
+   */
   readonly electorAddress?: string | undefined;
   readonly epoch: bigint | undefined;
   /** How long the leader has led, by its own report. Undefined if it does not report that. */
   readonly ledForMs: number | undefined;
   readonly leaseLeftMs: number;
-  /** A candidate that is not Herald's holds the election, and no elector vouches for it. */
+  /**
+   * Whether a candidate that is not a Herald elector holds the election, and no elector vouches for
+   * that candidate.
+   */
   readonly unknownHolder: boolean;
   /** The election's job with its last run. Undefined if no elector has a schedule. */
   readonly job: JobInfo | undefined;
@@ -116,7 +131,9 @@ export interface Look {
   readonly timeoutMs: number;
   /** Members that have been unreachable for longer are left out. Default: a day. */
   readonly lostForMs?: number;
-  /** The previous result. If all members held a change then, they are not counted again. */
+  /**
+   * The previous result. A change that had already reached all members then is not counted again.
+   */
   readonly before?: ClusterState | undefined;
 }
 
@@ -187,7 +204,7 @@ interface ElectorAnswer {
 async function askElector({ contact }: MemberInfo, look: Look): Promise<ElectorAnswer> {
   const { connection, signal, timeoutMs } = look;
   const { address, nodeId: electorId } = contact;
-  // The operator uses the shared connections, so it must not be disposed of here.
+  // This operator client uses the shared connections, so it must not be disposed of here.
   const operator: Operator = createOperator({ elector: address, ...connection });
   try {
     const status = await operator.status({ signal, timeoutMs });
@@ -282,9 +299,11 @@ export function electionState(
 /** Picks the report with the latest next due time, because that elector has seen the latest run. */
 function jobOf(statuses: readonly ElectionStatus[]): JobInfo | undefined {
   const { job: ofLeader } = statuses.find(({ state }) => state === 'leading') ?? {};
-  // A standby that has not learned of the hold would report the job as overdue.
+  // The leader's report of a hold wins, because a standby that has not learned of the hold would
+  // report the job as overdue.
   if (ofLeader?.hold !== undefined) return ofLeader;
-  // A leader of an earlier build does not know of the hold.
+  // A leader of an earlier build does not know of the hold, so use a report that says it is
+  // ignored.
   const ignored = statuses.find(({ job }) => job?.holdIgnoredBy !== undefined);
   if (ignored !== undefined) return ignored.job;
   return statuses
@@ -356,7 +375,8 @@ async function countNews(
     }
   } catch (error) {
     signal.throwIfAborted();
-    // Any other error counts as a refusal by a member that is busy with the counts of other callers.
+    // Only a timeout is reported. Any other error is taken to mean that the member refused because
+    // it is busy with the counts of other callers.
     const isCountLate = error instanceof HeraldClientError && error.code === 'DEADLINE_EXCEEDED';
     return { ...notCounted, isCountLate };
   }

@@ -82,7 +82,7 @@ function idsOf(standings: readonly ElectorCandidacy[]): string {
 }
 
 function alone({ electors, members, toldBy }: ClusterState): readonly Problem[] {
-  // `withoutSuccessor` reports an elector that is alone.
+  // An elector that is alone is left out here, because `withoutSuccessor` reports it.
   if (members.total - members.left > 1 || electors.length > 0) return [];
   return [
     {
@@ -170,7 +170,8 @@ function historyLost(state: ClusterState): readonly Problem[] {
   if (first === undefined) return [];
   return [
     {
-      // Only the first sentence of the elector's text says what happened. The rest is advice, which the remedy replaces.
+      // Only the first sentence of the elector's text says what happened. The rest is advice, and
+      // is dropped because the problem has its own remedy.
       problem: `${idsOf(refusing)}: ${first.trouble.split('. ', 1).join('')}`,
       remedy:
         'if this is the right etcd, let all electors continue with it: ' +
@@ -227,7 +228,8 @@ function doubles(state: ClusterState): readonly Problem[] {
 }
 
 function twins(state: ClusterState): readonly Problem[] {
-  // Electors of the same election detect this within seconds, and `doubles` then reports it.
+  // Skip the ids that `doubles` reports. Two electors of the same election detect a shared id
+  // themselves within seconds.
   const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.electorId));
   return (state.twins ?? [])
     .filter(({ id }) => !reported.has(id))
@@ -238,7 +240,8 @@ function twins(state: ClusterState): readonly Problem[] {
 }
 
 function sharedAddresses(state: ClusterState): readonly Problem[] {
-  // Electors detect this within seconds, and `doubles` then reports it.
+  // Skip the addresses that `doubles` reports. Electors detect a shared address themselves within
+  // seconds.
   const reported = new Set(troubledBy(state, 'double').map(({ elector }) => elector.address));
   return state.members.sharedAddresses
     .filter(({ address }) => !reported.has(address))
@@ -262,7 +265,10 @@ function silentElectors({ electors, members }: ClusterState): readonly Problem[]
   });
 }
 
-/** Electors report their trouble as text, which these phrases classify. Any other text counts as trouble with etcd. */
+/**
+ * Electors report their trouble as text, and these phrases tell which kind it is. Any other text
+ * counts as trouble with etcd.
+ */
 const kinds = [
   ['service', 'health check'],
   ['job', 'herald runs'],
@@ -299,7 +305,7 @@ function troubledJobs(state: ClusterState): readonly Problem[] {
   }));
 }
 
-/** Reports all electors that the cluster refuses as one problem. */
+/** Reports a single problem for all the electors that the cluster refuses. */
 function outsiders(state: ClusterState): readonly Problem[] {
   const refused = troubledBy(state, 'cluster');
   const [first] = refused;
@@ -325,7 +331,10 @@ function troubledEtcd(state: ClusterState): readonly Problem[] {
   ];
 }
 
-/** A candidate that is not Herald's also counts as a standby, and so does an elector that this command cannot reach. */
+/**
+ * Whether this elector is a standby, or leads and has one. Any other candidate in etcd counts, even
+ * one that is not a Herald elector or that this command cannot reach.
+ */
 function hasSuccessor({ candidates = 0, state }: ElectorCandidacy): boolean {
   return state === 'waiting' || (state === 'leading' && candidates > 1);
 }

@@ -1,4 +1,7 @@
-/** Reports leaders that are not members. Electors vouch for them because etcd shows them, but callers cannot verify them. */
+/**
+ * Reports leaders that are not members. Electors vouch for such a leader because etcd shows it as
+ * the leader, but callers cannot verify it.
+ */
 import { listNames } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
@@ -7,7 +10,8 @@ export function strangeLeaders({ elections, electors }: ClusterState): readonly 
   const members = new Set(electors.map(({ address, electorId }) => `${electorId} at ${address}`));
   const led = new Map<string, string[]>();
   for (const { election, electorAddress, leaderId, status } of elections) {
-    // `herald once` and candidates that are not Herald's may lead without being members. They have no elector address.
+    // Skip leaders without an elector address. They are `herald once` or candidates that are not
+    // Herald electors, and both may lead without being members.
     if (status !== 'current' || electorAddress === undefined) continue;
     const leader = `${leaderId ?? 'unknown'} at ${electorAddress}`;
     if (!members.has(leader)) led.set(leader, [...(led.get(leader) ?? []), election]);
