@@ -17,8 +17,10 @@ export interface Timeout extends Disposable {
 type StartTimer = (delayMs: number, then: () => void) => () => void;
 
 /**
- * Aborts after the delay, or with `signal`. Use it instead of `AbortSignal.timeout`, which never fires on Node 20 if only
- * `AbortSignal.any` refers to it when garbage is collected. Here the timer holds what it aborts.
+ * Returns a time limit that aborts after the delay, or when `signal` aborts. Use it instead of
+ * `AbortSignal.timeout`. On Node 20, the garbage collector can free a timeout signal that only
+ * `AbortSignal.any` refers to, and that signal then never fires. Here the timer keeps a reference
+ * to the controller that it aborts.
  */
 export function timeLimit(
   delayMs: number,

@@ -213,7 +213,7 @@ function describeIssue(
   return { field: source.field, message: `${addGivenText(option, issue.message, text)}${origin}` };
 }
 
-/** Adds to a message what the user wrote, unless it is a secret. */
+/** Adds the text that the user wrote to an error message, unless the option is a secret. */
 function addGivenText(option: CommandOption, message: string, text: string | undefined): string {
   const [rule = message] = message.split(', got ');
   if (option.secret === true) {
@@ -245,7 +245,10 @@ function describeUnknownFlag(
   return { field, message: `is not a known flag; ${fix}` };
 }
 
-/** A variable that no command has is probably misspelt if it is similar to one of this command. */
+/**
+ * Finds probable typos: variables that belong to no command, but resemble a variable of this
+ * command.
+ */
 function misspeltVariables(
   table: OptionTable,
   env: Environment,
@@ -261,7 +264,10 @@ function misspeltVariables(
     });
 }
 
-/** Fails at the command's first start if its options contradict each other. */
+/**
+ * Throws if the definitions of the options contradict each other, so that the mistake shows the
+ * first time the command starts.
+ */
 function assertTable(table: OptionTable): void {
   const names = new Set(['--help', '--version']);
   for (const option of Object.values(table)) {

@@ -11,7 +11,10 @@ import type { Resource } from './process-scope.ts';
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 interface OptionEntry {
-  /** As in help: `--ttl <duration>`. Without `<…>` it is a switch, which `--no-…` turns off. */
+  /**
+   * The flag as `--help` shows it: `--ttl <duration>`. A flag without `<…>` is a switch, which
+   * `--no-…` turns off.
+   */
   readonly flag: `--${string}`;
   /** Environment variable. An option without one can only be given as a flag. */
   readonly env?: `HERALD_${string}`;
@@ -27,13 +30,13 @@ interface OptionEntry {
 export interface SingleOption extends OptionEntry {
   readonly repeatable?: false;
   readonly schema: z.ZodType<unknown, string>;
-  /** As the user would write it. */
+  /** The default value, as the user would write it. */
   readonly default?: string;
-  /** May be left out without a default. Its value is then `undefined`. */
+  /** The option may be left out although it has no default. Its value is then `undefined`. */
   readonly optional?: true;
   /**
-   * For a variable that another command reads as a list: makes this option's value from the list's items. Undefined
-   * means that the variable does not apply.
+   * Converts the variable's list of items into this option's single value. It is needed if another
+   * command reads the same variable as a list. Returns undefined if the variable does not apply.
    */
   readonly fromVariable?: (items: readonly string[]) => string | undefined;
 }
@@ -44,7 +47,9 @@ export interface RepeatableOption extends OptionEntry {
   /** Values may contain commas, so each flag is one value. In the variable, commas still separate values. */
   readonly mayHoldCommas?: true;
   readonly schema: z.ZodType<unknown, string[]>;
-  /** As the user would write them; default: an empty list. */
+  /**
+   * The default values, as the user would write them. Without this, the default is an empty list.
+   */
   readonly default?: readonly string[];
 }
 
@@ -69,7 +74,9 @@ export interface OptionProblem {
 }
 
 /**
- * Returns what `read` refuses as problems for `Command.check`.
+ * Calls `read`. If it throws an `InvalidValueError`, returns the error as a problem for
+ * `Command.check`.
+ *
  * @param flagOf Names the flag of a field.
  */
 export function problemsIn(
@@ -86,7 +93,7 @@ export function problemsIn(
 }
 
 export interface Command<Table extends OptionTable = OptionTable> {
-  /** As it is typed: `elector`, `keys new`. */
+  /** The name as the user types it: `elector`, `keys new`. */
   readonly name: string;
   /** What it does, in a sentence or two. */
   readonly description: string;
@@ -100,8 +107,9 @@ export interface Command<Table extends OptionTable = OptionTable> {
   /** Rules between options. Called only if each option is valid by itself. */
   check?(options: ParsedOptions<Table>): readonly OptionProblem[];
   /**
-   * Set for a command that runs until it is stopped: where it logs, and its default log level. A
-   * stop signal is the normal end of such a command, whereas any other command has then failed.
+   * Set for a service, which is a command that runs until it is stopped. It gives the service's log
+   * destination and default log level. A stop signal is the normal end of a service, whereas any
+   * other command counts as failed if a signal stops it.
    */
   readonly service?: { readonly log: 'stdout' | 'stderr'; readonly level: LogLevel };
   /** Time from the request to stop until the last resource is closed. `processLimits` has the default. */
@@ -131,7 +139,10 @@ export interface CommandContext<Table extends OptionTable> {
   readonly own: <Owned extends Resource>(name: string, resource: Owned) => Owned;
   /** A service calls this once its ports are open and SIGHUP no longer ends it. */
   readonly ready: () => void;
-  /** Sets an action to run before a second signal ends the process. It gets one second at most. */
+  /**
+   * Sets an action to run before a second stop signal ends the process. The action gets one second
+   * at most.
+   */
   readonly onSecondSignal: (act: () => Promise<void>) => void;
 }
 

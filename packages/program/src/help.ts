@@ -46,14 +46,14 @@ export function commandHelp(program: string, command: Command): string {
     wrap(command.description, 0),
     ...[...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n')),
     ...(examples.length === 0 ? [] : [['Examples:', ...examples].join('\n')]),
-    // A program that is one command has no other help.
+    // A program with a single command has no separate `--help` page, so add the general help here.
     ...(command.name === ''
       ? generalHelp
       : [`${program} --help explains exit codes and variables.`]),
   ]);
 }
 
-/** Applies to every command. */
+/** The part of the help that applies to every command. */
 const generalHelp = [
   wrap(
     'Flags override environment variables. Repeatable options also take ' +

@@ -3,35 +3,38 @@ export const processLimits = {
   /** From the first stop signal (or the end of main) to the last resource closed. Docker kills after 10 s. */
   shutdownTimeoutMs: 9_000,
   /**
-   * A second signal this soon after the first is the same request: `npm` forwards Ctrl-C to a child that has already
-   * received it from the terminal.
+   * A second signal this soon after the first counts as the same request to stop, because `npm`
+   * forwards Ctrl-C to a child that has already received it from the terminal.
    */
   repeatedSignalWindowMs: 500,
   /** Time for a command's last action after a second signal, such as giving a lease back. */
   secondSignalTimeoutMs: 1_000,
-  /** Log lines that wait for a slow reader. Further lines are dropped. */
+  /** The total size of the log lines that may wait for a slow reader. Further lines are dropped. */
   logBufferBytesMax: 1_048_576,
   /** Pause before the next attempt if the log's pipe is full. */
   logRetryMs: 20,
   /** How long an ending process waits for its log reader. */
   logFlushTimeoutMs: 1_000,
-  /** Nesting of one logged field, and the length of a chain of causes. */
+  /** How deeply a logged field may be nested, and how many causes of an error are logged. */
   logDepthMax: 8,
-  /** Elements of one logged array, keys of one logged object. */
+  /** The most elements of an array, or keys of an object, that are logged. */
   logItemsMax: 100,
   /** Characters of one logged string. An ordinary stack trace fits. */
   logStringCharactersMax: 8_192,
-  /** Causes that one line for the operator contains. The log has all of them. */
+  /**
+   * The most causes of an error that the one-line message for the operator contains. The log has
+   * all of them.
+   */
   describedCausesMax: 5,
-  /** Values of a repeatable option, unless its table says otherwise. */
+  /** The most values of a repeatable option, unless the option's definition sets another limit. */
   listItemsMax: 256,
   /** Columns of `--help`: the narrowest usual terminal. */
   helpColumns: 80,
   /** No route takes a large body. */
   httpBodyBytesMax: 16_384,
   /**
-   * One part of a path: twice the longest name, so that a name that is too long gets an error that says so instead of
-   * 404.
+   * The longest parameter in a URL path. It is twice the longest valid name, so that a name that is
+   * too long gets an error that says so, instead of 404.
    */
   httpParameterCharactersMax: 256,
   /** Time from the first byte of a request to its last, so that slow senders do not hold connections. */
@@ -44,11 +47,14 @@ export const processLimits = {
    */
   httpKeepAliveTimeoutMs: 5_000,
   /**
-   * Open connections of probes, scrapers, callers of `/v1` and watchers. Each takes some 15 kB, so all of them take
-   * 15 MB.
+   * The most open connections, for probes, scrapers, callers of `/v1` and watchers together. Each
+   * takes some 15 kB, so all of them take 15 MB.
    */
   httpConnectionsMax: 1_024,
-  /** Open event streams: a quarter of the connections, so that watchers never keep probes out. */
+  /**
+   * The most open event streams. They may take only a quarter of the connections, so that watchers
+   * never lock out health probes.
+   */
   httpEventStreamsMax: 256,
   /** Interval of heartbeats on idle streams. Proxies close idle connections after a minute. */
   httpHeartbeatMs: 15_000,

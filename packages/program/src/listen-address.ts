@@ -32,7 +32,10 @@ export function isHostAlone(value: unknown): value is string {
   return typeof value === 'string' && /^(?!\d+$)(\[.+\]|[^:]+)$/.test(value.trim());
 }
 
-/** Whether it listens on all addresses, so that others cannot use the host as it is. */
+/**
+ * Whether the host stands for all addresses of the machine, as `0.0.0.0` does. Others cannot dial
+ * such a host.
+ */
 export function isWildcard({ host }: ListenAddress): boolean {
   return hostKind(host) === 'wildcard';
 }

@@ -113,12 +113,12 @@ export function httpEndpoint(): z.ZodType<string, string> {
 }
 
 /**
- * `host` or `host:port` at which others reach this process. The host `own-address` stays as it is, because the address
- * behind it can change.
+ * `host` or `host:port` at which others reach this process. The special host `own-address` is not
+ * replaced here, because the address that it stands for can change.
  */
 export function advertisedAddress(): z.ZodType<string, string> {
   return parsedBy((given) => {
-    // `takeAdvertised` checks a host once it has its port.
+    // A host without a port is checked later, when `takeAdvertised` has added the port.
     if (isHostAlone(given)) return given;
     takeOwnAddress(given, 'address');
     return takeAddress(given, 'address');

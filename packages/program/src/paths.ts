@@ -6,7 +6,10 @@ import { accessSync, constants, lstatSync, readFileSync, statSync } from 'node:f
 import { dirname, resolve } from 'node:path';
 import { messageOf } from '@herald/core';
 
-/** Herald writes no larger file, so a larger one is not read. */
+/**
+ * Herald never writes a file larger than this, so a larger file is not Herald's and need not be
+ * read.
+ */
 const ownBytesMax = 16 * 2 ** 20;
 
 /**
@@ -29,8 +32,9 @@ export function whyNotWritable(folder: string, isMade = false): string | undefin
 }
 
 /**
- * Why Herald must not replace or delete the file; undefined if it is missing or Herald's own. An empty file counts as its own:
- * `mktemp` makes one, and a power failure leaves one.
+ * Returns why Herald must not replace or delete the file, or undefined if the file is missing or is
+ * Herald's own. An empty file counts as Herald's, because `mktemp` makes empty files and a power
+ * failure can leave one.
  */
 export function whyNotOwn(file: string, isOwn: (text: string) => boolean): string | undefined {
   try {

@@ -61,8 +61,9 @@ const exitCodeByErrorCode: Readonly<Record<ProcessErrorCode, ExitCode>> = {
 };
 
 /**
- * Ends a process with the exit code of its `code`. The message is one line for the operator: what is wrong, with the
- * value, and what to do. The `cause` is appended to it.
+ * An error that ends the process. Its `code` decides the exit code. The message is one line that
+ * tells the operator what is wrong, with which value, and what to do. The `cause` is appended to
+ * the message.
  */
 export class ProcessError extends Error {
   readonly code: ProcessErrorCode;

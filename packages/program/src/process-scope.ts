@@ -26,7 +26,8 @@ export class ProcessScope {
   constructor(options: ProcessScopeOptions) {
     this.#logger = options.logger;
     this.#shutdownTimeoutMs = options.shutdownTimeoutMs;
-    // Each time limit of a command listens to it, and `herald doctor` has one for each address.
+    // The signal can have many listeners. Each time limit of a command adds one, and
+    // `herald doctor` has a time limit for each address.
     setMaxListeners(0, this.signal);
   }
 
@@ -47,7 +48,10 @@ export class ProcessScope {
     return resource;
   }
 
-  /** Runs the main function, then closes all resources. Returns all errors, the first cause first. */
+  /**
+   * Runs the main function, then closes all resources. Returns all errors, starting with the one
+   * that caused the end.
+   */
   async run(main: () => Promise<void>): Promise<readonly unknown[]> {
     // Node exits when nothing is pending, even if the main function still waits for a signal.
     const keepAlive = setInterval(() => undefined, 0x7fff_ffff);
@@ -107,7 +111,7 @@ export class ProcessScope {
   }
 
   #describeHang(): ProcessError {
-    // The timer of the deadline counts as open while it fires.
+    // Start at -1, because Node lists the deadline's own timer as open while it fires.
     const counts = new Map([['Timeout', -1]]);
     for (const kind of process.getActiveResourcesInfo()) {
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
@@ -129,7 +133,10 @@ async function close(resource: Resource): Promise<void> {
   else resource[Symbol.dispose]();
 }
 
-/** Resolves when `signal` is aborted. Services end with this line. */
+/**
+ * Resolves when `signal` is aborted. A service awaits this as its last step, to run until it is
+ * stopped.
+ */
 export function aborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();

@@ -12,7 +12,7 @@ import { isHostAlone } from './listen-address.ts';
 import type { ListenAddress } from './listen-address.ts';
 import { takeOwnAddress } from './own-address.ts';
 
-/** Where a member listens, and where the others are. */
+/** Where a member listens, and which addresses it dials. */
 export interface NetworkOptions {
   readonly listen: ListenAddress;
   /** Addresses that the member dials: other members, endpoints of etcd. */
@@ -33,9 +33,9 @@ export function takeServiceAddress(
 
 /**
  * The advertised address of the member itself. A host without a port gets the listening port.
- * Returns undefined if the listen address can be advertised.
+ * Returns undefined if no address is given and the listen address can be advertised.
  *
- * @throws InvalidValueError also if the address has to be given and is not.
+ * @throws InvalidValueError if the address is invalid, or is required but missing.
  */
 export function takeAdvertised(
   value: unknown,
@@ -57,10 +57,11 @@ export function takeAdvertised(
   throw new InvalidValueError(field, rule);
 }
 
-/** Whether all others are on this machine. Then `0.0.0.0` means this machine. */
+/** Whether the whole cluster is on this machine. If so, `0.0.0.0` can stand for this machine. */
 function isOneMachine({ insecure, listen, others }: NetworkOptions): boolean {
   const kind = hostKind(listen.host);
-  // Plain text is for trials on one machine.
+  // A wildcard counts only with `insecure`, because running without TLS is meant for trials on one
+  // machine.
   return (
     (kind === 'loopback' || (kind === 'wildcard' && insecure)) && others.every(isOnThisMachine)
   );

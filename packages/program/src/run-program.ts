@@ -34,7 +34,10 @@ export interface ProgramDefinition {
   readonly summary: string;
   readonly version: string;
   readonly commands: readonly ListedCommand[];
-  /** The variables of all commands. Commands share an environment, so none takes another's variable for a typo. */
+  /**
+   * The environment variables of all commands. Commands share one environment, and this list keeps
+   * a command from reporting another command's variable as a typo.
+   */
   readonly variables?: readonly string[];
 }
 
@@ -55,7 +58,7 @@ export interface ProgramIo {
   readonly openLog?: (to: 'stdout' | 'stderr') => LogDestination;
 }
 
-/** Runs the command line of this process, and ends it. */
+/** Runs the command that this process was started with, and then exits the process. */
 export async function runProgram(program: ProgramDefinition): Promise<never> {
   const stopping = new AbortController();
   const stop = (reason: string): void => {
@@ -78,7 +81,8 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     unit: claimUnit(process.env),
     argv: process.argv.slice(2),
     env: process.env,
-    // The wire rejects ASCII's control characters in lines of text, but lets the other invisible ones pass.
+    // Escape invisible characters. Herald's protocol rejects ASCII control characters in lines of
+    // text, but lets other invisible characters pass.
     print: (text) => {
       process.stdout.write(visibleJson(text));
     },
@@ -188,7 +192,8 @@ async function runCommand(
   else signal.addEventListener('abort', stop, { once: true });
 
   logger.info({ version }, 'starting');
-  // A command that was interrupted has not answered, but a service that was stopped has done its work.
+  // The exit code after a stop signal. An interrupted command has failed, because it gave no
+  // answer. For a service, being stopped is the normal end.
   let exitCode: number = service === undefined ? exitCodes.failed : exitCodes.ok;
   const own = scope.own.bind(scope);
   const failures = await Promise.race([
@@ -223,7 +228,7 @@ async function runCommand(
   return reported;
 }
 
-/** Whether the error may be a fault of the program. Only then the log needs its stack. */
+/** Whether the error may be a bug in the program. Only then does the log need its stack. */
 function needsStack(error: unknown): boolean {
   if (!(error instanceof ProcessError)) return true;
   return error.code === 'FAILED' && error.cause !== undefined && needsStack(error.cause);

@@ -7,34 +7,39 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { exitCodes } from './process-error.ts';
 
-/** For the log and the exit, after the shutdown's own deadline. */
+/** Extra time after the shutdown's own deadline, for writing the rest of the log and exiting. */
 const stopMarginMs = 5_000;
 
 export interface Unit {
-  /** Lets `systemctl start` return, and reloads begin. */
+  /**
+   * Reports readiness to systemd. `systemctl start` then returns, and systemd may begin to send
+   * reloads.
+   */
   ready(): Promise<void>;
   /** Postpones systemd's SIGKILL if the options allow a longer shutdown than `TimeoutStopSec`. */
   stopsWithin(timeoutMs: number): Promise<void>;
   /**
-   * The unit is not restarted after exit code 2, which means bad options. A service that was ready
-   * had valid options, so its 2 comes from the command of `herald run`, and is reported as 1.
+   * Maps the exit code for systemd, which does not restart the unit after code 2 (bad options). If
+   * the service was ready, its options were valid, so a 2 must come from the command that
+   * `herald run` started. That 2 is reported as 1.
    */
   exitCodeFor(exitCode: number): number;
 }
 
 /**
- * The unit of this process, if it is one of Herald's. Changes `env`, so that no child process can
- * notify systemd for the unit.
+ * Returns the systemd unit of this process, if it is one of Herald's units. Changes `env`, so that
+ * no child process can notify systemd on behalf of the unit.
  */
 export function claimUnit(env: NodeJS.ProcessEnv): Unit | undefined {
   if (env['HERALD_SYSTEMD'] !== 'true') return undefined;
   const socket = env['NOTIFY_SOCKET'];
   delete env['NOTIFY_SOCKET'];
-  // The guardian of a last will compares this with the id of its leader.
+  // The helper process of a last will compares this value with the pid of the leader that it
+  // guards, to learn whether that leader is the unit's own process.
   env['HERALD_SYSTEMD'] = String(process.pid);
   const notify = async (state: string): Promise<void> => {
     if (socket === undefined) return;
-    // Node has no Unix datagram sockets.
+    // Use the program `systemd-notify`, because Node has no Unix datagram sockets.
     const options = { env: { ...env, NOTIFY_SOCKET: socket } };
     await promisify(execFile)('systemd-notify', [state], options);
   };

@@ -10,7 +10,7 @@ export class ProgramHere extends Output implements AsyncDisposable {
   readonly #stopping = new AbortController();
   readonly #ended: Promise<ProgramExit>;
 
-  /** @param env The whole environment. That of the test is not used. */
+  /** @param env The program's whole environment. The environment of the test is not passed on. */
   constructor(program: ProgramDefinition, argv: readonly string[], env: Environment = {}) {
     super(argv[0] ?? program.name);
     const [print, note] = [this.#linesOf('stdout'), this.#linesOf('stderr')];

@@ -96,13 +96,14 @@ export function refuseOtherMethods(
     method: routes.supportedMethods.filter((method) => !allowed.includes(method)),
     url: path,
     schema: { hide: true },
-    // Before a body is read, because reading it could fail with another error.
+    // Refuse the method before the body is read, because reading the body could fail with another
+    // error.
     onRequest: refuseMethod,
     handler: refuseMethod,
   });
 }
 
-/** The answer to a request that breaks a rule. Belongs to every route that has parameters. */
+/** Describes the answer 400 to an invalid request. Every route that has parameters can give it. */
 export const invalidRequest: Readonly<Record<number, DescribedAnswer>> = {
   400: { description: 'A name or parameter breaks a rule', contentType: problemContentType },
 };
@@ -136,7 +137,10 @@ function responseOf(answer: DescribedAnswer): Record<string, unknown> {
   };
 }
 
-/** OpenAPI 3.1 takes JSON Schema as it is, except for the name of the dialect in every part. */
+/**
+ * OpenAPI 3.1 accepts JSON Schema unchanged, except that `$schema`, which names the dialect, has to
+ * be removed from each schema.
+ */
 function jsonSchema(schema: z.ZodType, io: 'input' | 'output'): Record<string, unknown> {
   const { $schema, ...rest } = z.toJSONSchema(schema, { io });
   return rest;

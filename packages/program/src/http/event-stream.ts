@@ -37,8 +37,8 @@ export class EventStreams {
 
   /**
    * Sends the events of `source`, each after the previous one was written, until the reader
-   * disconnects, the source ends or `close` is called. The source's signal then ends its wait for
-   * an event.
+   * disconnects, the source ends or `close` is called. The signal that `source` was given then
+   * aborts, so that the source stops waiting for an event.
    */
   serve(reply: FastifyReply, source: (signal: AbortSignal) => AsyncIterable<ServerEvent>): void {
     reply.hijack();
@@ -50,7 +50,7 @@ export class EventStreams {
     raw.writeHead(200, {
       'content-type': 'text/event-stream; charset=utf-8',
       'cache-control': 'no-store',
-      // Proxies such as nginx then do not buffer events.
+      // This header keeps proxies such as nginx from buffering events.
       'x-accel-buffering': 'no',
     });
     raw.write(`retry: ${processLimits.httpEventRetryMs}\n\n`);
@@ -77,8 +77,8 @@ export class EventStreams {
     }, this.#bounds.heartbeatMs);
     try {
       for await (const event of source(signal)) {
-        // The abort comes after `destroyed` is set, and a source that always has an event would
-        // keep it from being delivered.
+        // Check `destroyed` too, because it is set before the signal aborts. If the source always
+        // has an event ready, this loop would keep the abort from ever being delivered.
         if (signal.aborted || raw.destroyed) break;
         await sent(raw, textOf(event), signal, this.#bounds.stallTimeoutMs);
       }

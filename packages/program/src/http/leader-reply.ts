@@ -76,8 +76,9 @@ export function leaderReply(known: KnownLeader): LeaderReply {
 }
 
 /**
- * A cache may keep an answer for the validity that the issuer stated, minus its age. The ETag is
- * the version. It is a weak tag, because age and validity differ with each answer.
+ * The caching headers of an answer. A cache may keep the answer for the validity that its record
+ * states, minus the record's age. The ETag is the record's version. The tag is weak, because age
+ * and validity differ with each answer.
  */
 export function cacheHeaders({ record, ageMs }: KnownLeader): Record<string, string> {
   const validityMs = record.kind === 'leader' ? record.validityMs : 0;

@@ -17,8 +17,8 @@ import type { Server, Socket } from 'node:net';
  */
 const intervalMs = 5_000;
 /**
- * How often the same bytes may be sent without an acknowledgement. Linux doubles the pause each
- * time, so this takes about 13 s on a local network.
+ * A connection counts as lost once the same bytes have been sent this many times without an
+ * acknowledgement. Linux doubles the pause each time, so this takes about 13 s on a local network.
  */
 const triesMax = 6;
 
@@ -56,7 +56,8 @@ async function findLostSockets(): Promise<ReadonlySet<string>> {
         .trim()
         .split(/\s+/);
       const isWaiting = parseInt(queues, 16) > 0;
-      // Linux counts in one column or the other, depending on whether its first attempt reached the network.
+      // Linux counts the attempts either as retransmissions or as probes, depending on whether the
+      // first attempt reached the network. So both columns are added.
       const tries = parseInt(resent, 16) + Number(probes);
       if (isWaiting && tries >= triesMax) lost.add(`socket:[${inode}]`);
     }

@@ -17,7 +17,10 @@ import { endLostConnections } from './lost-connections.ts';
 import { listenError } from '../process-error.ts';
 import type { ListenAddress } from '../listen-address.ts';
 
-/** The result of a readiness check. The reason is for people, ready or not. */
+/**
+ * The result of a readiness check. `reason` is a text for people, and is given whether or not the
+ * check passed.
+ */
 export interface Readiness {
   readonly ready: boolean;
   readonly reason: string;
@@ -32,7 +35,7 @@ export interface OperationsServerOptions {
   readonly checks?: Readonly<Record<string, () => Readiness>>;
   /** The metrics of `/metrics`, to which CPU and memory are added. Without a registry the route does not exist. */
   readonly registry?: Registry;
-  /** When it is aborted, `/readyz` answers 503. */
+  /** Once this signal aborts, `/readyz` answers 503. */
   readonly signal?: AbortSignal;
   /** Title in `/openapi.json`. */
   readonly title?: string;
@@ -85,7 +88,8 @@ async function buildApp(options: OperationsServerOptions): Promise<FastifyInstan
     maxRequestsPerSocket: processLimits.httpRequestsPerConnectionMax,
     forceCloseConnections: true,
     routerOptions: { maxParamLength: processLimits.httpParameterCharactersMax },
-    // Without this, requests that Fastify refuses before it has found a route would be answered in another form.
+    // Fastify refuses some requests before it has found a route. This handler gives those answers
+    // the same form as all other errors.
     frameworkErrors: ({ message, statusCode = 400 }, _request, reply) => {
       sendProblem(reply, statusCode, undefined, message);
     },
@@ -119,7 +123,10 @@ function answerErrors(app: FastifyInstance, logger: Logger): void {
   });
 }
 
-/** Has to be added before the routes, so that it sees all of them. */
+/**
+ * Adds `/openapi.json`. Call this before the routes are added, so that the description includes all
+ * of them.
+ */
 async function addDescription(
   app: FastifyInstance,
   { title = 'Herald operations', version = '0.0.0' }: OperationsServerOptions,
@@ -190,7 +197,8 @@ async function addMetrics(
   if (registry === undefined) return;
   const { collectDefaultMetrics } = await import('prom-client');
   collectDefaultMetrics({ register: registry });
-  // Prometheus objects to some of these names, and the metrics are of no use here.
+  // Remove some default metrics. Prometheus objects to some of their names, and they are of no use
+  // here.
   const unwanted = registry.getMetricsAsArray().map(({ name }) => name);
   for (const name of unwanted.filter((each) => /^nodejs_(active|heap_space)_/.test(each))) {
     registry.removeSingleMetric(name);

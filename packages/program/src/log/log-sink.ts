@@ -13,7 +13,10 @@ import { isJournal, levelOf, withPriority } from './journal.ts';
 /** An open log. */
 export interface LogDestination {
   readonly isTerminal?: boolean;
-  /** Takes one line with its line break. A line that is not JSON comes with its level. */
+  /**
+   * Writes one line, which includes its line break. If the line is not JSON, the caller passes its
+   * `level` too.
+   */
   write(line: string, level?: string): void;
   /** Waits until all lines are written, but no longer than `logFlushTimeoutMs`. */
   flush(): Promise<void>;
@@ -71,7 +74,7 @@ class LogSink implements LogDestination {
     let timer: NodeJS.Timeout | undefined;
     const timeout = new Promise<void>((resolve) => {
       timer = setTimeout(() => {
-        // From now on the exit does not wait for this reader either.
+        // Give up on this reader, so that the exit of the process does not wait for it either.
         this.#isAbandoned = true;
         resolve();
       }, processLimits.logFlushTimeoutMs);
@@ -80,7 +83,10 @@ class LogSink implements LogDestination {
     clearTimeout(timer);
   }
 
-  /** Called when the process exits. Writes what the reader takes at once. */
+  /**
+   * Called when the process exits. Writes as much of the rest as the reader accepts without
+   * waiting.
+   */
   writeRestNow(): void {
     try {
       const start = this.#isMidLine ? '\n' : '';
@@ -96,8 +102,10 @@ class LogSink implements LogDestination {
   }
 
   /**
-   * Begins in the next turn, so that lines of one turn are written together and after its network traffic. A write
-   * wakes the log's reader, which may take the processor from this process on a busy machine.
+   * Writes the waiting lines. It starts in the next turn of the event loop, so that the lines of
+   * one turn are written together, and after that turn's network traffic. The traffic goes first
+   * because a write wakes the log's reader, which may take the processor from this process on a
+   * busy machine.
    */
   async #drain(): Promise<void> {
     await new Promise((resolve) => {
@@ -132,7 +140,9 @@ class LogSink implements LogDestination {
     return rest.length < chunk.length ? rest : chunk;
   }
 
-  /** A count is kept until its report was written. */
+  /**
+   * Logs how many lines were dropped. A count is cleared only after its report has been written.
+   */
   async #reportDropped(): Promise<void> {
     for (const cause of ['slow', 'failed'] as const) {
       const droppedLines = this.#droppedLines[cause];

@@ -56,7 +56,7 @@ function loggable(value: unknown, depth: number): unknown {
   }
 }
 
-/** A getter, `toJSON` or a proxy of a program can throw. */
+/** Catches errors, because a getter, `toJSON` or a proxy in the logged value can throw. */
 function loggableOrMessage(value: object, depth: number): unknown {
   try {
     return loggableObject(value, depth);

@@ -30,13 +30,15 @@ export function createLogger(options: LoggerOptions): Logger {
       base: { pid: process.pid },
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }), log: loggableFields },
-      // Fields have been copied. Pino's own serializer of errors would change the type of a copy to Object.
+      // Errors have already been copied into plain objects. Pino's own error serializer would
+      // report the type of such a copy as Object.
       serializers: { err: (error: unknown) => error },
       hooks: { streamWrite: visibleJson },
     },
     options.destination ?? openLogDestination(1),
   );
-  // Pino formats the fields of a line, but not the bindings of a child. Children inherit this method.
+  // Pino passes the fields of a line through our formatter, but not the fields bound to a child
+  // logger. So `child` is replaced, and child loggers inherit the replacement.
   const prototype = Object.getPrototypeOf(logger) as {
     child(bindings: object, options?: object): unknown;
   };

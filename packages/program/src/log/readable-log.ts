@@ -8,8 +8,8 @@ export const logFormats = ['auto', 'text', 'json'] as const;
 export type LogFormat = (typeof logFormats)[number];
 
 /**
- * Whether lines are readable instead of JSON. The first process of a container may have a terminal, but a log
- * collector reads it.
+ * Whether to write readable lines instead of JSON. By default the first process of a container
+ * writes JSON even if it has a terminal, because a log collector reads that terminal.
  */
 export function isReadable(format: LogFormat, { isTerminal = false }: LogDestination): boolean {
   const isInContainer = process.pid === 1 || process.ppid === 1;
@@ -28,7 +28,10 @@ export function readableLog(to: LogDestination): LogDestination {
 
 const colours = { warn: 'yellow', error: 'red', fatal: 'red' } as const;
 
-/** Only JSON lines have these. A reading of the monotonic clock means nothing to a person. */
+/**
+ * Fields that readable lines leave out. A reading of the monotonic clock, for example, means
+ * nothing to a person.
+ */
 const fieldsForPrograms = new Set(['name', 'pid', 'monotonicMs', 'leaderUntilMs']);
 
 function readableLine(line: string, isTerminal: boolean): string {

@@ -34,7 +34,7 @@ export function withLogOptions(command: Command): Command {
   return { ...command, options: { ...command.options, ...logOptions } };
 }
 
-/** @param options of `withLogOptions` */
+/** @param options The values of the options that `withLogOptions` adds. */
 export function serviceLogger(
   name: string,
   options: Readonly<Record<string, unknown>>,
