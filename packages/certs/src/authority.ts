@@ -99,7 +99,10 @@ export class CertificateAuthority {
     return new CertificateAuthority({ publicKey, privateKey }, new Certificate(cert));
   }
 
-  /** Returns a CA with the same name and key, but new dates. Each of the two verifies what the other has issued. */
+  /**
+   * Returns a CA with the same name and key, but new dates. The old and the new CA each verify the
+   * certificates that the other has issued.
+   */
   renewed(lifetime: Lifetime): Promise<CertificateAuthority> {
     return CertificateAuthority.#selfSigned(this.#keys, this.#certificate.subjectName, lifetime);
   }
@@ -133,7 +136,8 @@ export class CertificateAuthority {
         ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names)]),
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
         new KeyUsagesExtension(KeyUsageFlags.digitalSignature, true),
-        // Distinguishes CAs with the same name, because both are trusted while one replaces the other.
+        // The key identifier tells apart CAs that have the same name. Two such CAs are trusted at
+        // once while one replaces the other.
         await AuthorityKeyIdentifierExtension.create(this.#keys.publicKey),
       ],
     });

@@ -50,12 +50,15 @@ export interface HolderFolder {
   readonly written: readonly string[];
 }
 
-/** A CA is valid this many times as long as a certificate, because its expiry invalidates all that it has signed. */
+/**
+ * A CA is valid this many times as long as a certificate, because the expiry of a CA invalidates
+ * every certificate that it has signed.
+ */
 const authorityLifetimes = 10;
-/** An authority is renewed in the last tenth of its life, a certificate in the last third. */
+/** A CA is renewed in the last tenth of its lifetime, and a certificate in the last third. */
 const replacedShares = { authority: 1 / authorityLifetimes, certificate: 1 / 3 };
 
-/** One certificate for each of these roles: any member of the role may use it. */
+/** Each of these roles gets one certificate, which all holders of that role share. */
 const sharedRoles = ['node', 'client', 'operator'] as const satisfies readonly PeerRole[];
 const authorityFolder = 'authority';
 /** The certificate in this folder names no elector, so any elector may use it. */
@@ -115,7 +118,8 @@ export async function writeClusterKeys(
     await files.certificate(elector, herald, identify('elector', name));
     await files.write(join(elector, 'trusted-keys.pem'), trustedKeys);
     if (etcd.length === 0) continue;
-    // This certificate has no host names, because etcd would resolve them and compare them with the caller's address.
+    // This certificate has no host names. If it had any, etcd would resolve them and compare the
+    // result with the caller's address.
     await files.certificate(elector, forEtcd, { commonName: elector }, 'etcd');
   }
   for (const member of etcd) {
@@ -157,7 +161,10 @@ class KeyFolder {
     this.#options = { nowMs: Date.now(), ...options };
   }
 
-  /** The folders that contain this file. An empty folder, such as a new volume, therefore does not count as a holder. */
+  /**
+   * The names of the folders that contain this file. Checking for a file keeps an empty folder,
+   * such as a new volume, from counting as a holder of keys.
+   */
   async holdersOf(file: string): Promise<readonly string[]> {
     const names = await unlessMissing(readdir(this.#options.folder), []);
     const found: string[] = [];
@@ -168,8 +175,8 @@ class KeyFolder {
   }
 
   /**
-   * Refuses to overwrite the files of another tool. This command writes the CA first, so if there is no CA, it did not write
-   * the certificates in the holders' folders.
+   * Refuses to overwrite the files of another tool. This command always writes the CA first. So if
+   * there is no CA, any certificates in the holders' folders come from another tool.
    */
   async refuseForeign(holders: readonly string[]): Promise<void> {
     if ((await this.#read(join(authorityFolder, 'herald.key'))) !== '') return;
@@ -189,8 +196,9 @@ class KeyFolder {
   }
 
   /**
-   * Whether the folder `elector` belongs to an elector with that id, instead of being shared by all. An existing folder
-   * keeps its kind, because running electors depend on it.
+   * Whether the folder `elector` belongs to one elector whose id is `elector`, instead of being
+   * shared by all electors. An existing folder never changes from one use to the other, because
+   * running electors depend on it.
    */
   async isElectorFolderNamed(): Promise<boolean> {
     const cert = parseCertificate(await this.#read(join(sharedElectorFolder, 'cert.pem')));
@@ -227,7 +235,8 @@ class KeyFolder {
         throw refusal(`${folder} belongs to cluster ${found.cluster}; ${fix}`);
       }
       if (!endsSoon(found.cert, replacedShares.authority, nowMs)) return { ...found, text };
-      // With a smaller --days, a renewal must not cut short what was issued before.
+      // Even if --days is smaller now, the renewed CA must not expire sooner than the old one, or
+      // it would cut short the certificates already issued.
       const expiresAtMs = Math.max(lifetime.expiresAtMs, Date.parse(found.cert.validTo));
       return keep(await found.authority.renewed({ ...lifetime, expiresAtMs }));
     }
@@ -301,7 +310,7 @@ async function unlessMissing<Found>(reading: Promise<Found>, otherwise: Found): 
   }
 }
 
-/** @throws unless `text` is what `KeyFolder.authority` makes. */
+/** @throws unless `text` holds a CA's key and certificate as `KeyFolder.authority` writes them. */
 async function restoreAuthority(text: string) {
   const [key = '', cert = ''] = text.split(/(?=-----BEGIN CERTIFICATE-----)/);
   const authority = await CertificateAuthority.restore({ cert, key });
