@@ -18,7 +18,7 @@ const changesKeptMax = 256;
 
 /** A change of leader, as the electors published it. */
 export interface PublishedChange {
-  /** `lineage.epoch.sequence`: what the record has in common with its renewals. */
+  /** `lineage.epoch.sequence`: the part of the record's version that renewals do not change. */
   readonly id: string;
   readonly epoch: bigint;
   readonly leaderId: string;
@@ -131,12 +131,12 @@ export class ElectorProcess {
     this.#listener = listener;
   }
 
-  /** Undefined while it does not run. */
+  /** Undefined while the process is not running. */
   get pid(): number | undefined {
     return this.#program?.exit === undefined ? this.#program?.pid : undefined;
   }
 
-  /** Resolves when it is ready. */
+  /** Starts the process, and resolves when the elector is ready. */
   async start(signal?: AbortSignal): Promise<void> {
     const obeyCutOff = import.meta.resolve('@herald/testbed/obey-cut-off');
     let isReady = false;
@@ -150,7 +150,8 @@ export class ElectorProcess {
     ];
     const started = startProgram(words, {
       name: this.id,
-      // Opens the IPC channel, which is used only to send it orders.
+      // This handler opens the IPC channel, which the lab uses only to send requests to the
+      // process.
       onMessage: () => undefined,
       env: withoutHeraldSettings(process.env),
       keptLinesMax,
@@ -170,7 +171,8 @@ export class ElectorProcess {
 
   async kill(): Promise<void> {
     const ended = this.#program?.kill();
-    // Its leadership ends now. A successor may already lead by the time that its exit is reported.
+    // Record the end of the leadership now, because a successor may already lead by the time the
+    // exit of the killed process is reported.
     this.#listener.onKill();
     await ended;
   }

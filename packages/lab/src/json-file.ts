@@ -4,8 +4,9 @@ import { dirname } from 'node:path';
 import { whyNotOwn, whyNotWritable } from '@herald/program';
 
 /**
- * Why the report cannot be written to this file; undefined if it can, and would replace at most an
- * earlier report. Checked before anything starts.
+ * Returns why the report cannot be written to this file. Returns undefined if the file can be
+ * written, and either is new or holds an earlier report. The lab checks this before it starts
+ * anything.
  */
 export function whyNoReportIn(file: string): string | undefined {
   return (

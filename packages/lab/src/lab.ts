@@ -27,11 +27,11 @@ import { spreadOf } from './statistics.ts';
 import type { Spread } from './statistics.ts';
 
 /**
- * Workers are not asked about a change while it may still be spreading, because that would disturb
- * the measurement.
+ * The lab waits this long before it asks the workers about a change. Asking while the change is
+ * still spreading would disturb the measurement.
  */
 const quietMs = 300;
-/** Nodes that have not heard of a change by then count as not reached. */
+/** A node that has not heard of a change within this time counts as not reached. */
 const spreadTimeoutMs = 30_000;
 /** The number of nodes that electors and clients get as seeds. */
 const seedsMax = 3;
@@ -61,7 +61,10 @@ export interface LabOptions {
   readonly insecure?: boolean;
   /** The log level of the nodes. */
   readonly logLevel?: LogLevel;
-  /** Starts a member that belongs to the caller, before all others. It ends with the lab. */
+  /**
+   * Starts a guest, which is a member that belongs to the caller. It starts before all other
+   * members, and ends with the lab.
+   */
   readonly startGuest?: (place: MemberPlace) => Promise<AsyncDisposable>;
   /** Aborts the start. */
   readonly signal?: AbortSignal;
@@ -71,14 +74,17 @@ export interface LabOptions {
   readonly onLine?: (line: string) => void;
 }
 
-/** What one more member needs to take part. */
+/** What a further member needs in order to join the lab's cluster. */
 export interface MemberPlace {
   readonly keys: KeysFolder;
   /** The address that the first node will have. */
   readonly seeds: readonly string[];
 }
 
-/** A change of leader as the nodes heard of it. Times run from the first elector's publishing. */
+/**
+ * A change of leader as the nodes heard of it. Times are measured from the moment when the first
+ * elector published the change.
+ */
 export interface Change extends PublishedChange {
   /** The number of running nodes. */
   readonly nodes: number;
@@ -87,7 +93,7 @@ export interface Change extends PublishedChange {
   /** Undefined if no node was reached. */
   readonly spread: Spread | undefined;
   readonly maxHops: number;
-  /** Eager pushes of the change that all nodes together sent, per node. */
+  /** How often a node pushed the change to a neighbour at once (an eager push), on average. */
   readonly pushesPerNode: number;
 }
 
@@ -144,7 +150,10 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   }
 }
 
-/** Closes the newest first, because electors need etcd to give back their leases. */
+/**
+ * Closes the newest resource first, so that etcd is still running when the electors give back their
+ * leases.
+ */
 async function disposeOf(owned: AsyncDisposable[]): Promise<void> {
   for (let last = owned.pop(); last !== undefined; last = owned.pop()) {
     await last[Symbol.asyncDispose]();
@@ -246,7 +255,8 @@ async function measureChange(
   for (;;) {
     await delay(quietMs, undefined, limits);
     const { arrivals, pushes } = await nodes.arrivals(id);
-    // Read only now, because the log of the elector that published first may have reached us last.
+    // The time of publication is read only now, because the log of the elector that published first
+    // may have been the last to arrive.
     const published = electors.change(id);
     if (published === undefined) throw new TestbedError('failed', `change ${id} is forgotten`);
     const arrived = arrivals.filter((arrival) => arrival !== null);
@@ -264,7 +274,10 @@ async function measureChange(
 
 /** A running lab. Made by `startLab`. */
 export class Lab implements AsyncDisposable {
-  /** The folder with a folder of keys for each holder; undefined in plain text. */
+  /**
+   * The folder that contains one folder of keys for each holder. Undefined if the lab runs without
+   * TLS.
+   */
   readonly keys: KeysFolder;
   readonly etcd: EtcdCluster;
   readonly nodes: Nodes;
@@ -298,7 +311,7 @@ export class Lab implements AsyncDisposable {
     this.#close = start.close;
   }
 
-  /** The prefix of its elections in etcd. */
+  /** The prefix of the lab's elections in etcd. */
   get clusterPath(): string {
     return `${this.#prefix}/${labNames.cluster}`;
   }
@@ -355,13 +368,16 @@ export class Lab implements AsyncDisposable {
     );
   }
 
-  /** Nodes and electors that run, and guests. */
+  /** The number of running nodes and electors, plus the guests that the caller started. */
   get liveMembers(): number {
     const electors = this.electors.all.filter(({ pid }) => pid !== undefined);
     return this.nodes.live.length + electors.length + this.#guests;
   }
 
-  /** Waits until every node counts the members that run, and at most `goneMax` that are gone. */
+  /**
+   * Waits until every node counts all running members as live, and at most `goneMax` members as
+   * gone.
+   */
   async untilMembersAgree(goneMax: number, limits: Limits): Promise<void> {
     await this.nodes.untilAgreed(this.liveMembers, { goneMax, ...limits });
   }
@@ -371,7 +387,7 @@ export class Lab implements AsyncDisposable {
     return this.etcd.countConnections();
   }
 
-  /** Waits until all members that run are counted as holders of the newest change. */
+  /** Waits until all running members report that they have the newest change. */
   async untilConverged(limits: Limits): Promise<void> {
     await eventually(
       'all members to answer that they hold the newest change',

@@ -19,7 +19,7 @@ const keptMax = 512;
 export class Leaderships {
   #all: ObservedLeadership[] = [];
 
-  /** In the order in which they were reported. */
+  /** All leaderships, in the order in which the electors reported them. */
   get all(): readonly ObservedLeadership[] {
     return this.#all;
   }
@@ -33,11 +33,11 @@ export class Leaderships {
     return newest?.endMs === undefined ? newest : undefined;
   }
 
-  /** Takes a line of that elector's log. Each elector's lines come in order. */
+  /** Reads one line of an elector's log. The lines of each elector arrive in order. */
   read(electorId: string, { epoch, leaderUntilMs, monotonicMs = NaN, msg }: LogLine): void {
     if (msg === 'leadership started') this.started(electorId, BigInt(String(epoch)), monotonicMs);
     if (msg !== 'leadership ended') return;
-    // An elector that was paused notices late, but it led no longer than its lease.
+    // A frozen elector logs the end late, but its leadership ended no later than its lease did.
     this.ended(electorId, Math.min(monotonicMs, Number(leaderUntilMs)), BigInt(String(epoch)));
   }
 
@@ -70,7 +70,7 @@ export class Leaderships {
     );
   }
 
-  /** Whether that elector led under that epoch at some moment between the two. */
+  /** Whether that elector led under that epoch at some moment between `fromMs` and `toMs`. */
   led(electorId: string, epoch: bigint, fromMs: number, toMs: number): boolean {
     return this.#all.some(
       (each) =>

@@ -42,7 +42,10 @@ export interface NodePlan {
 export interface TierPlan {
   readonly keys?: KeysFolder;
   readonly logLevel: LogLevel;
-  /** The delay before a lazy link pushes. See the core's tuning. */
+  /**
+   * How long a node waits before it pushes a change over a lazy link, which is a backup connection.
+   * See the tuning in `@herald/core`.
+   */
   readonly lazyDelayMs: number;
 }
 
@@ -71,13 +74,16 @@ export interface NodeLoad {
 
 /** Counts of events since the process started that should hardly happen in an idle cluster. */
 export interface Unrest {
-  /** TLS connections that they dialled. */
+  /** TLS connections that the nodes of this process dialled. */
   readonly handshakes: number;
-  /** How often one of them marked another member as unreachable. */
+  /** How often one of these nodes marked another member as unreachable. */
   readonly declaredDead: number;
 }
 
-/** Changes kept for each node; the lab asks for one within seconds. */
+/**
+ * How many changes are kept for each node. That is enough, because the lab asks about a change
+ * within seconds.
+ */
 const changesKeptMax = 64;
 
 const { election: electionName, cluster, host } = labNames;
@@ -91,7 +97,10 @@ const handshakes = countHandshakes();
 let declaredDead = 0;
 let shared: { readonly logger: Logger; readonly keys: PartyKeys | undefined } | undefined;
 
-/** Caches the last name, because hundreds of nodes receive a change as the same record object. */
+/**
+ * Caches the last result of `changeOf`, because hundreds of nodes receive a change as the same
+ * record object.
+ */
 let lastNamed: { readonly version: Version; readonly change: string } | undefined;
 
 /** `lineage.epoch.sequence`, without the renewal. */
@@ -122,7 +131,8 @@ async function startNode(
     listen: { host, port },
     seeds: seeds.map((seed) => parseAddress(seed)),
     tuning: { lazyDelayMs },
-    // All members and clients of a lab have the same address, although they stand for many machines.
+    // Lift the limit per address, because all members and clients of a lab share one address,
+    // although they stand for many machines.
     connectionsPerAddressMax: limits.connectionsMax,
     // This is ignored with TLS, where the member uses its own interceptors.
     server: { interceptors: [countCalls(calls)] },
@@ -157,8 +167,8 @@ async function startNode(
 }
 
 /**
- * Returns each call unwrapped, against the types, because a wrapper would add a cost to each
- * message.
+ * Counts calls. The interceptor returns each call unwrapped, although its type requires a wrapper,
+ * because a wrapper would add a cost to each message.
  */
 function countCalls(calls: { count: number }): ServerInterceptor {
   const count = ({ path }: { path: string }, call: ServerInterceptingCallInterface) => {
@@ -172,11 +182,11 @@ const functions = {
   /** Returns the addresses of the new nodes when they listen. */
   async start(tier: TierPlan, seeds: readonly string[], plans: readonly NodePlan[]) {
     const addresses: string[] = [];
-    // One after the other, so that they do not all dial the same few seeds at once.
+    // Start the nodes one after the other, so that they do not all dial the same few seeds at once.
     for (const plan of plans) addresses.push(await startNode(tier, seeds, plan));
     return addresses;
   },
-  /** Links of each node. */
+  /** The number of gossip connections (links) of each node. */
   links: () => nodes.map(({ node }) => node.member.links().length),
   /** The change that each node holds; null for none. */
   held: () =>
@@ -184,7 +194,9 @@ const functions = {
       const record = node.member.leader(election)?.sealed.record;
       return record === undefined ? null : changeOf(record.version);
     }),
-  /** How a change came to each node, null where it has not, and how often these nodes have pushed it. */
+  /**
+   * How a change reached each node (null if it has not), and how often these nodes have pushed it.
+   */
   arrivals: (change: string) => {
     const traces = nodes.map(({ node }) => node.member.trace(election));
     return {
@@ -214,8 +226,8 @@ const functions = {
     }),
   unrest: (): Unrest => ({ handshakes: handshakes(), declaredDead }),
   /**
-   * Whether a census from the first node finds exactly `live` members, all holding the newest
-   * change.
+   * Asks all members through the first node. Returns whether exactly `live` members answer, and all
+   * of them have the newest change.
    */
   hasConverged: async (live: number) => {
     const answer = await nodes[0]?.node.member.convergence(election);

@@ -17,7 +17,10 @@ import type { KeysFolder } from './security.ts';
 /** How many nodes are started together, and how many running nodes they get as seeds. */
 const nodesPerStart = 10;
 const seedsPerStart = 8;
-/** A link over TLS costs both ends some 15 ms of CPU, and each node has eight. */
+/**
+ * How long the nodes may take to connect. A connection over TLS costs both ends some 15 ms of CPU,
+ * and each node has eight connections.
+ */
 const linkTimeoutMs = 60_000;
 const linkTimeoutMsPerNode = 200;
 /**
@@ -57,7 +60,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
   readonly groups: readonly NodeGroup[];
   readonly #options: NodesOptions;
 
-  /** Starts the processes; `start` starts the nodes. */
+  /** Starts only the worker processes. The nodes in them are started by `start`. */
   constructor(options: NodesOptions) {
     super();
     this.#options = options;
@@ -157,7 +160,7 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     return (await this.#ask('held')).flat();
   }
 
-  /** How a change came to each node, null where it has not, and how often it was pushed. */
+  /** How a change reached each node (null if it has not), and how often the nodes pushed it. */
   async arrivals(
     change: string,
   ): Promise<{ readonly arrivals: readonly (Arrival | null)[]; readonly pushes: number }> {
@@ -169,8 +172,8 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
   }
 
   /**
-   * Lets one node run a census. Returns whether exactly `live` members answer, all holding the
-   * newest change.
+   * Lets one node ask all members. Returns whether exactly `live` members answer, and all of them
+   * have the newest change.
    */
   async haveConverged(live: number): Promise<boolean> {
     return (await this.#liveGroups[0]?.worker.call('hasConverged', live)) ?? false;
@@ -282,8 +285,9 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
 }
 
 /**
- * On one machine the nodes share the CPU, so a change takes longer than the core's lazy delay to
- * reach hundreds of them. Lazy pushes that start before then would only slow it down.
+ * The delay before a node also pushes a change over its lazy links, which are backup connections.
+ * On one machine the nodes share the CPU, so a change takes longer than the default delay to reach
+ * hundreds of them. Lazy pushes that start before the change has spread would only slow it down.
  */
 function lazyDelayMsFor(nodes: number): number {
   return Math.max(defaultTuning.lazyDelayMs, 0.25 * nodes);

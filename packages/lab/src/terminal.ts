@@ -24,7 +24,7 @@ export class Terminal {
     this.#isLive = output.isTTY && process.env['TERM'] !== 'dumb';
   }
 
-  /** With colour where the terminal has it and NO_COLOR is not set. */
+  /** Colours the text if the terminal supports colour and NO_COLOR is not set. */
   tone(text: string, tone: keyof typeof styles): string {
     return styleText(styles[tone], text, { stream: this.#output });
   }
@@ -45,7 +45,9 @@ export class Terminal {
     this.line(this.#row(label, text));
   }
 
-  /** Shows a row that the next call replaces, until `isDone`. */
+  /**
+   * Shows a progress row. Each call replaces the row, until a call with `isDone` makes it final.
+   */
   progress(label: string, text: string, isDone: boolean): void {
     const nowMs = performance.now();
     if (label !== this.#lastProgress.label) this.#lastProgress = { label, atMs: nowMs };

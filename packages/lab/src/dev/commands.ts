@@ -5,7 +5,7 @@ import { heraldProgram } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import { labNames } from '../names.ts';
 
-/** `watch` runs until Ctrl-C, and all others end by themselves. */
+/** Of these commands, only `watch` runs until Ctrl-C. The others end by themselves. */
 export function pasteableCommands(lab: Pick<Lab, 'keys' | 'nodes' | 'httpUrl'>): readonly string[] {
   const election = `--election ${labNames.election}`;
   const join_ = `--join ${lab.nodes.live[0]?.address ?? ''}`;
@@ -35,7 +35,7 @@ function heraldOnCommandLine(): string {
   const found = PATH.split(delimiter)
     .map((folder) => join(folder, 'herald'))
     .find((path) => existsSync(path));
-  // npm adds folders to the PATH that the other terminal lacks.
+  // If npm started this process, the PATH has extra folders that another terminal would not have.
   const isOnPath = npmCommand === undefined && found !== undefined;
   return isOnPath && realpathSync(found) === program ? 'herald' : shellWord(program);
 }

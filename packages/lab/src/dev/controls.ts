@@ -27,7 +27,7 @@ export interface Target {
   readonly role: 'elector' | 'process';
   /** The display name. */
   readonly name: string;
-  /** The nodes of a process. */
+  /** The ids of the nodes that run in this process. */
   readonly members?: readonly string[];
   readonly state: ProcessCondition;
   readonly actions: readonly ActionName[];
@@ -51,8 +51,8 @@ interface ControlledProcess extends Pick<Target, 'id' | 'role' | 'name' | 'membe
 export class Controls {
   readonly #lab: Lab;
   /**
-   * The state into which a button put a process. Other processes are running, or restart by
-   * themselves.
+   * The state of each process that a button has changed. A process that is not listed is running,
+   * or restarts by itself.
    */
   readonly #conditions = new Map<string, Exclude<ProcessCondition, 'running'>>();
 
@@ -136,7 +136,10 @@ export class Controls {
     return { id, role, name, ...(members && { members }), state, actions };
   }
 
-  /** A new process is neither stopped nor cut off. */
+  /**
+   * Forgets the state of a process that has ended and will restart, because its replacement is
+   * neither frozen nor cut off.
+   */
   #ended(id: string): void {
     if (!this.staysDead(id)) this.#conditions.delete(id);
   }

@@ -19,7 +19,10 @@ import type { ChangeReport, PromiseCheck, LabReport, MassFailureReport } from '.
 /** The time that an election may take on a busy machine, in addition to the lease. */
 const successorMarginMs = 20_000;
 const callMarginMs = 5_000;
-/** A client asks for this long before and after something is done to the leader. */
+/**
+ * A client keeps asking for the leader for this long before and after the demonstration changes the
+ * leader.
+ */
 const askMarginMs = 500;
 const settleTimeoutMs = 20_000;
 const agreeTimeoutMs = 30_000;
@@ -103,8 +106,8 @@ export async function demonstrate(
 async function showQuestion({ lab, terminal, signal }: DemonstrationOptions): Promise<ProbeCall> {
   await using client = lab.createClient();
   const call = await askLeader(client, { timeoutMs: callMarginMs, signal });
-  // The client asks a second node if the first is slow. Attempts whose answer was not needed are
-  // left out.
+  // The client asks a second node if the first is slow. An attempt is not shown if the call ended
+  // without waiting for its answer.
   const answered = call.attempts.filter(({ outcome }) => outcome !== 'pending');
   for (const { endpoint, what, outcome, durationMs } of answered) {
     const question = what === 'lookup' ? 'who leads?' : 'do you lead?';
@@ -123,7 +126,7 @@ async function showCrash(options: DemonstrationOptions): Promise<ChangeReport> {
     throw new TestbedError('failed', 'nobody leads');
   const killedMs = monotonicNowMs();
   await elector.kill();
-  // A single elector can only be succeeded by itself.
+  // If there is only one elector, restart it now, because no other can take over.
   if (lab.electors.all.length === 1) await elector.start(signal);
   const change = await nextChange(options, leader.epoch);
   const report = showChange(options, 'crash', change, killedMs);
@@ -162,8 +165,9 @@ async function showIdle({
 }
 
 /**
- * The minimum of a few counts, because an elector that replaces a connection briefly has both, and
- * the kernel's table of connections is not read atomically.
+ * Counts a few times and returns the minimum. A single count can be too high, because an elector
+ * that replaces a connection briefly has both the old and the new one, and because the kernel's
+ * table of connections is not read atomically.
  */
 async function countLastingConnections(lab: Lab, signal: AbortSignal): Promise<number | null> {
   const counts: number[] = [];

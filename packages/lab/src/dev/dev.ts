@@ -29,7 +29,8 @@ import { stayUp } from './stay-up.ts';
 const nodesMax = 2_000;
 const electorsMax = 15;
 /**
- * With more nodes, restarting half of them takes too long, because they share this machine's cores.
+ * By default, the demonstration kills nodes only if there are at most this many. With more,
+ * restarting half of them takes too long, because they share this machine's cores.
  */
 const loseNodesAutoMax = 100;
 /**

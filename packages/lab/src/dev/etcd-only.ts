@@ -10,7 +10,7 @@ import type { Terminal } from '../terminal.ts';
 const defaultPort = 2379;
 const checkIntervalMs = 500;
 
-/** Resolves when the signal has stopped it. */
+/** Runs etcd until `signal` aborts, and resolves when etcd has stopped. */
 export async function serveEtcd(terminal: Terminal, signal: AbortSignal): Promise<void> {
   const log = (text: string): void => {
     terminal.row('etcd', text);

@@ -11,7 +11,10 @@ import { actionNames, conditions } from './controls.ts';
 import type { Controls } from './controls.ts';
 
 const tokenHeader = 'x-herald-token';
-/** The owner of any other name could make it resolve to this machine. */
+/**
+ * Only these host names are accepted, because the owner of any other name could make that name
+ * resolve to this machine.
+ */
 const ownHosts = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 
 const orderSchema = z.strictObject({

@@ -28,7 +28,7 @@ export class LabPage {
     this.#controls = controls;
   }
 
-  /** Serves it until the returned resource is disposed of. */
+  /** Serves the page until the returned resource is disposed of. */
   async start({ keys: folder, seeds }: MemberPlace, logger: Logger): Promise<AsyncDisposable> {
     const { cluster, host } = labNames;
     const keys = readKeys(folder, 'node');

@@ -9,7 +9,10 @@ import { formatMs } from '../terminal.ts';
 
 /** An elector has one connection for leases, and one for everything else. */
 const etcdConnectionsPerElectorMax = 2;
-/** Enough for hundreds of nodes on one machine. */
+/**
+ * The time limits for nodes to agree on the members. They suffice for hundreds of nodes on one
+ * machine.
+ */
 const allKnownMsMax = 20_000;
 const massFailureAgreedMsMax = 10_000;
 
@@ -23,16 +26,22 @@ export interface ChangeReport {
   readonly maxMs: number | null;
   readonly maxHops: number | null;
   readonly pushesPerNode: number;
-  /** From the kill or the request to step down to the successor's publishing; 0 when elected. */
+  /**
+   * The time from the kill or the step-down request until the successor was published. 0 for the
+   * first election.
+   */
   readonly detectMs: number;
 }
 
-/** A worker process killed, with all its nodes. */
+/** The result of killing a worker process with all its nodes. */
 export interface MassFailureReport {
   readonly killed: number;
   /** From the kill until all other nodes counted the killed ones as gone. */
   readonly agreedMs: number;
-  /** The next change of leader: how many of the nodes that were left heard of it, and how fast. */
+  /**
+   * How many of the surviving nodes heard of the next change of leader. The fields below tell how
+   * fast.
+   */
   readonly reached: number;
   readonly survivors: number;
   readonly p99Ms: number | null;
@@ -60,17 +69,20 @@ export interface LabReport {
     readonly cpuCores: number | null;
     readonly rssMiB: number | null;
     readonly framesPerNodePerSecond: number;
-    /** Written to sockets, HTTP/2 included. */
+    /** Counts all bytes written to sockets, including the overhead of HTTP/2. */
     readonly bytesPerNodePerSecond: number | null;
   };
   readonly members: {
-    /** From when the last member had come up until every node counted all of them. */
+    /** The time from the start of the last member until every node knew all members. */
     readonly allKnownMs: number;
     readonly massFailure: MassFailureReport | null;
   };
 }
 
-/** @param sinceMs The kill or the request, on the monotonic clock; undefined for the first election. */
+/**
+ * @param sinceMs The time of the kill or the step-down request, on the monotonic clock. Undefined
+ *   for the first election.
+ */
 export function reportChange(
   cause: ChangeReport['cause'],
   { epoch, leaderId, reached, spread, maxHops, pushesPerNode, publishedMs }: Change,
