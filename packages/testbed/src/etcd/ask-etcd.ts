@@ -9,12 +9,15 @@ import { timeLimit } from '../time-limit.ts';
 
 /** A healthy etcd answers within milliseconds, unless the machine is overloaded. */
 const answerTimeoutMs = 20_000;
-/** For status requests, where a timeout is itself an answer and the caller polls again. */
+/**
+ * The time limit of status requests. It is short, because a timeout only means "not ready", and the
+ * caller polls again.
+ */
 const stateTimeoutMs = 2_000;
 /** The most keys that one request returns. */
 const keysMax = 1_000;
 
-/** The paths of one party's PEM files. */
+/** The paths of the PEM files of one client or server. */
 export interface TlsFiles {
   readonly ca: string;
   readonly cert: string;
@@ -83,8 +86,8 @@ export async function touchKey(
 
 /** Whether the member serves clients, and follows a leader with a quorum. */
 export async function isHealthy(endpoint: string, { tls }: EtcdCredentials = {}): Promise<boolean> {
-  // etcd's gateway rejects a user whose certificate has a common name, and this route needs no
-  // user.
+  // `/health` needs no user. The routes of etcd's gateway do, and they reject a user whose
+  // certificate has a common name.
   const asked = ask(endpoint, '/health', undefined, { tls }, stateTimeoutMs);
   const { health } = (await asked) as { health: string };
   return health === 'true';
@@ -129,7 +132,8 @@ export async function ask(
   };
   const send = url.protocol === 'https:' ? requestHttps : requestHttp;
   using limit = timeLimit(timeoutMs);
-  // A connection that stays open would be counted among those of etcd's clients.
+  // Do not keep the connection open, because it would be counted among the connections of etcd's
+  // clients.
   const request = send(url, {
     method: body === undefined ? 'GET' : 'POST',
     agent: false,

@@ -24,8 +24,8 @@ export interface DownloadOptions {
 export type Download = (scratch: string, options: DownloadOptions) => Promise<string>;
 
 /**
- * Disables the system's apt hooks, which would update its other caches. This needs a file, because
- * a list setting cannot be cleared on the command line.
+ * Disables the system's apt hooks, which would update the system's other caches. The settings go
+ * into a file, because a list setting cannot be cleared on the command line.
  */
 const aptSettings = `
 #clear APT::Update::Pre-Invoke;
@@ -46,7 +46,8 @@ export const downloadPackages: Download = async (scratch, { env, log, signal }) 
   await writeFile(settings, aptSettings);
   await mkdir(join(lists, 'partial'), { recursive: true });
   const own = ['-c', settings, '-o', `Dir::State::Lists=${lists}`, '-o', `Dir::Cache=${scratch}`];
-  // One broken source fails the update, although another may have etcd.
+  // Carry on if the update fails. One broken package source makes it fail, although another source
+  // may have etcd.
   const updateError = await run(within, 'apt-get', 'update', ...own).then(
     () => undefined,
     (error: unknown) => error,

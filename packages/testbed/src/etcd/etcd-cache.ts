@@ -3,7 +3,10 @@ import { mkdir, readdir, rename } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { temporaryFolder } from '../program/temporary-folder.ts';
 
-/** `etcd` comes last, so that a cache that has it is complete. Older versions have no `etcdutl`. */
+/**
+ * `etcd` is moved into the cache last, so a cache that contains `etcd` is complete. Older versions
+ * have no `etcdutl`.
+ */
 const programs = ['etcdutl', 'etcdctl', 'etcd'];
 
 /**

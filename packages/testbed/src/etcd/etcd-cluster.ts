@@ -10,7 +10,7 @@ export interface EtcdParts {
   readonly endpoints: readonly string[];
   readonly version: string;
   readonly members?: readonly EtcdMember[];
-  /** Stops it and removes its data. */
+  /** Stops this etcd and removes its data. */
   readonly end?: () => Promise<void>;
 }
 
@@ -34,7 +34,7 @@ export class EtcdCluster implements AsyncDisposable {
     this.#end = end ?? (() => Promise.resolve());
   }
 
-  /** The credentials for requests to it. */
+  /** The credentials for requests to this etcd. */
   protected get access(): EtcdCredentials {
     return {};
   }

@@ -47,7 +47,9 @@ export class EtcdMember {
     await untilServing(this.clientEndpoint, this.#program, access, limits);
   }
 
-  /** SIGTERM lets it hand over, SIGKILL is a crash. */
+  /**
+   * Stops the member. SIGTERM lets it hand over the Raft leadership, and SIGKILL acts like a crash.
+   */
   async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     await this.#program?.stop({ signal });
   }

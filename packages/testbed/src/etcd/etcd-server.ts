@@ -23,7 +23,10 @@ import type { EtcdSource } from './find-etcd.ts';
 const loopback = '127.0.0.1';
 /** Another process may take a free port before etcd starts. */
 const attemptsMax = 5;
-/** The lowest cost. With etcd's default, each authentication takes a tenth of a second of CPU. */
+/**
+ * The lowest cost that bcrypt allows. With etcd's default cost, each authentication takes a tenth
+ * of a second of CPU.
+ */
 const bcryptCost = 4;
 
 /** The initial cluster token, from which etcd derives its cluster id. */
@@ -111,9 +114,11 @@ interface Layout {
   readonly env: NodeJS.ProcessEnv;
   readonly folder: string;
   readonly places: readonly MemberLayout[];
-  /** Changes when it becomes another cluster, or starts to require authentication. */
+  /** Changes when this etcd becomes another cluster, or starts to require authentication. */
   readonly state: { token: string; access: EtcdCredentials };
-  /** Members that joined an existing cluster, which etcd must be told at their first start. */
+  /**
+   * Members that were added to an existing cluster. Their first start needs a flag that says so.
+   */
   readonly joined: Set<string>;
 }
 
@@ -168,7 +173,7 @@ export class EtcdServer extends EtcdCluster {
         }),
     );
     const end = async (): Promise<void> => {
-      // A graceful stop is pointless, because their data is deleted.
+      // Kill the members. A graceful stop is pointless, because their data is deleted next.
       await Promise.all(members.map((member) => member.stop('SIGKILL')));
       await folder[Symbol.asyncDispose]();
     };
@@ -191,7 +196,8 @@ export class EtcdServer extends EtcdCluster {
   }
 
   /**
-   * Stops all members and keeps their data. SIGTERM lets them hand over, and SIGKILL is a crash.
+   * Stops all members and keeps their data. SIGTERM lets them hand over the Raft leadership, and
+   * SIGKILL acts like a crash.
    */
   async stop(signal?: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     await Promise.all(this.members.map((member) => member.stop(signal)));
@@ -212,8 +218,8 @@ export class EtcdServer extends EtcdCluster {
   }
 
   /**
-   * Deletes its data and restarts it at the same address. With the same token it keeps its cluster
-   * id, and with another one it becomes another cluster.
+   * Deletes etcd's data and restarts it at the same address. With the same cluster token, etcd
+   * keeps its cluster id. With another token, it becomes another cluster.
    */
   async wipe(token = this.#layout.state.token): Promise<void> {
     const { tls } = this.access;
@@ -230,8 +236,8 @@ export class EtcdServer extends EtcdCluster {
   }
 
   /**
-   * Restarts at the same address from a snapshot. etcd derives its cluster id from the token, so by
-   * default the id changes. It stays the same with the initial token, `first`.
+   * Restarts etcd at the same address from a snapshot. etcd derives its cluster id from `token`, so
+   * by default the id changes. To keep the id, pass the initial token, which is `first`.
    */
   async restore(snapshot: string, token = 'restored'): Promise<void> {
     const { env, places } = this.#layout;
@@ -245,7 +251,8 @@ export class EtcdServer extends EtcdCluster {
   }
 
   /**
-   * Copies its data folders, like snapshots of its machines. The copy is deleted with this etcd.
+   * Copies the data folders of all members, as disk snapshots of their machines would. The copy is
+   * deleted with this etcd.
    */
   async copyDisks(): Promise<string> {
     const copy = `${this.#layout.folder}/${randomUUID()}`;

@@ -21,8 +21,8 @@ export type EtcdSource =
 
 export interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
   /**
-   * Accept only the programs `etcd` and `etcdctl`, because tests stop, kill and damage the etcd
-   * that they use.
+   * If true, only the local programs `etcd` and `etcdctl` will do, and neither an external etcd nor
+   * a container. Tests need this, because they stop, kill and damage the etcd that they use.
    */
   readonly programs?: boolean;
   /** Called before each slow step. */
@@ -180,7 +180,7 @@ async function findImage(search: FinderOptions): Promise<EtcdSource | string> {
   }
 }
 
-/** True from 3.4 on: older ones lack flags and calls that are used here. */
+/** True for etcd 3.4 and later. Older versions lack flags and calls that the testbed uses. */
 function isSupported(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
   return major > 3 || (major === 3 && minor >= 4);

@@ -23,7 +23,7 @@ export interface OpenEtcdOptions extends Pick<StartEtcdOptions, 'env' | 'log' | 
   readonly source?: EtcdSource;
 }
 
-/** Resolves when it answers. */
+/** Resolves when etcd answers. */
 export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdCluster> {
   const { env = process.env, log, port, signal } = options;
   if (port !== undefined) await assertFree(port);
@@ -38,7 +38,10 @@ export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdClust
   }
 }
 
-/** Another etcd on that port would answer instead of ours, and be mistaken for it. */
+/**
+ * Throws if the port is taken. Otherwise another etcd on that port would answer, and be mistaken
+ * for ours.
+ */
 async function assertFree(port: number): Promise<void> {
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening').catch((cause: unknown) => {

@@ -5,9 +5,9 @@
 import type { Machine } from './machine.ts';
 
 /**
- * The balancer's nftables rules. Callers and targets are on the same network, so it must not send
- * them redirects. Each connection is marked with the `memory` number that was current when it
- * began.
+ * The balancer's nftables rules. Callers and targets are on the same network, and the balancer must
+ * not send them ICMP redirects. Each new connection is marked with the current `memory` number.
+ * Packets with another mark are dropped, so a new number makes the balancer forget all connections.
  */
 const rules = (port: number, targets: readonly string[], memory: number): string => `
 flush ruleset

@@ -13,11 +13,12 @@ function watch(message: unknown): void {
   const { socket } = message as { readonly socket: Socket };
   sockets.add(socket);
   socket.once('close', () => sockets.delete(socket));
-  // Waits until `connect` was called, which would otherwise reopen the socket.
+  // Destroy the socket only in the next tick, after `connect` was called, because `connect` would
+  // reopen a destroyed socket.
   if (isCutOff) process.nextTick(() => socket.destroy());
 }
 
-/** To be called before the first connection. */
+/** Call this before the process opens its first connection. */
 export function watchConnections(): void {
   for (const channel of ['net.client.socket', 'net.server.socket']) subscribe(channel, watch);
 }

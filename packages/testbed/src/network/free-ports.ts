@@ -8,7 +8,7 @@ import type { ListenOptions, Server } from 'node:net';
 import { TestbedError } from '../testbed-error.ts';
 
 const portMin = 10_240;
-/** Linux gives out ports from 32768 on, others from 49152. */
+/** Linux uses the ports from 32768 on for outgoing connections. Other systems start at 49152. */
 const portMax = 32_767;
 /** Concurrent processes have different ids, so they start their search at different ports. */
 const portsPerProcess = 100;
@@ -39,8 +39,8 @@ export async function takeFreePorts(
 }
 
 /**
- * Reserves a port with an abstract socket, which needs no file, ends with its process, and belongs
- * to one network namespace like the port.
+ * Reserves a port by listening on an abstract Unix socket that is named after it. Such a socket
+ * needs no file and ends with its process. Like the port, it belongs to one network namespace.
  */
 async function reserve(port: number): Promise<boolean> {
   if (process.platform !== 'linux') return true;

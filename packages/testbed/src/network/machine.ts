@@ -3,7 +3,7 @@ import { run } from '../program/run.ts';
 
 export class Machine {
   readonly name: string;
-  /** The name of its interface at the bridge. */
+  /** The name of the interface that connects this machine to the bridge. */
   readonly port: string;
   /** The command prefix that enters this machine, for `startProgram(words, { on: machine })`. */
   readonly enter: readonly string[];
@@ -19,7 +19,7 @@ export class Machine {
     return this.#address;
   }
 
-  /** Gives it another address. Its name still resolves to the old one. */
+  /** Gives the machine another address. Its name still resolves to the old address. */
   async move(address: string): Promise<void> {
     const place = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
     await this.ip('addr', 'flush', 'dev', 'eth0', 'scope', 'global');

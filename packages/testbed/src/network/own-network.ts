@@ -18,8 +18,8 @@ const [bridge, farBridge] = ['testbed', 'testbed-far'];
 const networks = { 4: '10.77.0.', 6: 'fd77::' } as const;
 const hostsFile = '/run/testbed-hosts';
 /**
- * The file is padded to this size, so that one write replaces all of it and a read never sees a
- * mix.
+ * The hosts file is padded to this size, so that one write replaces all of it, and a reader never
+ * sees a mix of old and new lines.
  */
 const hostsFileBytes = 4_096;
 
@@ -68,7 +68,7 @@ function isInside(): boolean {
   return readFileSync('/proc/self/net/dev', 'utf8').includes(`${farBridge}:`);
 }
 
-/** Returns the exit code. */
+/** Runs the program inside a new network, and returns its exit code. */
 function runInside(program: readonly string[]): number {
   const user = process.getuid?.() === 0 ? [] : ['--user', '--map-root-user'];
   const words = [...user, '--net', '--mount', 'sh', '-c', enterScript, 'sh', ...program];

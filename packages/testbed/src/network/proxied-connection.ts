@@ -22,7 +22,7 @@ export type NetworkCondition =
       readonly kind: 'delay';
       readonly delayMs: number;
       readonly jitterMs?: number;
-      /** From 0 to 1, each way. */
+      /** The share of the data that is lost in each direction, from 0 to 1. */
       readonly lossShare?: number;
     };
 
@@ -90,7 +90,8 @@ interface Parcel {
   readonly chunk: Buffer | undefined;
   readonly arrivedMs: number;
   /**
-   * Random numbers that are drawn once per parcel: `jitter` from -1 to 1, and `luck` from 0 to 1.
+   * Random numbers that are drawn once for each parcel of data. `jitter` (-1 to 1) varies its
+   * delay, and `luck` (0 to 1) decides whether it is lost.
    */
   readonly jitter: number;
   readonly luck: number;
@@ -168,7 +169,7 @@ class Lane {
   }
 }
 
-/** How long after it was sent a parcel arrives. */
+/** The time that a parcel of data takes to arrive. */
 function lateMs({ jitter, luck }: Parcel, condition: NetworkCondition): number {
   if (condition.kind !== 'delay') return 0;
   const { delayMs, jitterMs = 0, lossShare = 0 } = condition;

@@ -11,7 +11,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { NetworkCondition } from './proxied-connection.ts';
 
-/** The host of the lines, and the default host of the processes. */
+/** The host on which the switchboard listens, and the default host of the processes. */
 const host = '127.0.0.1';
 /** Enough for `host:port` and a newline. */
 const firstLineBytesMax = 64;
@@ -36,7 +36,10 @@ export class Switchboard implements AsyncDisposable {
   readonly dialed = new Set<string>();
   #rule: NetworkRule = clear;
 
-  /** The port through which the named process dials. A restarted process gets the same one. */
+  /**
+   * The switchboard port through which the named process dials. A restarted process gets the same
+   * port.
+   */
   async line(name: string): Promise<number> {
     let line = this.#lines.get(name);
     if (line === undefined) {

@@ -42,7 +42,10 @@ export function cpuCgroupIn(memberships: string, mounts: string): Cgroup | undef
   return undefined;
 }
 
-/** Moves a process into a new cgroup until that is disposed of. Undefined where this is not allowed. */
+/**
+ * Moves a process into a new cgroup, where it stays until the result is disposed of. Returns
+ * undefined if the system does not allow this.
+ */
 export async function confine(
   pid: number,
   quota: CpuQuota,
@@ -80,7 +83,10 @@ function settingsOf(version: 1 | 2, quota: CpuQuota): readonly [string, number |
   ];
 }
 
-/** Only an empty cgroup can be removed. False if a process has forked meanwhile, or is still exiting. */
+/**
+ * Moves the cgroup's processes to its parent and removes it, because only an empty cgroup can be
+ * removed. Returns false if a process has forked meanwhile, or is still exiting.
+ */
 async function removeOnce(path: string, parent: string): Promise<boolean> {
   const pids = (await readFile(join(path, 'cgroup.procs'), 'utf8')).match(/\d+/g) ?? [];
   try {

@@ -15,7 +15,8 @@ export interface CpuLimit extends AsyncDisposable {
 }
 
 /**
- * Uses a cgroup where that is allowed, and otherwise stops the program in turns.
+ * Limits the program with a cgroup if the system allows that, and otherwise by pausing and resuming
+ * it in quick succession.
  *
  * @throws TestbedError `bad-input` unless `cores` is at least 0.01 and less than 1.
  */
@@ -28,7 +29,10 @@ export async function limitCpu(program: Program, cores: number): Promise<CpuLimi
   };
 }
 
-/** Needs no privileges. Unlike a cgroup it also stops an idle program, and does not stop the program's children. */
+/**
+ * Limits the program by pausing and resuming it, which needs no privileges. Unlike a cgroup, this
+ * also pauses an idle program, and does not limit the program's children.
+ */
 export function stopInTurns(program: Program, cores: number): CpuLimit {
   const { runMs } = quotaOf(cores);
   let timer: NodeJS.Timeout;

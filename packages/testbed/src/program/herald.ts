@@ -24,12 +24,15 @@ export interface HeraldOptions extends Omit<ProgramOptions, 'env'> {
   readonly program?: string | undefined;
 }
 
-/** The program of this build: the published package if tests made one, since that starts in half the time. */
+/**
+ * The path of this build's `herald`. If the tests have built the package for publishing, its
+ * program is used, because it starts in half the time.
+ */
 export function heraldProgram(): string {
   return process.env['HERALD_TEST_PROGRAM'] ?? fileURLToPath(import.meta.resolve('herald/program'));
 }
 
-/** Runs in its own empty folder, which also receives its temporary files. */
+/** A `herald` process. It runs in its own empty folder, which also receives its temporary files. */
 class HeraldProgram extends Program {
   readonly #folder: string;
   readonly #watch: DutyHandle;
@@ -55,7 +58,9 @@ class HeraldProgram extends Program {
     this.#watch = watch;
   }
 
-  /** Kills it if it still runs, and waits until no process and no file is left of it. */
+  /**
+   * Kills the program if it still runs, and waits until none of its processes and files are left.
+   */
   override async [Symbol.asyncDispose](): Promise<void> {
     try {
       await super[Symbol.asyncDispose]();
@@ -78,7 +83,7 @@ export function startHerald(
   return new HeraldProgram(words, env, options);
 }
 
-/** Runs it to its end, and makes sure that nothing is left of it. */
+/** Runs `herald` to its end, and makes sure that it leaves no process or file behind. */
 export async function runHerald(...command: Parameters<typeof startHerald>): Promise<EndedProgram> {
   await using program = startHerald(...command);
   await program.ended();
@@ -92,7 +97,8 @@ function plainEnvironment(): NodeJS.ProcessEnv {
 
 /** Whether any process has this variable. Descendants inherit it, so this also finds orphans. */
 function isSomewhere(variable: string): boolean {
-  // On other systems, only the files are checked.
+  // Only Linux has /proc. On other systems, leftover files are detected, but leftover processes are
+  // not.
   if (process.platform !== 'linux') return false;
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return pids.some((pid) => environmentOf(pid).includes(variable));

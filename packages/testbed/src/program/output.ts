@@ -2,7 +2,9 @@
 import { eventually } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
 
-/** More than any test reads, and some megabytes at most. */
+/**
+ * How many lines are kept by default. No test reads that many, and they take only a few megabytes.
+ */
 const keptLinesMaxDefault = 10_000;
 /** The lines of output that an error message quotes, enough for a stack trace. */
 const quotedLinesMax = 12;
@@ -31,7 +33,7 @@ export class Output {
     this.#keptLinesMax = keptLinesMax;
   }
 
-  /** How it ended; undefined while it runs. */
+  /** How the program ended. Undefined while it runs. */
   get exit(): ProgramExit | undefined {
     return this.#exit;
   }
@@ -41,7 +43,7 @@ export class Output {
     return exit;
   }
 
-  /** Keeps a line that it has printed, and returns it as a line of its log if it is one. */
+  /** Stores a line that the program has printed. If it is a log line, returns it in parsed form. */
   protected take(stream: OutputName, text: string): LogLine | undefined {
     const line = parseLine(text) ?? (stream === 'stdout' ? { msg: text } : undefined);
     if (line !== undefined) keep(this.#lines, line, this.#keptLinesMax);
@@ -58,12 +60,12 @@ export class Output {
     return this.#textOf('stderr');
   }
 
-  /** Lines of its standard output, and what it logged as JSON to standard error. */
+  /** The program's log: all lines of standard output, and the JSON lines of standard error. */
   get lines(): readonly LogLine[] {
     return this.#lines;
   }
 
-  /** Lines with this message that it has logged by now. */
+  /** The lines with this message that the program has logged so far. */
   loggedSoFar(msg: string): readonly LogLine[] {
     return this.#lines.filter((line) => line.msg === msg);
   }

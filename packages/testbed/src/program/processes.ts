@@ -14,14 +14,15 @@ export interface ProcessUsage {
   readonly rssMiB: number;
 }
 
-/** All of `pids` together; undefined when one of them cannot be read. */
+/** The total usage of all processes in `pids`. Undefined if one of them cannot be read. */
 export async function totalUsage(pids: readonly number[]): Promise<ProcessUsage | undefined> {
   const total = { cpuSeconds: 0, rssMiB: 0 };
   for (const pid of pids) {
     const stat = await read(`/proc/${pid}/stat`);
     const kibibytes = /^VmRSS:\s+(\d+) kB$/m.exec((await read(`/proc/${pid}/status`)) ?? '')?.[1];
     if (stat === undefined || kibibytes === undefined) return undefined;
-    // Fields 14 and 15 are the times. The second field is a name that may hold spaces, so count after it.
+    // Fields 14 and 15 are the CPU times. Field 2 is a name that may contain spaces, so fields are
+    // counted from the end of that name.
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     total.cpuSeconds += (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
     total.rssMiB += Number(kibibytes) / 1_024;
@@ -39,8 +40,8 @@ interface TcpConnection {
   readonly localPort: number;
   readonly remotePort: number;
   /**
-   * Whether this process owns the connection. The table also lists others in the same network
-   * namespace.
+   * Whether this process owns the connection. The kernel's table also lists the connections of
+   * other processes in the same network namespace.
    */
   readonly isOwn: boolean;
 }

@@ -13,7 +13,10 @@ import { Output } from './output.ts';
 import type { LogLine, ProgramExit, OutputName } from './output.ts';
 import { watchOver } from './watchdog.ts';
 
-/** Executes the program once it has read its line, and exits at end of file. */
+/**
+ * A shell script that waits for the line `go`, and then executes the program. It exits instead if
+ * its input ends first.
+ */
 export const gateScript = 'read -r go && [ "$go" = go ] && exec "$@" </dev/null';
 /** The time from the stop signal to SIGKILL. */
 const stopGraceMs = 20_000;
@@ -24,15 +27,18 @@ export interface ProgramOptions {
   /** The whole environment; default: our own. */
   readonly env?: NodeJS.ProcessEnv | undefined;
   readonly cwd?: string | undefined;
-  /** The machine that it runs on, in a network of the test's own; default: that of the test. */
+  /**
+   * The machine on which the program runs, if the test has its own network. Default: the test's
+   * machine.
+   */
   readonly on?: { readonly enter: readonly string[] } | undefined;
-  /** Called with each line that it prints. */
+  /** Called with each line that the program prints. */
   readonly onLine?: ((line: string, stream: OutputName) => void) | undefined;
-  /** Called with each line of its log. */
+  /** Called with each line of the program's log. */
   readonly onLog?: ((line: LogLine) => void) | undefined;
   /** Called with each message of a Node program; opens the channel that `send` needs. */
   readonly onMessage?: (message: unknown) => void;
-  /** How many of its last lines can be read later. */
+  /** How many of the program's last lines are kept for reading later. */
   readonly keptLinesMax?: number;
 }
 
@@ -83,12 +89,12 @@ export class Program extends Output implements AsyncDisposable {
     return this.exit === undefined;
   }
 
-  /** Whether it runs and is not paused. */
+  /** Whether the program runs and is not paused. */
   get answers(): boolean {
     return this.isRunning && !this.#isPaused;
   }
 
-  /** Resolves when it has ended and all that it printed was read. */
+  /** Resolves when the program has ended and all its output has been read. */
   ended(): Promise<ProgramExit> {
     return this.#ended;
   }
@@ -146,7 +152,7 @@ export class Program extends Output implements AsyncDisposable {
     try {
       process.kill(-this.pid, signal);
     } catch (error) {
-      // It ended a moment ago, and 'close' has not reached us yet.
+      // ESRCH means that the program ended a moment ago, and its 'close' event has not arrived yet.
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
   }

@@ -18,7 +18,7 @@ export function readFlags<Config extends ParseArgsConfig>(
     return parseArgs(config);
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
-    // What follows the first sentence is advice for positional arguments.
+    // Print only the first sentence of the error. The rest is advice about positional arguments.
     console.error(`${error.message.replace(/\. .*/s, '')}\nUsage: ${usage}`);
     process.exit(1);
   }

@@ -106,7 +106,7 @@ function startWatchdog(): NonNullable<typeof watchdog> {
   });
   // A broken pipe means that the watchdog has ended, which 'exit' deals with.
   pipe.on('error', () => undefined);
-  // Neither keeps our process running.
+  // Neither the watchdog nor its pipe may keep this process running.
   child.unref();
   pipe.unref?.();
   return started;

@@ -14,8 +14,9 @@ import type { ProgramOptions } from './program.ts';
 const keptLinesMax = 200;
 
 /**
- * Garbage collection stops a whole process, which may represent hundreds of machines. A nursery of
- * twice Node's default size halves the number of collections, and costs about 25 MiB per worker.
+ * Doubles Node's default size of the young generation of the heap. That halves the number of
+ * garbage collections, and costs about 25 MiB per worker. It matters because a collection stops the
+ * whole process, which may represent hundreds of machines.
  */
 const nodeFlags = ['--max-semi-space-size=32'];
 
@@ -37,7 +38,7 @@ export interface WorkerOptions extends ProgramOptions {
   readonly nodeFlags?: readonly string[];
 }
 
-/** `Offered` are the functions that the process serves. */
+/** A worker process. `Offered` is the type of the functions that it serves. */
 export class Worker<Offered extends Functions<Offered>> extends Program {
   /** Emits each reply under the id of its call. */
   readonly #replies = new EventEmitter();
@@ -83,7 +84,7 @@ export class Worker<Offered extends Functions<Offered>> extends Program {
       const { error: cause } = reply;
       throw new TestbedError('failed', `${this.name}: ${String(cause)}`, { cause });
     }
-    // The other end is of the same build.
+    // The cast is safe, because the worker runs the same build as this process.
     return reply.value as Awaited<ReturnType<Offered[Name]>>;
   }
 }
