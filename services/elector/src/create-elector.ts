@@ -66,7 +66,8 @@ export async function startElector(
     const meter = registry && new ElectorMeter();
     const allExtras = { ...extras, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
-      // The default id and the address depend on the port. Warnings have been given above.
+      // Compute the settings again, because the default id and the address depend on the port. The
+      // first computation has already logged any warnings.
       const settings = checked(() => takeSettings(options, identity, undefined, port));
       const etcd = { ...settings.etcd, access: etcdAccess };
       return joinGossip({ ...settings, etcd }, protection, allExtras, onClosed);
@@ -105,8 +106,8 @@ function asMovable({ elections, member }: Elector): MovableMember {
 }
 
 /**
- * This only warns, because an elector leads even if its disk fails. If there is a logger, the first
- * write logs the problem instead.
+ * An unusable state folder is only a warning, because an elector leads even if its disk fails. If
+ * there is a logger, the first write logs the problem instead.
  */
 function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
   const problem = state === undefined || logger ? undefined : whyNotWritable(state, true);
@@ -142,7 +143,7 @@ async function joinGossip(
     facts: { zone: '', build: heraldVersion, metadata: {} },
     addServices: (server, answering) => {
       services.addTo(server);
-      // An elector gets updates first, so nodes that are behind redirect their callers here.
+      // An elector gets updates first, so nodes with outdated records redirect their callers to it.
       addNodeService(server, nodeServiceHandlers(answering));
     },
     ...(advertise && { advertise }),
@@ -164,7 +165,7 @@ async function joinGossip(
   }
 }
 
-/** How often a starting elector checks whether it has a link. */
+/** How often a starting elector checks whether it is connected to another member. */
 const linkPollMs = 10;
 
 /**

@@ -19,7 +19,7 @@ export interface CloseOptions extends GracefulOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The part of its member that this class uses. */
+/** The part of the gossip member that `Elector` uses. */
 export type ElectorMember = Pick<Member, 'address' | 'close' | 'nodeId'>;
 
 const checkPauseNames = optionCheck<GracefulOptions>('pause', { graceful: true });
@@ -41,7 +41,8 @@ export class Elector implements AsyncDisposable {
     services: Pick<ElectorServices, 'stop'>,
     onClosed: () => void = () => undefined,
   ) {
-    // Programs expect a `Member` here. The one of `herald/testing` only knows the leaders.
+    // Programs expect a full `Member` here, although the stand-in from `herald/testing` only knows
+    // the leaders.
     this.member = member as Member;
     this.#member = member;
     this.#runtime = runtime;
@@ -158,7 +159,8 @@ export class Elector implements AsyncDisposable {
   }
 
   #close(manner: Manner, timeoutMs?: number): Promise<void> {
-    // The first `close` may be waiting for the very run that makes this call.
+    // Apply a repeated call too, because the first `close` may be waiting for the very job run that
+    // makes this call.
     if (this.#closing !== undefined) void this.#runtime.leave(manner);
     return (this.#closing ??= this.#runtime.close(timeoutMs, manner, this.#listener));
   }

@@ -27,10 +27,10 @@ export interface Peer {
 export class LoneGossip implements Gossip {
   readonly cluster: ClusterName;
   readonly nodeId: NodeId;
-  /** The key id that its records carry. */
+  /** The id of the signing key that this member's records carry. */
   signingKeyId = '';
   peers: readonly Peer[] = [];
-  /** Addresses that were introduced, and are not gone. */
+  /** The addresses that the elector has introduced to this member and has not withdrawn. */
   introduced: readonly Address[] = [];
   readonly observers = new Set<MemberObserver>();
   readonly #clock: LeaseClock;

@@ -1,7 +1,8 @@
 /**
- * This elector's part in one election: whether it is a candidate, its ticket, and the profile
- * stored in its key. The application changes it through a candidacy, and the lease keeper creates
- * and releases its key. It leads once the reconciler has seen that its key is the lowest.
+ * This elector's part in one election: whether it is a candidate, its ticket (one attempt to lead),
+ * and the profile stored in its key. The application changes the campaign through a candidacy, and
+ * the lease keeper creates and releases the campaign's key. The campaign leads once the reconciler
+ * has seen that this key is the lowest.
  */
 import type { ElectionName, Leader, Random } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -48,7 +49,7 @@ export interface CampaignOptions {
 
 /** The part of the control loop that campaigns use. */
 export interface LoopHandle {
-  /** Starts a pass that includes this election. */
+  /** Starts a pass of the control loop that includes this election. */
   wake(election: ElectionName): void;
   /** Runs the work alongside the loop, which reports any failure. */
   inBackground(work: Promise<void>): void;
@@ -68,11 +69,14 @@ export class Campaign {
   #isHealthy: boolean;
   #isMarkedAccepted = false;
   #profile: Profile;
-  /** The value that its key has to have. */
+  /** The value that this campaign's key should have in etcd. */
   #value: string;
-  /** The value that its key had at that revision. Only values stored in etcd are published. */
+  /**
+   * The key's latest known value in etcd, and the revision that wrote it. Only values stored in
+   * etcd are published.
+   */
   #stored = { value: '', revision: 0n };
-  /** The leader data that belongs to the ticket's current version. */
+  /** The leader's id, addresses and metadata, as published under the ticket's current version. */
   #named: Leader;
   readonly #writes = new Turns();
   #isRepairing = false;
@@ -80,8 +84,8 @@ export class Campaign {
   #ticket: Ticket | undefined;
   #lastTerm: Term | undefined;
   /**
-   * The last key that a ticket had. Its epoch is compared only with keys of the same lease, because
-   * etcd may have been restored since.
+   * The lease and epoch of the most recent ticket that had a key. The epoch is compared only with
+   * keys on the same lease, because etcd may have been restored since.
    */
   #lastKey: { readonly lease: Lease; readonly epoch: bigint } | undefined;
   /**
@@ -89,7 +93,7 @@ export class Campaign {
    * a crash could lose that epoch.
    */
   #unsavedTicket: Ticket | undefined;
-  /** The earliest time at which it may become a candidate again. */
+  /** The earliest time at which this elector may become a candidate again. */
   #standAtMs = 0;
 
   constructor(
@@ -114,7 +118,7 @@ export class Campaign {
     const { history, pauseKey } = this.#options;
     if (this.#isStopped) return 'stopped';
     if (history.refusal !== undefined) return 'refusing';
-    // It counts as paused only after its key has been released.
+    // The campaign counts as paused only after its key has been released.
     if (pauseKey.isSet && this.#ticket === undefined) return 'paused';
     const phase = this.ticket?.phase;
     return phase === 'leading' || phase === 'waiting' ? phase : 'joining';
@@ -126,22 +130,22 @@ export class Campaign {
     return ticket?.lease.isHeld() === true && ticket.phase !== 'ended' ? ticket : undefined;
   }
 
-  /** Its latest leadership, which may be over. */
+  /** This campaign's latest leadership, which may be over. */
   get lastTerm(): Term | undefined {
     return this.#lastTerm;
   }
 
-  /** Its present leadership, also while that is handed over. */
+  /** This campaign's current leadership, even during a hand-over. */
   get term(): Term | undefined {
     return this.#lastTerm?.held.isLeader() === true ? this.#lastTerm : undefined;
   }
 
-  /** Its present leadership, while new work may begin. */
+  /** This campaign's current leadership, as long as it admits new work. */
   get openTerm(): Term | undefined {
     return this.#lastTerm?.open.isLeader() === true ? this.#lastTerm : undefined;
   }
 
-  /** Each leadership, until the campaign has stopped or `signal` aborts. */
+  /** Yields each leadership, until the campaign has stopped or `signal` aborts. */
   async *terms(signal?: AbortSignal): AsyncGenerator<Term, void, undefined> {
     let last: Term | undefined;
     while (signal?.aborted !== true) {
@@ -166,12 +170,12 @@ export class Campaign {
     return this.#cache.of(this.election).candidates;
   }
 
-  /** Another elector that stands with the id or the address of this one, by mistake. */
+  /** Another candidate that uses this elector's id or address by mistake. */
   get duplicate(): Leader | undefined {
     return this.#duplicates.find(this.#options.clock.nowMs(), this.#ticket?.lease.ttlMs);
   }
 
-  /** Aborts when it is closed. */
+  /** Aborts when the campaign is closed. */
   get closing(): AbortSignal {
     return this.#closing.signal;
   }
@@ -181,7 +185,7 @@ export class Campaign {
     return this.#resumed.signal;
   }
 
-  /** Withdraws the hand-overs that a pause has asked for. */
+  /** Cancels the hand-overs that were requested by a pause. */
   resume(): void {
     this.#resumed.abort();
     this.#resumed = new AbortController();
@@ -192,14 +196,14 @@ export class Campaign {
     return this.#changes.next(signal);
   }
 
-  /** Resolves when the key of a ticket that has ended has been released, or etcd did not answer. */
+  /** Resolves when the ended ticket's key has been released, or etcd has failed to answer. */
   async untilLeft(ticket: Ticket): Promise<void> {
     while (this.#ticket === ticket) await this.#changes.next();
   }
 
   /**
-   * Changes the value of its key, or of its next key if it has none now. If the write fails, this
-   * rejects, and the next renewal repeats the write.
+   * Stores the profile in this campaign's key, or in the next key if there is none now. If the
+   * write fails, this rejects, and the next renewal repeats the write.
    *
    * @throws ElectorError
    */
@@ -242,14 +246,17 @@ export class Campaign {
 
   // The members below are for the control loop and its helpers.
 
-  /** When it next needs a key; Infinity if it has one or may not be a candidate. */
+  /** When this campaign next needs a key; Infinity if it has one or may not be a candidate. */
   get nextTicketAtMs(): number {
     const mayStand = this.#isHealthy && !this.#closing.signal.aborted;
     const hasKey = this.#ticket !== undefined && this.#ticket.phase !== 'entering';
     return mayStand && !hasKey ? this.#standAtMs : Infinity;
   }
 
-  /** Begins a ticket on the lease. @returns the key to create, which may be there already */
+  /**
+   * Begins a ticket (an attempt to lead) on the lease, unless one has begun already. @returns the
+   * key to create, which may already exist in etcd
+   */
   startTicket(lease: Lease): Pick<EtcdKey, 'key' | 'leaseId' | 'value'> {
     if (this.#ticket === undefined) this.#named = toLeader(this.#profile);
     this.#ticket ??= new Ticket(lease, this.#onEnd);
@@ -257,9 +264,9 @@ export class Campaign {
   }
 
   /**
-   * Whether a key on its lease belongs to the current ticket. A create request that timed out can
-   * still reach etcd later. The key of an earlier ticket is never reused, because its revision is
-   * the fencing token.
+   * Whether a key on this elector's lease belongs to the current ticket. The key may stem from an
+   * earlier ticket, because a create request that timed out can still reach etcd later. Such a key
+   * is never reused, because its revision is the fencing token.
    */
   isOfTicket({ createRevision }: EtcdKey): boolean {
     const { ticket } = this;
@@ -268,8 +275,8 @@ export class Campaign {
   }
 
   /**
-   * The first read that shows its key gives the ticket its epoch. Later reads update the stored
-   * value.
+   * Looks for the ticket's key in a read of etcd. The first read that shows the key gives the
+   * ticket its epoch. Later reads update the cached value of the key.
    */
   findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
@@ -286,8 +293,8 @@ export class Campaign {
   }
 
   /**
-   * Called when its key is the lowest. Starts to lead, unless the lease has expired or the epoch is
-   * not saved yet.
+   * Called when this campaign's key is the lowest. Starts to lead, unless the lease has expired or
+   * the epoch is not saved yet.
    */
   lead(): void {
     const { ticket } = this;
@@ -300,14 +307,16 @@ export class Campaign {
     this.#changes.notify();
   }
 
-  /** Publishes a renewal of its record if it leads. */
+  /** If this elector leads, publishes a renewal of its leader record. */
   publishRenewal(): void {
     const ticket = this.#ticket;
     if (ticket?.isLeader() !== true) return;
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
 
-  /** Records in its current and future keys that other members accept this elector. */
+  /**
+   * Marks this campaign's current and future keys to show that other members accept this elector.
+   */
   markAccepted(): void {
     this.#isMarkedAccepted = true;
     this.#value = formatProposal(this.#profile, true);
@@ -325,7 +334,8 @@ export class Campaign {
   }
 
   /**
-   * Whether its key has to be released, because the ticket has ended or the campaign is closing.
+   * Whether this campaign's key has to be released, because the ticket has ended or the campaign is
+   * closing.
    */
   get isLeaving(): boolean {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
@@ -340,7 +350,8 @@ export class Campaign {
     if (ticket !== undefined) {
       // No successor can lead yet, but callers must no longer be sent here.
       if (!isReleased) this.publisher.retract(ticket.version);
-      // The only candidate would lead again right after stepping down, so it waits longer.
+      // A sole candidate would lead again right after stepping down, so it waits longer before it
+      // rejoins.
       const isAlone = this.candidates.every(
         ({ createRevision }) => createRevision === ticket.epoch,
       );
@@ -367,8 +378,8 @@ export class Campaign {
   }
 
   /**
-   * Writes the latest profile to its key, unless the key is missing or up to date. Writes are
-   * serialized, because etcd may apply concurrent ones in any order.
+   * Writes the latest profile to this campaign's key, unless the key is missing or up to date.
+   * Writes are serialized, because etcd may apply concurrent ones in any order.
    *
    * @throws ElectorError if the write fails
    */
@@ -397,13 +408,14 @@ export class Campaign {
     if (revision <= this.#stored.revision) return;
     this.#stored = { value, revision };
     const { kind, leader } = readProposal(value, ticket.lease.id);
-    // Never sign a value that another writer has put into the key. The next renewal replaces it.
+    // Never sign a value that another writer has put into the key. The next renewal overwrites such
+    // a value.
     if (kind === 'foreign' || leader.id !== this.#profile.id) return;
     this.#named = leader;
     ticket.changed(revision);
   }
 
-  /** If the folder cannot be written, the campaign leads anyway, and a warning is logged. */
+  /** If the state folder cannot be written, the campaign leads anyway, and a warning is logged. */
   async #untilSaved(ticket: Ticket, saving: Promise<void>): Promise<void> {
     this.#unsavedTicket = ticket;
     await saving;
@@ -418,8 +430,8 @@ export class Campaign {
   };
 
   /**
-   * The lab parses these lines. The leadership ended by `leaderUntilMs` at the latest, even if a
-   * paused process logs it later.
+   * The lab parses these log lines. `leaderUntilMs` is the latest time at which the leadership can
+   * have ended, even if a frozen process writes the line later.
    */
   #log(text: string, { epoch, lease, lineage }: Ticket, reason?: string): void {
     const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, reason };

@@ -14,11 +14,17 @@ const callsAtOnce = 4;
 export class CandidateValues {
   readonly #etcd: Pick<Etcd, 'readValues'>;
   readonly #isCandidate: (key: string) => boolean;
-  /** Kept after a failed read, so that the next read continues where that one stopped. */
+  /**
+   * The values fetched so far. They survive a failed read, so that the next read need not fetch
+   * them again.
+   */
   #fetched = new Map<string, EtcdKey>();
-  /** Identifies the etcd that the values came from, because two histories can share revisions. */
+  /**
+   * Identifies the etcd that the values came from, because a restored or wiped etcd uses the same
+   * revisions again.
+   */
   #source = '';
-  /** Halved while answers are too large or too late. */
+  /** This number is halved whenever an answer is too large or too slow. */
   #keysPerCall: number = electorLimits.rangesPerReadMax;
 
   constructor(etcd: Pick<Etcd, 'readValues'>, isCandidate: (key: string) => boolean) {

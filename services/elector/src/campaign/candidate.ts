@@ -69,18 +69,24 @@ export interface Profile {
   readonly priority: number;
 }
 
-/** A candidate as its key shows it. */
+/** A candidate, as described by the value of its key. */
 export interface Proposal {
   readonly kind: 'herald' | 'foreign';
   readonly leader: Leader;
-  /** How long its lease lives without a renewal; undefined if the candidate is not Herald's. */
+  /**
+   * How long the candidate's lease lives without a renewal; undefined if the candidate is not
+   * Herald's.
+   */
   readonly ttlSeconds: number | undefined;
   readonly priority: number;
-  /** Whether its build supports operators' orders for jobs (`jobs/orders.ts`). */
+  /**
+   * Whether the candidate's version of Herald supports operators' orders for jobs
+   * (`jobs/orders.ts`).
+   */
   readonly takesOrders: boolean;
   /**
-   * Set if other members accept the candidate. It writes this only after it has had a stranger
-   * ahead of it (`strangers.ts`).
+   * Set if other members accept the candidate. A candidate sets this only after a stranger (a
+   * candidate with another CA or cluster name) has been ahead of it. See `strangers.ts`.
    */
   readonly isAccepted?: true;
 }
@@ -101,14 +107,14 @@ export function formatProposal(profile: Profile, isAccepted = false): string {
     priority,
   };
   const value = JSON.stringify({ ...fields, takesOrders: true, ...(isAccepted && { isAccepted }) });
-  // If the flags do not fit, omit them. The profile stays valid, and looks like that of an earlier
-  // build.
+  // If the flags would make the value too long, omit them. The profile stays valid, and looks like
+  // that of an earlier build.
   const fits = Buffer.byteLength(value) <= electorLimits.candidateValueBytesMax;
   return fits ? value : JSON.stringify(fields);
 }
 
 /**
- * Refuses a profile that others could not read or records could not carry.
+ * Refuses a profile that other electors could not read, or that would not fit into a record.
  *
  * @throws WireError
  */
@@ -125,7 +131,7 @@ export function checkProfile(profile: Profile): void {
   checkSpreadable(toLeader(profile));
 }
 
-/** Reads any value; never throws. */
+/** Parses any value of a candidate's key, and never throws. */
 export function readProposal(value: string, leaseId: bigint): Proposal {
   return readOurs(value) ?? readForeign(value, leaseId);
 }
@@ -160,7 +166,7 @@ function readOurs(value: string): Proposal | undefined {
       ...(fields['isAccepted'] === true && { isAccepted: true }),
     };
   } catch {
-    // A key with an invalid value is still a candidate, but a foreign one.
+    // A key with an invalid value is still a candidate, but counts as foreign (not Herald's).
     return undefined;
   }
 }

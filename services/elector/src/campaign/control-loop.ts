@@ -1,7 +1,7 @@
 /**
  * The single loop that runs all elections of an elector: read etcd, decide, act. A watch event, a
- * due renewal, a silent leader or a call from the application only triggers the next pass. After
- * any failure the loop starts over.
+ * due renewal, a silent leader or a call from the application only triggers the next pass (one
+ * round of the loop). After any failure the loop starts over.
  *
  * One lease carries all keys of an elector, and one read every third of the TTL covers all
  * elections. So a thousand elections need no more calls to etcd than one, but an elector that loses
@@ -10,7 +10,7 @@
  *   1. release: delete ended keys and revoke ended leases, because successors wait for that;
  *   2. read, and renew the lease if that is due; then decide and act for each election
  *      (`reconciler.ts`). Leaderships whose key is gone end before the lease counts as renewed;
- *   3. stand: create the missing keys. The next read shows them, and whether they lead.
+ *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -82,7 +82,8 @@ export class ControlLoop implements LoopHandle {
       ([election, profile]) => new Campaign(election, profile, cache, options, this),
     );
     this.campaigns = new Map(this.#all.map((each) => [each.election, each]));
-    // Random, so that usually only one elector vouches. It is the same in all elections, so that
+    // How long this elector waits before it publishes a record for a silent leader. The wait is
+    // random, so that usually only one elector publishes. It is the same in all elections, so that
     // one pass covers them all.
     const patience = pace.vouchAfterShare + pace.vouchSpreadShare * options.random();
     this.#reconcilers = new Map(
@@ -93,7 +94,7 @@ export class ControlLoop implements LoopHandle {
     );
     this.#keeper = new LeaseKeeper(this.#all, cache, options);
     history.onChange(() => {
-      // Leases and revisions of one history are not valid in the next.
+      // Leases and revisions from before etcd lost its history are not valid afterwards.
       const isAccepted = history.refusal === undefined;
       this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');
       if (isAccepted) cache.forgetRevisions();
@@ -104,7 +105,7 @@ export class ControlLoop implements LoopHandle {
         const reconciler = this.#reconcilers.get(sealed.record.election);
         if (!isChange || reconciler === undefined) return;
         reconciler.endIfSucceeded();
-        // The next read has to show where the record came from.
+        // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
     });
@@ -240,13 +241,13 @@ export class ControlLoop implements LoopHandle {
       const isDone = reading.status === 'fulfilled' && renewal.status === 'fulfilled';
       this.#measure(isDone ? 'ok' : 'failed', clock.nowMs() - startMs);
     }
-    // Handle a lost lease first, so that the read cannot start a leadership on it.
+    // Handle a lost lease first, so that the read cannot start a leadership on that lease.
     if (renewal.status === 'rejected') this.#recordFailure(renewal.reason);
     if (reading.status === 'rejected') throw reading.reason;
 
     const { due, read } = reading.value;
-    // No `await` separates the decisions from the renewal, so no caller can see one without the
-    // other.
+    // No `await` separates the decisions from the renewal, so no caller can see the renewal without
+    // the decisions, or the reverse.
     for (const reconciler of due) reconciler.decide(read);
     for (const { election } of due) this.#reviewStrangers(election);
     const renewed = renewal.status === 'fulfilled' ? renewal.value : undefined;
@@ -282,7 +283,7 @@ export class ControlLoop implements LoopHandle {
       const nowMs = clock.nowMs();
       const isDue = ({ election, silentAtMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || silentAtMs <= nowMs;
-      // These stay due until a read shows them again.
+      // Elections that are left out of the reads stay due until a read includes them again.
       for (const election of this.#reader.setAside.keys()) this.#due.add(election);
       const shown = [...this.#reconcilers.values()].filter((each) => !this.#isSetAside(each));
       return { read, due: shown.filter(isDue) };
@@ -296,7 +297,8 @@ export class ControlLoop implements LoopHandle {
     const campaign = this.campaigns.get(election);
     if (campaign === undefined) return;
     this.#strangers.review(campaign);
-    // A yielding elector keeps its key for a while, so a later pass has to release it.
+    // An elector that yields to a stranger (`strangers.ts`) keeps its key for a while, so a later
+    // pass has to release the key.
     if (this.#isYielding(campaign) && campaign.ticket !== undefined) this.#due.add(election);
   }
 
@@ -304,7 +306,10 @@ export class ControlLoop implements LoopHandle {
     return this.#strangers.refusalIn(election) !== undefined;
   }
 
-  /** No renewal counts for an election that cannot be read, and its key would keep other electors from leading. */
+  /**
+   * Withdraws from an election that cannot be read. No renewal counts for such an election, and
+   * this elector's key would keep other electors from leading.
+   */
   #setAside(election: ElectionName): void {
     this.#reconcilers.get(election)?.suspend();
     const campaign = this.campaigns.get(election);
@@ -349,12 +354,13 @@ export class ControlLoop implements LoopHandle {
   }
 
   /**
-   * @param hasFailed After a failed pass, a silent leader triggers no pass. It stays silent until a
-   *   read succeeds, so it would defeat the back-off.
+   * @param hasFailed After a failed pass, a silent leader triggers no pass. The leader counts as
+   *   silent until a read succeeds, so it would trigger pass after pass and defeat the back-off.
    */
   async #untilDue(hasFailed: boolean): Promise<void> {
     while (!this.#closing.signal.aborted) {
-      // While a leader's records keep arriving, waking up here triggers no pass.
+      // Recompute the due time after each sleep. If the leader's records have kept arriving, the
+      // time has moved on and no pass begins.
       let dueAtMs = this.#passAtMs;
       for (const each of hasFailed ? [] : this.#reconcilers.values()) {
         dueAtMs = Math.min(dueAtMs, each.silentAtMs);

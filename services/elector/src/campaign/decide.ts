@@ -1,6 +1,6 @@
 /**
- * Decides what an elector does about an election, from one read of etcd and the record that the gossip tier holds. Pure:
- * `reconciler.ts` calls it after each read, and carries out the result.
+ * Decides what an elector does about an election, from one read of etcd and the record that the
+ * gossip tier holds. Pure: `reconciler.ts` calls it after each read, and carries out the result.
  *
  * | etcd shows                                   | the tier holds                   | then                           |
  * | -------------------------------------------- | -------------------------------- | ------------------------------ |
@@ -16,11 +16,11 @@
  * | a key without a lease                        |                                  | (wait until it is deleted)     |
  * | less than the tier knows by now              |                                  | (wait for the next read)       |
  *
- * The tier can be *ahead* of a read, because another elector may have read later. But the record
- * that the tier held before the read began came from a committed state of the same etcd, so the
- * read must show that or something newer. If it does not, etcd was wiped, or restored from a
- * backup. A stale read does not get here, because `history/` discards a read whose lineage or
- * revision is behind the tier's.
+ * To *vouch* is to publish a leader's record on its behalf. The tier can be *ahead* of a read,
+ * because another elector may have read later. But the record that the tier held before the read
+ * began came from a committed state of the same etcd, so the read must show that or something
+ * newer. If it does not, etcd was wiped, or restored from a backup. A stale read does not get here,
+ * because `history/` discards a read whose lineage or revision is behind the tier's.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {
@@ -57,9 +57,9 @@ export interface ThisElector {
   readonly election: ElectionName;
   readonly id: NodeId;
   readonly electorAddress: Address;
-  /** Whether it signs for leaders that are not Herald's. */
+  /** Whether this elector signs records that name a leader that is not Herald's. */
   readonly allowForeign: boolean;
-  /** The key that its records are signed with now; empty where nothing is signed. */
+  /** The id of the key that now signs this elector's records; empty if records are not signed. */
   readonly signingKeyId: string;
 }
 
@@ -81,7 +81,10 @@ export type Step =
   | { readonly do: 'refuse'; readonly detail: string; readonly lineage: number }
   | { readonly do: 'resign'; readonly why: 'key-lost' | 'lineage-raised' }
   | { readonly do: 'lead' }
-  /** Ask etcd whether the leader's lease is alive, and publish its record if it is. */
+  /**
+   * Ask etcd whether the leader's lease is alive, and if so, publish a record on the leader's
+   * behalf.
+   */
   | { readonly do: 'vouch'; readonly leader: CandidateKey }
   | { readonly do: 'publish'; readonly record: LeaderRecord };
 
@@ -93,8 +96,8 @@ export function decide(situation: Situation): readonly Step[] {
   if (detail !== undefined) {
     return [{ do: 'refuse', detail, lineage: Math.max(view.lineage, before?.lineage ?? 0) }];
   }
-  // Electors that do not recognize strays treat them as leaders, so no candidate may lead until the
-  // strays are deleted.
+  // Strays are candidate keys without a lease. Electors that do not recognize them treat them as
+  // leaders, so no candidate may lead until the strays are deleted.
   if (view.strays.length > 0) return judgeOwnKey(view, own).filter((step) => step.do === 'resign');
   const correction = correctGossip(situation);
   return [...judgeOwnKey(view, own), ...(correction === undefined ? [] : [correction])];
@@ -128,8 +131,8 @@ function correctGossip(situation: Situation): Step | undefined {
   } else if (leader !== undefined) {
     if (silentInMs(situation) <= 0) return { do: 'vouch', leader };
   } else if (known !== undefined && (known.kind === 'leader' || known.unknownHolder === true)) {
-    // Any revision after that record and up to this read would be correct. Prefer that of the last
-    // deletion, because it is the same on all electors.
+    // Any revision after the known record and up to this read would be correct. Prefer the revision
+    // of the last deletion, because it is the same on all electors.
     const sequence = deletedAt > known.version.sequence ? deletedAt : view.revision;
     const version = { ...known.version, sequence, renewal: 0 };
     return { do: 'publish', record: { kind: 'vacancy', election, version, issuer } };
@@ -138,9 +141,9 @@ function correctGossip(situation: Situation): Step | undefined {
 }
 
 /**
- * A leader's renewals are signed with the current key, but a vacancy is published only once and may
- * last long. So its issuer publishes it again after a key rotation, which allows the old key to be
- * retired.
+ * A leader's renewals are signed with the current key, but a vacancy (a record without a leader)
+ * is published only once and may last long. So after a key rotation the issuer publishes the
+ * vacancy again, which allows the old key to be retired.
  */
 function signAgain({ self, gossip }: Situation): Step | undefined {
   const record = gossip?.sealed.record;
@@ -150,8 +153,9 @@ function signAgain({ self, gossip }: Situation): Step | undefined {
 }
 
 /**
- * The milliseconds until this elector has to vouch for the leader, because no record of it has
- * arrived for a while. Infinity if this elector must not vouch.
+ * The milliseconds until this elector has to vouch for the leader (publish a record on its behalf),
+ * because none of the leader's records has arrived for a while. Infinity if this elector must not
+ * vouch.
  */
 export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): number {
   const leader = view.candidates[0];
@@ -162,7 +166,7 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
   const isPublished =
     record.kind === 'leader' && isSameChange(record.version, versionOf(view, leader));
   if (!isPublished) return 0;
-  // The leader has retracted it.
+  // The leader has retracted its record.
   if (record.validityMs === 0) return Infinity;
   return record.validityMs * patience - ageMs(gossip, nowMs);
 }
@@ -171,11 +175,12 @@ export function silentInMs({ self, view, gossip, nowMs, patience }: Situation): 
  * For how long this elector may vouch for a leader that publishes no record itself, in
  * milliseconds; 0 if it may not.
  *
- * An elector publishes its own leadership, so it is vouched for only if it certainly renews its
- * lease. A live lease does not prove that, because etcd resets all leases after a restart and
- * whenever its own leader changes. A reset lease lasts for the TTL plus etcd's election timeout,
- * which is less than two TTLs. So a lease that lasts longer within one raft term was renewed.
- * Candidates that are not Herald's publish nothing, and their lease is proof enough.
+ * An elector normally publishes its own leadership, so others vouch for it only if it is certainly
+ * still renewing its lease. A live lease does not prove that, because etcd resets all leases after
+ * a restart and whenever etcd's own leader changes. A reset lease lasts for the TTL plus etcd's
+ * election timeout, which is less than two TTLs. So a lease that outlasts two TTLs within one raft
+ * term must have been renewed. Candidates that are not Herald's publish nothing, and their lease is
+ * proof enough.
  *
  * @param termAgeMs How long etcd is known to have been in the raft term of this answer.
  */
@@ -192,7 +197,7 @@ export function vouchedForMs(
 /**
  * Whether this elector reads the election immediately after a change, or a moment later. The
  * successor reads immediately. The others let it publish first, because their reads would only
- * repeat its update and compete with it.
+ * repeat the successor's update and slow it down.
  *
  * @param before The candidates before the change that the watch reported.
  * @param after The candidates after the change.
@@ -212,7 +217,7 @@ export function isUrgent(
   return next.proposal.kind === 'foreign';
 }
 
-/** Whether another leadership has begun after the one with that key. */
+/** Whether `version` belongs to a later leadership than the one with this epoch and lineage. */
 export function hasSuccessor(
   { epoch, lineage }: Pick<OwnKey, 'epoch' | 'lineage'>,
   version: Version,
@@ -222,8 +227,8 @@ export function hasSuccessor(
 }
 
 /**
- * Returns the version with its next renewal number: 0 for a new change, or else one more than the
- * tier holds.
+ * Returns the version with its next renewal number: 0 if the tier does not hold this change yet, or
+ * else the tier's renewal number plus one.
  */
 export function renewalOf(version: Version, gossip: HeldRecord | undefined): Version {
   const known = gossip?.sealed.record.version;
@@ -243,7 +248,10 @@ function isOwn({ proposal }: CandidateKey, { id, electorAddress }: ThisElector):
   return proposal.leader.id === id && proposal.leader.electorAddress === electorAddress;
 }
 
-/** Whether this elector names the candidate as a leader. Without signatures there is nothing to protect. */
+/**
+ * Whether this elector may publish the candidate's name as the leader. If records are not signed,
+ * it may name any candidate, because there is no signature to protect.
+ */
 function isNamed({ proposal }: CandidateKey, { allowForeign, signingKeyId }: ThisElector): boolean {
   return proposal.kind === 'herald' || allowForeign || signingKeyId === '';
 }

@@ -7,7 +7,10 @@ import type { Profile } from './candidate.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 export class DuplicateDetector {
-  /** A key with this elector's id or address that is not its own, and since when there has been such a key. */
+  /**
+   * Another candidate's key that has this elector's id or address, and the time since which such a
+   * key has existed.
+   */
   #suspect: { readonly key: CandidateKey; readonly sinceMs: number } | undefined;
 
   update(

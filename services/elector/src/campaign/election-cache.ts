@@ -34,8 +34,8 @@ export interface ElectionKeys {
 }
 
 /**
- * The next read must be consistent with these values. Otherwise it comes from another history, or
- * from an earlier revision.
+ * Facts about the last read that proved the cache correct. A next read that contradicts them comes
+ * from another history of etcd, or from an earlier revision.
  */
 interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
   readonly markRevision: bigint | undefined;
@@ -47,7 +47,7 @@ export class ElectionCache {
   readonly #known = new Map<string, bigint>();
   /** The keys directly below each election. */
   readonly #keys = new Map<ElectionName, Map<string, CandidateKey>>();
-  /** Deletions that were reported, and that no read has shown yet. */
+  /** Deletions that the watch or a write has reported, and that no read has shown yet. */
   readonly #deletions = new Map<string, bigint>();
   readonly #deletedAt = new Map<ElectionName, bigint>();
   /** Derived from the other maps on demand. */
@@ -67,7 +67,7 @@ export class ElectionCache {
     return this.#proof === undefined ? 0n : this.#proof.revision + 1n;
   }
 
-  /** The revision of the read that proved the cache; 0 while it is not proven. */
+  /** The revision of the read that proved the cache correct; 0 if there is no such proof. */
   get revision(): bigint {
     return this.#proof?.revision ?? 0n;
   }
@@ -166,7 +166,7 @@ export class ElectionCache {
     return keys;
   }
 
-  /** Whether the key is there, as far as is known. */
+  /** Whether the key exists in etcd, as far as this cache knows. */
   has(key: string): boolean {
     const changedAt = this.#known.get(key);
     return changedAt !== undefined && (this.#deletions.get(key) ?? 0n) <= changedAt;
@@ -205,7 +205,8 @@ export class ElectionCache {
     this.#keys.set(election, keys);
     const { createRevision, modRevision, value } = keys.get(key.key) ?? {};
     const isSame = createRevision === key.createRevision && modRevision === key.modRevision;
-    // Two histories of etcd can share revisions.
+    // A restored or wiped etcd uses the same revisions again, so revisions alone do not identify a
+    // history.
     if (isSame && value === key.value) return;
     keys.set(key.key, { ...key, proposal: readProposal(key.value, key.leaseId) });
     this.#touch(election);

@@ -60,8 +60,8 @@ export class ElectionReader {
   /** The key ranges that are read and watched. */
   #plan: ReadPlan;
   /**
-   * A plan that a probe has found. It takes effect with the next read, because a read must not
-   * change its plan halfway.
+   * A new read plan that probing has found. It takes effect with the next read, because a read must
+   * not change its plan halfway.
    */
   #nextPlan: ReadPlan | undefined;
   readonly #planChanges = new Changes();
@@ -73,10 +73,13 @@ export class ElectionReader {
   /** Elections whose keys have changed since the last read that was returned. */
   #changed = new Set<ElectionName>();
   readonly #lives = new Map<bigint, Promise<DatedLife>>();
-  /** etcd's raft term, and since when the reads show it. */
+  /** etcd's raft term, and the time at which a read first showed that term. */
   #term = { raftTerm: '', sinceMs: 0 };
 
-  /** @param onSetAside Called before the cache forgets the keys of that election. */
+  /**
+   * @param onSetAside Called when an election is left out of the reads, before the cache forgets
+   *   its keys.
+   */
   constructor(
     elections: readonly ElectionName[],
     options: CampaignOptions,
@@ -99,8 +102,8 @@ export class ElectionReader {
   }
 
   /**
-   * Returns everything that was committed before this call, in the elections that are not set
-   * aside.
+   * Returns everything that was committed before this call, except in elections that are left out
+   * because etcd refuses them.
    *
    * @throws ElectorError
    */
@@ -145,7 +148,8 @@ export class ElectionReader {
   }
 
   /**
-   * While etcd refuses a part of the full read, tries it again with back-off. This runs beside the reads, so no renewal waits.
+   * As long as etcd refuses to read some elections, retries them with back-off. This runs beside
+   * the reads, so no renewal waits.
    *
    * @param onFound Called when the next read will have another plan.
    */
@@ -168,7 +172,7 @@ export class ElectionReader {
         this.#nextPlan = plan;
         onFound();
       } catch (error) {
-        // If the failure affects the other elections too, their read reports it.
+        // If the failure also affects the other elections, the regular read reports it.
         logger.debug({ err: error }, 'elections that are set aside were not probed');
       }
     }

@@ -1,6 +1,7 @@
 /**
- * Manages an elector's lease in etcd, and its key in each election. Creates them, renews the lease,
- * and releases ended keys and leases, because successors wait for that.
+ * Manages an elector's lease in etcd, and its key in each election. Creates the lease and the keys,
+ * and renews the lease. Also removes ended keys and leases, because no successor can lead until
+ * they are gone.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -23,12 +24,17 @@ import { halves } from './read-plan.ts';
  */
 type Outcome = bigint | undefined | ElectorError;
 
-/** The names of other users' keys can be as long as a request. */
+/**
+ * Key names are truncated in the log, because other users of etcd can create names as long as a
+ * whole request.
+ */
 const loggedKeyLengthMax = 400;
 
 /** Is notified of every lease that this process holds. `LastWill` implements it. */
 export interface LeaseObserver {
-  /** @param untilMs When a leader with this lease has to end, on the clock. */
+  /**
+   * @param untilMs The time, on the elector's clock, at which a leader with this lease has to stop.
+   */
   keep(leaseId: bigint, untilMs: number, route: LeaseRoute): void;
   drop(leaseId: bigint): void;
 }
@@ -47,7 +53,10 @@ export class LeaseKeeper {
   readonly #lapsed = new Set<bigint>();
   /** Since when the deletion of ended keys has been failing. */
   #stuckSinceMs: number | undefined;
-  /** The delay before the next deletion if a key differed from the cache; otherwise 0. */
+  /**
+   * The delay before the next attempt to delete keys, if a key in etcd differed from the cached
+   * one; otherwise 0.
+   */
   #deleteInMs = 0;
   readonly #deleteBackoff: Backoff;
   /**
@@ -57,11 +66,14 @@ export class LeaseKeeper {
   readonly #retryAtMs = new Map<Campaign, number>();
   /** Why etcd refuses to create the key of an election. */
   readonly #refusals = new Map<ElectionName, string>();
-  /** Keys on the lease in elections that cannot be read. They are deleted by name. */
+  /**
+   * This elector's keys in elections that cannot be read. No read shows them, so they are deleted
+   * by name.
+   */
   readonly #withdrawn = new Map<ElectionName, string>();
   /**
-   * Strays that etcd refuses to delete. Nobody leads past them (P1.12), but other elections
-   * continue.
+   * Strays (candidate keys without a lease) that etcd refuses to delete. Nobody leads an election
+   * that has one (P1.12), but other elections continue.
    */
   readonly #undeletable = new WeakMap<EtcdKey, { trouble: string; retryAtMs: number }>();
   #hasWarnedOfTtl = false;
@@ -89,19 +101,22 @@ export class LeaseKeeper {
     return this.#stuckSinceMs === undefined ? this.#deleteInMs : pace.retryMsMax(this.#ttlMs);
   }
 
-  /** When the campaign's key is to be created; Infinity: it needs none. */
+  /** When to create the campaign's key; Infinity if the campaign needs none. */
   standAtMs(campaign: Campaign): number {
     if (this.#withdrawn.has(campaign.election)) return Infinity;
     return Math.max(campaign.nextTicketAtMs, this.#retryAtMs.get(campaign) ?? 0);
   }
 
-  /** Why etcd refuses a write in this election only. */
+  /** etcd's reason for refusing a write, if the refusal affects only this election. */
   refusalOf(election: ElectionName): string | undefined {
     const stray = this.#cache.of(election).strays.find((key) => this.#undeletable.has(key));
     return this.#refusals.get(election) ?? (stray && this.#undeletable.get(stray)?.trouble);
   }
 
-  /** Ends the campaign's ticket. The next `release` deletes its key, although no read shows it. */
+  /**
+   * Ends the campaign's ticket (its attempt to lead). The next `release` deletes the campaign's
+   * key, even though no read shows that key.
+   */
   withdraw(campaign: Campaign): void {
     const { candidates, election, ticket } = campaign;
     const id = this.#lease?.id;
@@ -119,7 +134,8 @@ export class LeaseKeeper {
    */
   async release(): Promise<void> {
     const { clock, etcd } = this.#options;
-    // If no ticket is left, revoking the lease deletes all remaining keys at once.
+    // If no election uses the lease any more, revoking the lease deletes all remaining keys at
+    // once.
     if (this.#lease?.tickets.size === 0) {
       this.#lapsed.add(this.#lease.id);
       this.#lease.end('closing');
@@ -260,7 +276,10 @@ export class LeaseKeeper {
     );
   }
 
-  /** Strays, and keys on the lease that belong to no current ticket. */
+  /**
+   * The keys to delete: candidate keys without a lease, and keys on this elector's lease that
+   * belong to no current ticket.
+   */
   #overdueKeys(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     const isDue = (key: EtcdKey): boolean =>
@@ -283,7 +302,7 @@ export class LeaseKeeper {
     this.#deleteInMs = isAnyMissed ? this.#deleteBackoff.nextMs() : 0;
     for (const [index, each] of keys.entries()) {
       const outcome = outcomes[index];
-      // It was changed or deleted meanwhile, and the next read shows which.
+      // The key was changed or deleted meanwhile. The next read shows its new state.
       if (outcome === undefined) continue;
       const isStray = each.leaseId === 0n;
       const key = readable(each.key.slice(0, loggedKeyLengthMax));

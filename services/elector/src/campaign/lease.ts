@@ -1,7 +1,7 @@
 /**
- * The lease of an elector, and its tickets: one per election, each with a key in etcd that is
- * attached to the lease. A ticket lasts until the lease's deadline, unless it is ended earlier. An
- * ended ticket never comes back.
+ * The lease of an elector, and its tickets. A ticket is one attempt to lead, and there is one per
+ * election, each with a key in etcd that is attached to the lease. A ticket lasts until the lease's
+ * deadline, unless it is ended earlier. An ended ticket never comes back.
  *
  *     entering ──key is there──▶ waiting ──lowest key──▶ leading
  *         └─────────────────────────┴───────────────────────┴──▶ ended
@@ -16,7 +16,7 @@ import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
 
-/** Why a ticket ended, in the words of the log. */
+/** Why a ticket (an attempt to lead) ended, as worded in the log. */
 const endings = {
   deadline: 'own deadline passed without a renewal',
   'lease-lost': 'etcd no longer knows the lease',
@@ -89,14 +89,16 @@ export class Lease {
     return false;
   }
 
-  /** For how long it may be relied upon without another renewal, in milliseconds. */
+  /**
+   * How much longer this elector may rely on the lease without another renewal, in milliseconds.
+   */
   remainingMs(): number {
     return this.isHeld() ? Math.max(0, this.#untilMs - this.clock.nowMs()) : 0;
   }
 
   /**
-   * How long the lease can still last in etcd, in milliseconds. Others may name its holder as the
-   * leader for that long.
+   * How long the lease can still last in etcd, in milliseconds. Other members may name the lease's
+   * holder as the leader for that long.
    */
   validityMs(): number {
     return Math.max(0, this.#endsAtMs - this.clock.nowMs());
@@ -192,19 +194,19 @@ export class Ticket {
   }
 
   /**
-   * Whether it leads at this moment, including during a hand-over (`term.ts`). Once this has
-   * changed from true to false, it stays false.
+   * Whether this ticket leads at this moment, including during a hand-over (`term.ts`). Once this
+   * has changed from true to false, it stays false.
    */
   isLeader(): boolean {
     return this.#phase === 'leading' && this.lease.isHeld();
   }
 
-  /** For how long it has led, in milliseconds; 0 before that. */
+  /** How long this ticket has led, in milliseconds; 0 if it has not begun to lead. */
   ledForMs(): number {
     return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
   }
 
-  /** Records that the key exists, in that lineage. */
+  /** Records that this ticket's key now exists in etcd, and the lineage that it was created in. */
   enter(
     lineage: number,
     {
@@ -228,7 +230,7 @@ export class Ticket {
     return true;
   }
 
-  /** The key's value was changed at that revision. */
+  /** Records the revision at which the key's value was changed. */
   changed(sequence: bigint): void {
     if (sequence > this.#version.sequence) this.#version = { ...this.#version, sequence };
   }

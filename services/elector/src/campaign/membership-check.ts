@@ -1,15 +1,15 @@
 /**
- * Whether this elector belongs to the cluster that it was configured to join. With other keys, or
- * another cluster's name, it would lead beside that cluster's own leader, so the leader's work
- * would be done twice.
+ * Whether this elector belongs to the cluster that it was configured to join. With the wrong keys
+ * or the wrong cluster name, the elector would lead beside that cluster's own leader, so the
+ * leader's work would be done twice.
  */
 import type { Logger } from '@herald/program/log';
 import type { Gossip } from '../gossip.ts';
 
 /**
- * For this long after the start, a refusal ends a leadership, because on a busy machine the refusal
- * can arrive after the first key was created. A later refusal is ignored, because then it is the
- * newcomer that has the wrong keys.
+ * For this long after the start, a refusal by another member ends this elector's leaderships,
+ * because on a busy machine the refusal can arrive after the first key was created in etcd. A later
+ * refusal is ignored, because it means that the other member is new and has the wrong credentials.
  */
 const provingMs = 10_000;
 
@@ -28,7 +28,7 @@ export class MembershipCheck {
     this.#startedMs = nowMs();
   }
 
-  /** Why it stays out of all elections; undefined while it may stand. */
+  /** Why this elector stays out of all elections; undefined while it may be a candidate. */
   get refusal(): string | undefined {
     if (this.#isAdmitted) return undefined;
     const { refusal } = this.#gossip;

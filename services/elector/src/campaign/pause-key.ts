@@ -27,7 +27,7 @@ export class PauseKey {
 
   constructor(options: PauseKeyOptions) {
     this.#options = options;
-    // No election's name begins with a dot.
+    // The leading dot avoids a clash with an election, because no election's name begins with one.
     this.#key = `${options.clusterPath}/.paused/${options.id}`;
   }
 

@@ -11,7 +11,10 @@ import { pace } from '../options/config.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { CandidateKey } from './election-cache.ts';
 
-/** Since when candidates are on standby, by the create revision of their keys. */
+/**
+ * The time since which each candidate has been on standby, indexed by the create revision of its
+ * key.
+ */
 export type StandbySince = ReadonlyMap<bigint, number>;
 
 export interface Preference {
@@ -72,7 +75,8 @@ export async function handOverToPreferred(
       standing = look.standing;
       const { favourite } = look;
       if (favourite !== undefined) {
-        // A foreign candidate may be ahead of the favourite. The next round tries again.
+        // This can fail if a candidate that is not Herald's is ahead of the preferred one. The next
+        // round tries again.
         await handOver(favourite).catch((error: unknown) => {
           const level = isElectorError(error) ? 'debug' : 'error';
           logger[level]({ favourite, reason: describeTrouble(error) }, 'not handed over yet');

@@ -41,7 +41,7 @@ export class Publisher {
     this.publish({ kind: 'leader', election, version: next, leader, validityMs, issuer });
   }
 
-  /** Expires the record of a former leader whose key is still in etcd. */
+  /** Publishes an expired record for a former leader whose key is still in etcd. */
   retract(version: Version): void {
     const record = this.#options.gossip.leader(this.#election)?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;

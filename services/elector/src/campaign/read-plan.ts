@@ -1,8 +1,8 @@
 /**
  * Which ranges of keys an elector reads, and in how many calls. Normally one call covers all
- * elections. If etcd refuses it because of what it covers (a missing permission, an answer that is
- * too large), bisection finds the elections that cause this. They are set aside, so the others
- * continue. No other failure sets an election aside.
+ * elections. If etcd refuses it because of the keys that it covers (a missing permission, an answer
+ * that is too large), bisection finds the elections that cause this. These are *set aside* (left
+ * out of the reads), so the others continue. No other failure sets an election aside.
  */
 import type { ElectionName } from '@herald/core';
 import { electorLimits } from '../options/config.ts';
@@ -18,7 +18,10 @@ export interface ReadPlan {
   readonly setAside: ReadonlyMap<ElectionName, string>;
 }
 
-/** Elections that are neighbours in the order of keys, so one range covers them. Never empty. */
+/**
+ * Elections whose keys are adjacent in etcd's sort order, so that one range covers them. Never
+ * empty.
+ */
 type Span = readonly { readonly election: ElectionName; readonly prefix: string }[];
 
 /**
@@ -74,7 +77,7 @@ export async function findPlan(
     .map((election) => ({ election, prefix: candidatesPrefix(clusterPath, election) }))
     .sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const readable = (await bisect(isFew(all) ? all.map((each) => [each]) : [all])).flat();
-  // Bisection leaves many small calls. Together they mostly fit into one.
+  // Bisection leaves many small calls. Merge them, because they usually fit into a single call.
   const calls: (readonly Span[])[] = [];
   while (readable.length > 0) {
     calls.push(...(await bisect(readable.splice(0, electorLimits.rangesPerReadMax))));

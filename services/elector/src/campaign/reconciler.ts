@@ -25,15 +25,18 @@ export class Reconciler {
   readonly #patience: number;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
-  /** The earliest time at which this elector may vouch for a silent leader. */
+  /** The earliest time at which this elector may publish a record on behalf of a silent leader. */
   #vouchAtMs = 0;
   /**
-   * When the leader counts as silent. Cached for as long as the tier holds that record, because the
-   * loop asks often, for all elections.
+   * The time from which the leader counts as silent. It is cached until the tier holds another
+   * record, because the control loop asks for it often, in all elections.
    */
   #silence: { readonly held: HeldRecord | undefined; readonly atMs: number } | undefined;
 
-  /** @param patience Share of a record's validity after which this elector vouches. */
+  /**
+   * @param patience The fraction of a record's validity after which this elector publishes a record
+   *   on the leader's behalf.
+   */
   constructor(
     campaign: Campaign,
     reader: ElectionReader,
@@ -68,7 +71,8 @@ export class Reconciler {
     campaign.findOwnKey(view);
     const [leader] = view.candidates;
     const isNew = leaderBefore?.createRevision !== leader?.createRevision;
-    // A new leader publishes its own record first, unless this elector has no time to wait for it.
+    // Let a new leader publish its own record first, unless this elector is closing and cannot
+    // wait.
     const mayVouch = !isNew || !publishesItself(leaderBefore, leader) || campaign.closing.aborted;
     this.#vouchAtMs = clock.nowMs() + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
     this.#steps = decide(this.#situation(view)).filter((step) => {
@@ -79,7 +83,10 @@ export class Reconciler {
     });
   }
 
-  /** The election cannot be read, so nothing is decided, and nobody is vouched for, until the next `decide`. */
+  /**
+   * Called when the election cannot be read. Until the next `decide`, this reconciler decides
+   * nothing and vouches for no leader.
+   */
   suspend(): void {
     this.#view = undefined;
     this.#steps = [];
@@ -91,7 +98,10 @@ export class Reconciler {
     for (const step of steps) this.#act(step);
   }
 
-  /** When the leader that etcd showed has to be vouched for, by the elector's clock. */
+  /**
+   * The time, on the elector's clock, at which this elector has to publish a record on behalf of
+   * the leader that etcd last showed.
+   */
   get silentAtMs(): number {
     if (this.#view === undefined) return Infinity;
     const { clock, gossip } = this.#options;
@@ -137,12 +147,12 @@ export class Reconciler {
   }
 
   /**
-   * Publishes the record of a leader that does not publish it itself, if its lease proves that it
+   * Publishes a record on behalf of a silent leader, if the leader's lease proves that it still
    * leads.
    */
   async #vouch(leader: CandidateKey): Promise<void> {
     const life = await this.#reader.lifeOf(leader.leaseId);
-    // Its own record may have arrived meanwhile.
+    // The leader's own record may have arrived meanwhile.
     if (this.#view === undefined || silentInMs(this.#situation(this.#view)) > 0) return;
     const ageMs = this.#options.clock.nowMs() - life.askedAtMs;
     const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs) - ageMs;

@@ -1,6 +1,7 @@
 /**
- * P1.13 for candidates that were found through etcd. A stranger is a candidate with another CA or cluster name: if it leads,
- * no member learns of it. Refusal is mutual, so neither side can tell from it which has the wrong keys.
+ * P1.13 for candidates that were found through etcd. A stranger is a candidate with another CA or
+ * cluster name: if it leads, no member learns of it. The two refuse each other, so the refusal does
+ * not show which of them has the wrong keys.
  *
  * | this elector           | the stranger                         | then                                      |
  * | ---------------------- | ------------------------------------ | ----------------------------------------- |
@@ -9,8 +10,9 @@
  * | has met no member      | is ahead of it, or marked accepted   | it yields                                 |
  * |                        | is behind it, and not marked         | it stands                                 |
  *
- * An elector yields until it meets a member, or no other elector has a key. Elections are judged separately, so none is left
- * without a candidate. Without a stranger, nothing is written or waited for.
+ * An elector yields (stays out of the election) until it meets a member, or no other elector has a
+ * key. Elections are judged separately, so none is left without a candidate. Without a stranger,
+ * nothing is written or waited for.
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -20,8 +22,9 @@ import type { Campaign } from './campaign.ts';
 import type { CandidateKey } from './election-cache.ts';
 
 /**
- * An elector that yields keeps its key for this long, unless it would lead. Electors that have yielded before it find it by
- * that key, and together they outnumber the stranger.
+ * An elector that yields to a stranger keeps its key in etcd for this long, unless it would lead.
+ * The key lets electors that yielded earlier find this one, and together they outnumber the
+ * stranger.
  */
 export const findableMs = 3_000;
 
@@ -39,7 +42,7 @@ interface StrangersOptions {
 export class Strangers {
   readonly #options: StrangersOptions;
   readonly #yielding = new Map<ElectionName, Yielding>();
-  /** One stranger can stand in a thousand elections, and is logged once. */
+  /** One stranger can be a candidate in a thousand elections, but is logged only once. */
   #logged = '';
 
   /** @param reconsider Called when all elections need another `review`. */
@@ -51,13 +54,13 @@ export class Strangers {
     });
   }
 
-  /** Why this elector stays out of the election; undefined while it may stand. */
+  /** Why this elector stays out of the election; undefined while it may be a candidate. */
   refusalIn(election: ElectionName): string | undefined {
     const { reason } = this.#yielding.get(election) ?? {};
     return reason && `the cluster refuses this elector, so it is not a candidate: ${reason}`;
   }
 
-  /** Names a stranger among the candidates; empty if there is none. */
+  /** Names a stranger (another CA or cluster name) among the candidates; empty if there is none. */
   warningIn(campaign: Campaign): string {
     const [stranger] = this.#strangersAmong(otherElectorsIn(campaign));
     return stranger === undefined ? '' : `the cluster refuses the candidate ${stranger.text}`;

@@ -62,7 +62,8 @@ export const electorCommand = defineCommand({
     });
     if (stopDelayMs > 0)
       for (const each of elector.elections) void delayHandOvers(each, stopDelayMs);
-    // Without a last will, no other process would revoke the lease.
+    // Close the elector even on a second signal. It has no last will, so no other process would
+    // revoke its lease.
     context.onSecondSignal(() => {
       elector.hurry();
       return elector.close();
@@ -135,8 +136,10 @@ export async function serveElector(
 }
 
 /**
- * Before `--advertise` accepted a host alone, several `herald run` on one machine shared `HOST:7400`, and each advertised
- * the port that it got. Such commands must keep starting. That never applied to a certificate with a name.
+ * Drops the default port from `--advertise`, for compatibility. Before that flag accepted a host
+ * without a port, several `herald run` processes on one machine could all be given `HOST:7400`, and
+ * each advertised the port that it really got. Such command lines must keep working. They never
+ * worked with a certificate that has a name.
  */
 function withoutDefaultPort(
   { advertise, listen }: CampaignCommandOptions,

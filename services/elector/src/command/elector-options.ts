@@ -1,4 +1,4 @@
-/** The options of `herald elector`, and the rules between them. */
+/** The options of `herald elector`, and the rules for combining them. */
 import { joinAddress, limits } from '@herald/core';
 import {
   checkMemberOptions,

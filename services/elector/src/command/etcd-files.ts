@@ -8,7 +8,10 @@ import type { EtcdPaths } from '@herald/wire';
 import type { EtcdAccess } from '../etcd/connection.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
 
-/** The folder of `--keys` may hold certificates for an etcd that is not the one in use. */
+/**
+ * Certificates are loaded only for `https://` endpoints, because the `--keys` folder may hold
+ * certificates for an etcd that is not in use.
+ */
 export function etcdPathsOf(options: EtcdCommandOptions): EtcdPaths {
   const usesTls = options.etcd.some((url) => url.startsWith('https://'));
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = usesTls ? keyPathsOf(options) : {};
@@ -16,10 +19,10 @@ export function etcdPathsOf(options: EtcdCommandOptions): EtcdPaths {
 }
 
 /**
- * Opens the key files for a command that connects only to etcd. Such a command uses its certificate
- * only for its name.
+ * Opens the key files for a command that connects only to etcd. Such a command needs its Herald
+ * certificate only for the name in it.
  *
- * @throws ProcessError `BAD_CONFIGURATION` that names file and fix.
+ * @throws ProcessError `BAD_CONFIGURATION` with a message that names the file and the fix.
  */
 export function openEtcdKeys(options: EtcdCommandOptions): KeyFiles {
   const { insecure, keys, tlsCert } = options;

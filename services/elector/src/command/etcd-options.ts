@@ -1,4 +1,4 @@
-/** The command-line options for the connection to etcd, and the rules between them. */
+/** The command-line options for the connection to etcd, and the rules for combining them. */
 import {
   defineOptions,
   etcdTlsOptions,

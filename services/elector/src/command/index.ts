@@ -1,4 +1,7 @@
-/** The commands of this package, their limits, and how they check the service beside them. */
+/**
+ * The commands of this package, their limits, and the health check of the service that runs beside
+ * them.
+ */
 export { electorLimits } from '../options/config.ts';
 export { electorCommand } from './elector-command.ts';
 export { askEtcdAboutJobs } from './job-from-etcd.ts';

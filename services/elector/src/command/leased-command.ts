@@ -50,8 +50,8 @@ export function shutdownTimeoutMsOf({
 
 /** @param stopping Aborts at the first SIGTERM or SIGINT. */
 export function passSignalsOn(runner: Runner, stopping: AbortSignal): void {
-  // A second signal ends this process at once. Kill the command too, or the guardian would let it
-  // run until the deadline.
+  // A second signal ends this process at once. Kill the command too, or the guardian (the last
+  // will's helper process) would let it run until the leader's deadline.
   process.once('exit', () => {
     if (stopping.aborted) runner.kill();
   });

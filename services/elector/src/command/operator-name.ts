@@ -1,5 +1,6 @@
 /**
- * Names the operator who gives an order directly to etcd, where no elector can check a certificate.
+ * Names the operator of a command that writes directly to etcd. No elector is involved that could
+ * check the operator's certificate.
  */
 import { hostname, userInfo } from 'node:os';
 import { limits } from '@herald/core';

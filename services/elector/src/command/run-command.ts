@@ -1,4 +1,4 @@
-/** `herald run`: a command that runs while, and only while, it leads. */
+/** `herald run`: runs a command while, and only while, this elector leads. */
 import { parseAddress, parseElectionName } from '@herald/core';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import {
@@ -144,7 +144,10 @@ function standbyProblems({ standby }: RunOptions): readonly OptionProblem[] {
   return message === undefined ? [] : [{ field: '--standby', message }];
 }
 
-/** A check that does not apply is no error, because HERALD_CHECK may be set for all of Herald's processes on a machine. */
+/**
+ * A check that does not apply is ignored instead of rejected, because HERALD_CHECK may be set for
+ * all of Herald's processes on a machine.
+ */
 function checkOf(options: RunOptions, logger: Logger): CommandCheck | undefined {
   const { check, schedule, startTimeoutMs } = options;
   if (check === 'off') return undefined;
@@ -178,7 +181,7 @@ export const runCommand = defineCommand({
     ...standbyProblems(options),
   ],
   run: async (context) => {
-    // Taken first, so that a run that becomes due during the wait for etcd is not skipped.
+    // Read the time first, so that a run that becomes due during the wait for etcd is not skipped.
     const since = new Date();
     const { logger, operands: command, options, signal } = context;
     const { election, restart, retry, schedule, standby, stopTimeoutMs, timezone } = options;

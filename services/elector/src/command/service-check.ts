@@ -65,7 +65,7 @@ const addressing = {
   }) satisfies LookupFunction,
 };
 
-/** @returns the IP address that accepted */
+/** @returns the IP address that accepted the connection */
 function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<string> {
   return new Promise((resolve, reject) => {
     const host = bareHost(hostname);

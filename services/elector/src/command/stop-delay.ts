@@ -1,19 +1,22 @@
 /**
- * `herald elector` cannot see the work of its service, so a fixed wait replaces waiting for that
- * work in a planned change (P12).
+ * `herald elector` cannot see the work of its service, so in a planned change it waits for a fixed
+ * time instead (P12).
  */
 import { aborted } from '@herald/program';
 import type { Candidacy } from '../candidacy.ts';
 import { processClock } from '../time/clock.ts';
 
-/** The hand-over's limit must outlast the wait, whose timer starts a moment later. */
+/**
+ * Added to the hand-over's time limit. That limit must outlast the fixed wait, whose timer starts a
+ * moment later.
+ */
 const marginMs = 250;
 
 export const stopTimeoutMsFor = (delayMs: number): number => delayMs + marginMs;
 
 /**
- * Keeps each leadership for `delayMs` after it has stopped admitting new work, unless it is lost.
- * Resolves when the elector has closed.
+ * Holds each leadership for another `delayMs` after it has stopped admitting new work, unless the
+ * leadership is lost first. Resolves when the elector has closed.
  */
 export async function delayHandOvers(candidacy: Candidacy, delayMs: number): Promise<void> {
   for await (const term of candidacy.terms()) {

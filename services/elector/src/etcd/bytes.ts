@@ -1,7 +1,8 @@
 /**
- * etcd's keys and values are bytes, and other users may store any. Herald handles them as strings without losing a bit: UTF-8
- * is decoded as usual, and in anything else each byte from 0x80 on becomes a lone surrogate, U+DC80 to U+DCFF. No UTF-8
- * decodes to those, so two names never collide.
+ * etcd's keys and values are bytes, and other users may store any bytes. Herald handles them as
+ * strings without losing a bit: UTF-8 is decoded as usual, and in anything else each byte from 0x80
+ * on becomes a lone surrogate, U+DC80 to U+DCFF. Valid UTF-8 never decodes to a lone surrogate, so
+ * two names never collide.
  */
 import { isUtf8 } from 'node:buffer';
 

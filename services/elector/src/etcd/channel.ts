@@ -56,12 +56,15 @@ export interface EtcdChannel {
     request: RequestOf<Of>,
     timeoutMs: number,
   ): Promise<ResponseOf<Of>>;
-  /** Answers to watches that share a stream. Ends when etcd ends the stream, and throws when it breaks or `signal` aborts. */
+  /**
+   * Yields the responses of several watches that share one stream. Ends when etcd ends the stream,
+   * and throws when the stream breaks or `signal` aborts.
+   */
   watch(
     requests: readonly IWatchCreateRequest[],
     signal: AbortSignal,
   ): AsyncIterable<IWatchResponse>;
-  /** Breaks its watches. Calls in progress end at their own deadlines. */
+  /** Closes the channel and breaks its watches. Calls in progress end at their own deadlines. */
   close(): void;
 }
 

@@ -113,14 +113,15 @@ export class EtcdConnection {
     return this.#signIn?.token ?? '';
   }
 
-  /** Whether it was opened with these certificates. */
+  /** Whether this connection was opened with these certificates. */
   isOpenedWith(tls: EtcdTls | undefined): boolean {
     return isDeepStrictEqual(tls, this.#tls);
   }
 
   /**
-   * Whether `etcd grpc-proxy` answers here. It names itself as the only member, without the header that all answers of etcd
-   * have (`MemberList` in etcd's `server/proxy/grpcproxy/cluster.go`).
+   * Whether the endpoint is `etcd grpc-proxy`. The proxy lists itself as the only member, and omits
+   * the header that all of etcd's own answers have (`MemberList` in etcd's
+   * `server/proxy/grpcproxy/cluster.go`).
    */
   async isProxy(untilMs: number): Promise<boolean> {
     this.#isProxy ??= await this.call('memberList', {}, untilMs).then(
@@ -135,11 +136,11 @@ export class EtcdConnection {
   }
 
   /**
-   * Fetched once per connection, because a restored etcd is a new process and therefore has a new
-   * connection. A member that has just started may not answer yet, or may lag. It is then asked
-   * again with the next call.
+   * The state of etcd's raft log. It is fetched once per connection, because a restored etcd is a
+   * new process and therefore has a new connection. An etcd member that has just started may not
+   * answer yet, or may lag. In that case the next call asks again.
    *
-   * @returns undefined if the other end does not report it
+   * @returns undefined if the other end does not report its log
    */
   raftLog(untilMs: number): Promise<RaftLog | undefined> {
     this.#raftLog ??= this.call('status', {}, untilMs)
@@ -152,7 +153,7 @@ export class EtcdConnection {
     return this.#raftLog;
   }
 
-  /** Whether etcd shows its log only to root, as some releases do. */
+  /** Whether etcd shows its raft log only to root, as some releases do. */
   get isStatusRefused(): boolean {
     return this.#isStatusRefused;
   }

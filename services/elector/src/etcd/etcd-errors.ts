@@ -127,7 +127,10 @@ function codeOf(thrown: unknown): ElectorErrorCode {
   return isFromCall && !requestIsToBlame.test(message) ? 'ETCD_UNREACHABLE' : 'ETCD_REFUSED';
 }
 
-/** Errors of grpc-js when TLS fails, and of etcd when it wants a user, with their remedies; by the scheme of the URL. */
+/**
+ * Remedies for grpc-js's TLS errors, and for etcd's errors when it requires a user. Each entry has
+ * a pattern for the URL's scheme, a pattern for the error, and the remedy.
+ */
 const remedies: readonly (readonly [RegExp, RegExp, string])[] = [
   [
     /^http:/,

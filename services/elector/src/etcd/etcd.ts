@@ -1,6 +1,7 @@
 /**
- * The elector's etcd client: atomic reads of the elections and the mark, conditional writes, and
- * leases. Revisions are bigints, bytes are strings (`bytes.ts`), and no type of etcd3 is exposed.
+ * The elector's etcd client: atomic reads of the elections and the mark (the key that identifies
+ * etcd's history), conditional writes, and leases. Revisions are bigints, bytes are strings
+ * (`bytes.ts`), and no type of etcd3 is exposed.
  *
  * Leases have a connection of their own, so that a large read or a flood of watch events never
  * delays a leader's renewal.
@@ -34,7 +35,7 @@ export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 export interface HistoryRead {
   readonly clusterId: string;
   readonly revision: bigint;
-  /** The current key of the mark (`history/judge.ts`). */
+  /** The mark, which is the key that identifies etcd's history (`history/judge.ts`). */
   readonly markKey: EtcdKey | undefined;
   /** The raft log when the connection was opened; undefined if etcd did not report it. */
   readonly raftLog?: RaftLog | undefined;
@@ -74,7 +75,7 @@ const editsPerTransactionMax = 100;
 
 export interface GrantedLease {
   readonly leaseId: bigint;
-  /** What etcd granted, which can be more than was asked for. */
+  /** The TTL that etcd granted, which can be longer than the requested one. */
   readonly ttlMs: number;
 }
 
@@ -108,8 +109,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * A linearizable read, so it shows everything that was committed before the call. Any cluster may
-   * answer, and the caller must judge the result.
+   * A linearizable read, so it shows everything that was committed before the call. It accepts an
+   * answer from any etcd cluster, so the caller must check the result.
    */
   async readHistory(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
     return this.#read(`reading ${markKey}`, markKey, [], limits);
@@ -172,7 +173,10 @@ export class Etcd implements Disposable {
     return this.#read(`reading ${markKey}`, markKey, [], limits, untaken);
   }
 
-  /** Whether etcd's history has this write of the key; undefined if that revision was compacted. */
+  /**
+   * Whether etcd's history shows that the key was written at `modRevision`; undefined if that
+   * revision was compacted.
+   */
   async hasWrite(
     { key, modRevision }: Pick<EtcdKey, 'key' | 'modRevision'>,
     limits?: CallLimits,
@@ -205,7 +209,7 @@ export class Etcd implements Disposable {
    * Creates a key on the lease (0 for no lease) unless it exists, and returns the current key. So
    * the call can be repeated if its answer was lost.
    *
-   * @throws ElectorError `FENCED` when the mark was changed since that revision
+   * @throws ElectorError `FENCED` if the history mark has changed since `mark.modRevision`
    */
   async create(
     { key, value, leaseId }: Pick<EtcdKey, 'key' | 'value' | 'leaseId'>,
@@ -230,7 +234,8 @@ export class Etcd implements Disposable {
    * fails on its own. If its condition fails, the key stays as it is, and the next read shows it.
    *
    * @returns for each edit the revision at which it was done; undefined if its condition failed
-   * @throws ElectorError `FENCED` when the mark was changed since that revision; `LEASE_LOST`
+   * @throws ElectorError `FENCED` if the history mark has changed since the given revision;
+   *   `LEASE_LOST`
    */
   async edit(
     edits: readonly KeyEdit[],
@@ -262,7 +267,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Changes the value of a key that is still the one with `createRevision`; it stays on its lease.
+   * Changes the value of a key, if the key still has this `createRevision`. The key stays on its
+   * lease.
    *
    * @returns the revision of the change
    * @throws ElectorError `FENCED` when the key was deleted or replaced
@@ -355,8 +361,8 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * The route for a last will. It uses the data connection, because reads keep their token alive,
-   * while renewals on older releases do not.
+   * The endpoint and token with which a last will reaches etcd. They come from the data connection,
+   * because reads keep a token alive, while lease renewals do not on older etcd releases.
    */
   get leaseRoute(): LeaseRoute {
     const { endpoint, token } = this.#data.connect();
@@ -507,7 +513,9 @@ function isAt(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare
     : { ...base, target, mod_revision: at };
 }
 
-/** As etcd's tools and its election recipe write it: hexadecimal without leading zeros. */
+/**
+ * Formats a lease id as etcd's tools and its election recipe do: hexadecimal without leading zeros.
+ */
 export function formatLeaseId(leaseId: bigint): string {
   return BigInt.asUintN(64, leaseId).toString(16);
 }

@@ -71,16 +71,16 @@ interface EtcdHost {
   channelOptions: ClientOptions;
 }
 
-/** etcd3 with Herald's channels. It makes its credentials itself. */
+/** An etcd3 client that uses Herald's gRPC channels. etcd3 still creates the credentials. */
 class EtcdClient extends Etcd3 {
-  /** etcd3 opens one for each service, and replaces them after errors. */
+  /** etcd3 opens one channel for each gRPC service, and replaces the channels after errors. */
   #channels: Channel[] = [];
 
   constructor(options: IOptions) {
     super(options);
     const { hosts } = this.pool as unknown as { readonly hosts: readonly EtcdHost[] };
     for (const host of hosts) {
-      // If etcd3 has another copy of grpc-js, it keeps the channels of that copy.
+      // If etcd3 uses another copy of grpc-js than Herald does, leave its channels as they are.
       if (!(host.channelCredentials instanceof ChannelCredentials)) continue;
       withoutAddressAsServerName(host.channelCredentials);
       host.channelOptions = { ...host.channelOptions, channelFactoryOverride: this.#open };
@@ -88,7 +88,7 @@ class EtcdClient extends Etcd3 {
   }
 
   override close(): void {
-    // etcd3 would wait a second for each channel that is dialling.
+    // etcd3 would wait one second for each channel that is still connecting.
     for (const channel of this.#channels) channel.close();
     super.close();
   }
@@ -146,8 +146,8 @@ async function renewOnce(
 }
 
 /**
- * Adds the auth token to each call. The library etcd3 could sign in itself, but it opens a
- * connection for that which it never closes, and it does not refresh the token for streams.
+ * Adds the auth token to each call. The library etcd3 could sign in itself, but it would open an
+ * extra connection and never close it, and it does not refresh the token for streams.
  */
 function showing(token: () => string): Interceptor {
   return (options, nextCall) =>
@@ -182,8 +182,9 @@ class GrpcChannel implements EtcdChannel {
         ...channelOptions,
         // This is a client option, which etcd3 passes on together with the channel options.
         ...(token && { interceptors: [showing(token)] }),
-        // grpc-js shares a TCP connection between channels of equal options. An option of our own,
-        // different in each connection, lets only KV and Watch of this one share theirs.
+        // grpc-js shares a TCP connection between channels with equal options. This made-up option
+        // differs for each connection, so only this connection's KV and Watch channels share a TCP
+        // connection.
         'herald.connection': ++connectionCount,
       },
     });
@@ -225,8 +226,8 @@ class GrpcChannel implements EtcdChannel {
     this.#isClosed = true;
     for (const stream of this.#streams) stream.cancel();
     this.#streams.clear();
-    // A cancelled stream releases its connection in the next turn, and only then can that be closed
-    // at once.
+    // A cancelled stream releases its connection in the next turn of the event loop. Only then can
+    // the connection be closed without delay.
     setImmediate(() => {
       this.#etcd.close();
     });

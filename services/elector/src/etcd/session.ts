@@ -36,10 +36,10 @@ export interface EtcdSessionOptions {
   readonly endpoints: readonly string[];
   readonly access?: EtcdAccess | undefined;
   /**
-   * The cluster that answers must come from; undefined while it is not known. etcd derives its
-   * cluster id from the initial members and the token, so a replaced or restored etcd usually has a
-   * new id. One that was wiped and started with the same flags has the same id, and is detected by
-   * its mark and revision (`history/`).
+   * The id of the etcd cluster that every answer must come from; undefined while the id is not
+   * known. etcd derives its cluster id from the initial members and the token, so a replaced or
+   * restored etcd usually has a new id. One that was wiped and started with the same flags has the
+   * same id, and is detected by its mark and revision (`history/`).
    */
   readonly clusterId?: () => string | undefined;
   /** The timeout of a call, in milliseconds. Each call can ask for less. */
@@ -56,9 +56,12 @@ export interface EtcdSessionOptions {
 }
 
 export interface CallLimits {
-  /** In milliseconds; never more than the session's. */
+  /** The call's timeout in milliseconds. It is capped at the session's timeout. */
   readonly timeoutMs?: number;
-  /** Accepts the answer of any cluster. For reads of etcd's history, which the caller judges. */
+  /**
+   * Accepts an answer from any etcd cluster. Used for reads of etcd's history, where the caller
+   * checks the cluster itself.
+   */
   readonly anyCluster?: boolean;
 }
 
@@ -150,7 +153,7 @@ export class EtcdSession implements Disposable {
       // Another endpoint may belong to the right cluster, so one wrong entry must not stop the
       // elector.
       error.code === 'HISTORY_LOST' ||
-      // A certificate can name the user as well, and may have been replaced.
+      // A client certificate can identify the etcd user too, so reconnect if it has been replaced.
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
     if (!isToBlame || this.#connection !== connection) return error;
     if (error.code === 'ETCD_TIMEOUT' && this.#openingSinceMs !== undefined) {
@@ -198,7 +201,7 @@ export class EtcdSession implements Disposable {
   }
 
   /**
-   * Whether a connection that was opened at that time, and has not answered yet, gets more time.
+   * Whether to keep waiting for a connection that was opened at `sinceMs` and has not answered yet.
    */
   #isToBeAwaited(sinceMs: number): boolean {
     return this.clock.nowMs() - sinceMs < pace.openingPatienceMs(this.#unansweredCount);

@@ -1,6 +1,7 @@
 /**
- * Reads the small JSON values that electors keep in etcd and on disk. Others may have written them, so each field is checked.
- * A library for schemas would do this, too, but a program that embeds an elector would load it for nothing else.
+ * Reads the small JSON values that electors keep in etcd and on disk. Others may have written them,
+ * so each field is checked. A schema library could do this too, but every program that embeds an
+ * elector would have to load it just for these values.
  */
 import { isText } from './bytes.ts';
 

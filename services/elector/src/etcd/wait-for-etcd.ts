@@ -1,4 +1,4 @@
-/** Waits at the start until etcd has shown its history in a linearizable read. */
+/** Waits, when an elector starts, until etcd has answered a linearizable read of its history. */
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';

@@ -1,5 +1,5 @@
 /**
- * Tracks one guarded call, in any protocol, and how a hand-over treats it (P12):
+ * Tracks one guarded call, in any protocol. A hand-over treats calls as follows (P12):
  *
  * - A call with a single response is work in progress until its handler has answered and the
  *   response has been sent.
@@ -19,7 +19,10 @@ export interface Door {
   check(caller?: Caller): NotLeader | undefined;
   /** The leadership under which a call may begin now. */
   open(): Leadership | undefined;
-  /** Also undefined for a custom `GuardedElector`, which does not wait for work. */
+  /**
+   * Undefined if no call may begin, and also for a custom `GuardedElector`, which does not wait for
+   * work.
+   */
   term(): Term | undefined;
 }
 

@@ -8,7 +8,10 @@ import type { Socket } from 'node:net';
 
 type AnyRequest = Partial<IncomingMessage> & { readonly upgrade?: boolean };
 
-/** Clients offer these with ordinary requests, and expect an ordinary answer from a server that ignores the offer. */
+/**
+ * Upgrades that clients merely offer with ordinary requests. A server may ignore the offer and send
+ * an ordinary response.
+ */
 const offers = /^(h2c|TLS\/)/i;
 
 /** Whether Node has passed the connection to an `upgrade` or `connect` listener, and will not close it any more. */
@@ -38,12 +41,15 @@ export function endConnection(request: AnyRequest, response: ServerResponse, bod
   socket?.end(() => socket.destroy());
 }
 
-/** The connection of a request. An injected one may have none. */
+/** The connection of a request. A request that a test injects may have none. */
 export function socketOf(request: AnyRequest, response: ServerResponse): Socket | null {
   return request.socket ?? response.socket;
 }
 
-/** Node has no event for the head of a response, and `getHeader` does not see what was passed to `writeHead`. */
+/**
+ * Wraps `writeHead` to detect server-sent events. Node emits no event when the headers are written,
+ * and `getHeader` does not see those that were passed to `writeHead`.
+ */
 export function onEventStream(response: ServerResponse, then: () => void): void {
   const writeHead = response.writeHead.bind(response) as (...args: unknown[]) => ServerResponse;
   response.writeHead = (...args: unknown[]) => {

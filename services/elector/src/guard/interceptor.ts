@@ -65,7 +65,7 @@ export function guardInterceptor(door: Door, options: GuardInterceptorOptions): 
       .withOnReceiveHalfClose((next) => {
         if (requestStream || begins()) next();
       })
-      // grpc-js reports every end of a call in this way, also when its status has been sent.
+      // grpc-js calls `onCancel` whenever a call ends, even if its status has been sent.
       .withOnCancel(() => {
         guarded.close();
       })
@@ -74,7 +74,7 @@ export function guardInterceptor(door: Door, options: GuardInterceptorOptions): 
       start: (next) => {
         next(listener);
       },
-      // If the caller is gone, no status follows the message.
+      // Count the message as the answer, because no status follows if the caller has disconnected.
       sendMessage: (message, next) => {
         if (!responseStream) guarded.answer();
         next(message);

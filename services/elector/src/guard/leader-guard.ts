@@ -168,7 +168,10 @@ export function leaderGuard(elector: GuardedElector, election: string): LeaderGu
   return new LeaderGuard(elector, elector.election(election));
 }
 
-/** Undefined for a custom `GuardedCandidacy`, which has no terms. */
+/**
+ * Undefined for a custom `GuardedCandidacy`, which does not track its leaderships as `Term`
+ * objects.
+ */
 function lastTermOf(candidacy: GuardedCandidacy): Term | undefined {
   const { lastTerm } = candidacy as { readonly lastTerm?: unknown };
   return lastTerm instanceof Term ? lastTerm : undefined;
@@ -180,8 +183,8 @@ function termOf(candidacy: GuardedCandidacy): Term | undefined {
 }
 
 /**
- * The lowest version of a leadership, so that a member with any record of it does not count as
- * behind.
+ * The lowest version that a leadership can have. With this, a member that holds any record of the
+ * leadership does not count as behind the caller.
  */
 function startOf(token: TokenLike): Version {
   return { ...readToken(token), sequence: 0n, renewal: 0 };

@@ -22,7 +22,8 @@ import {
 
 export interface GuardMiddlewareOptions {
   /**
-   * The HTTP status of a refusal, 400 to 599. HAProxy can repeat a request after 425. Default: 421.
+   * The HTTP status of a refusal, 400 to 599. With 425, HAProxy can retry the request. Default:
+   * 421.
    */
   readonly status?: number | undefined;
   /** Whether WebSockets and streams of server-sent events end when the leadership ends. Default: true. */

@@ -4,15 +4,16 @@
  *
  * A refusal lasts until an operator raises the lineage, whatever etcd shows meanwhile. The revision
  * of a wiped etcd eventually passes the old one, but that repairs nothing. The first elector to
- * refuse writes the reason into the mark, so electors that start later, or that have not noticed
- * the loss, refuse too.
+ * refuse writes the reason into the mark (the key that identifies etcd's history), so electors that
+ * start later, or that have not noticed the loss, refuse too.
  *
  * One read is not enough to refuse, because older etcd releases can answer with stale data. A read
  * that shows a loss opens a *doubt*. During a doubt all reads are discarded, so no leadership
- * begins and no renewal counts. A read through raft's log, which cannot be stale, settles it.
+ * begins and no renewal counts. A read through raft's log, which cannot be stale, settles the
+ * doubt.
  *
  * An answer from another cluster is refused at once, unless a higher lineage is known. In that case
- * another cluster is expected, and the read may be from before its mark was written.
+ * the change of cluster is no surprise, and the read may simply predate the new cluster's mark.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
@@ -60,7 +61,10 @@ export class History {
   readonly #options: HistoryOptions;
   readonly #stateFile: StateFile | undefined;
   readonly #listeners = new Set<() => void>();
-  /** Kept during a refusal, because the next read is still compared with it. */
+  /**
+   * The last accepted history. It is kept while this elector refuses etcd, because the next read is
+   * still compared with it.
+   */
   #accepted: AcceptedHistory | undefined;
   /** The history that the state folder held at the start. */
   #remembered: KnownHistory | undefined;
@@ -68,8 +72,8 @@ export class History {
   /** The read that showed a loss, until that is confirmed or refuted. */
   #doubt: { readonly read: HistoryRead } | undefined;
   /**
-   * The latest write seen in the accepted history. An etcd that was rolled back to before this
-   * write never has it again.
+   * The witness: the latest write seen in the accepted history. An etcd that was rolled back to an
+   * earlier point never contains this write again.
    */
   #witness: Pick<EtcdKey, 'key' | 'modRevision'> | undefined;
   #isMarking = false;
@@ -104,8 +108,8 @@ export class History {
   }
 
   /**
-   * The mark that every write is conditional on, because a replaced etcd has another mark, or none.
-   * Undefined while this elector refuses etcd.
+   * The mark, which is the key that identifies etcd's history. Every write is conditional on it,
+   * because a replaced etcd has another mark, or none. Undefined while this elector refuses etcd.
    */
   get mark(): Pick<EtcdKey, 'key' | 'modRevision'> | undefined {
     const { accepted } = this;
@@ -129,7 +133,10 @@ export class History {
     );
   }
 
-  /** Only a higher lineage than this one ends the refusal; undefined while there is none. */
+  /**
+   * The lineage that this elector refuses, or undefined if it refuses none. Only a higher lineage
+   * ends the refusal.
+   */
   get refusedLineage(): number | undefined {
     return this.#refusal?.lineage;
   }
@@ -156,8 +163,9 @@ export class History {
   /**
    * Performs a read of etcd, and judges the history that it shows.
    *
-   * @param limits For the calls that settle a doubt.
-   * @returns the read with its lineage; undefined when a later read has shown a higher one meanwhile
+   * @param limits Limits for the extra calls that confirm or refute a suspected loss.
+   * @returns the read with its lineage; undefined when a later read has shown a higher one
+   *   meanwhile
    * @throws ElectorError `HISTORY_LOST`; `ETCD_UNREACHABLE` if the read was stale
    */
   async verify<Read extends HistoryRead & { readonly keys?: readonly KeyHead[] }>(
@@ -181,7 +189,7 @@ export class History {
   }
 
   /**
-   * Reads the mark. If that shows a loss, `refusal` reports it afterwards.
+   * Reads etcd's history mark. If the read shows a loss, `refusal` reports it afterwards.
    *
    * @throws ElectorError when etcd cannot be reached
    */
@@ -202,11 +210,11 @@ export class History {
   }
 
   /**
-   * Refuses etcd because an election contradicts the tier's records of that lineage. Call it only
+   * Refuses etcd because an election contradicts the tier's records of `lineage`. Call this only
    * for a read made after `catchUp`.
    */
   lose(detail: string, lineage: number): void {
-    // The lineage has been raised since that read.
+    // The lineage has been raised since the read that showed the contradiction.
     if (lineage < this.lineage) return;
     this.#refuse({ detail, isElsewhere: false, lineage });
   }
@@ -223,7 +231,7 @@ export class History {
     if (accepted === undefined || stateFile === undefined) return undefined;
     const { clusterId, lineage, revision: highest } = accepted;
     if (stateFile.has(lineage, revision)) return undefined;
-    // Write the highest known revision, which may save the next write.
+    // Write the highest known revision, which may make the next write unnecessary.
     return stateFile.write({
       clusterId,
       lineage,
@@ -232,14 +240,15 @@ export class History {
   }
 
   /**
-   * Replaces the mark that was read with a mark of that lineage.
+   * Replaces the mark that was read with a new mark for `lineage`.
    *
    * @returns false if the mark has changed since the read, so nothing was written
    */
   async replaceMark({ clusterId, markKey }: HistoryRead, lineage: number): Promise<boolean> {
     const { etcd } = this.#options;
     const log = await etcd.readRaftLog().catch(() => undefined);
-    // Read after the log, and never stale, because too high a surplus would make all electors refuse this etcd.
+    // Read the revision after the log index, with a read that cannot be stale. An older revision
+    // would overstate the surplus (index minus revision), and all electors would refuse this etcd.
     const { revision } = await etcd.readHistoryThroughLog(this.markKey);
     const mark = formatMark({ lineage, clusterId, surplus: log && log.index - revision });
     return etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, mark);
@@ -273,7 +282,8 @@ export class History {
     if (this.#refusal !== undefined) return;
     // Write once at the start, to find out early whether the folder is usable.
     await this.remember(read.revision);
-    // Earlier builds write no surplus, without which a restore under the same flags goes unnoticed.
+    // Earlier builds write the mark without the surplus (`judge.ts`). Add it, or a restore of etcd
+    // under the same flags would go unnoticed.
     const isIncomplete = readMark(read.markKey?.value ?? '')?.surplus === undefined;
     if (isIncomplete && read.raftLog !== undefined) await this.replaceMark(read, this.lineage);
   }
@@ -291,7 +301,7 @@ export class History {
     return { accepted: this.#accepted ?? this.#remembered, gossip, gossipRevision };
   }
 
-  /** @returns the read that counts: this one, or the one that settled the doubt about it */
+  /** @returns the read to rely on: `read` itself, or a second read if `read` suggested a loss */
   async #judge(read: HistoryRead, before: KnownBefore): Promise<HistoryRead> {
     const verdict = judgeHistory(read, before);
     if (this.#isOvertaken(verdict, before)) return read;
@@ -319,21 +329,22 @@ export class History {
   }
 
   /**
-   * Accepts or refuses etcd by a second read, and returns it.
+   * Reads etcd a second time to confirm or refute a suspected loss, and returns that read.
    *
-   * @throws ElectorError when etcd cannot be reached. The doubt then stays open, and the next read
-   *   leads here again
+   * @throws ElectorError when etcd cannot be reached. The loss then remains suspected, and the next
+   *   read calls this method again
    */
   async #settleDoubt(discarded: HistoryRead, limits?: CallLimits): Promise<HistoryRead> {
     const { etcd } = this.#options;
-    // A member that lags would answer the next read in the same way.
+    // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
     const doubt = { read: this.#doubt?.read ?? discarded };
     this.#doubt = doubt;
     const before = this.#before();
     const read = await etcd.readHistoryThroughLog(this.markKey, limits);
     let verdict = judgeHistory(read, before);
-    // A restored etcd may have caught up in surplus and revision since the first read.
+    // Also judge by the first read's raft log, because a restored etcd may have caught up in
+    // surplus and revision since then.
     if (verdict.kind === 'accepted' && isDeepStrictEqual(read.markKey, doubt.read.markKey)) {
       verdict = judgeHistory({ ...read, raftLog: doubt.read.raftLog }, before);
     }
@@ -346,7 +357,9 @@ export class History {
     return read;
   }
 
-  /** Returns a verdict of loss if etcd's history lacks the witness. */
+  /**
+   * Returns a verdict of loss if etcd's history lacks the latest write that this elector has seen.
+   */
   async #missingWrite(limits?: CallLimits): Promise<HistoryVerdict | undefined> {
     const { lineage } = this;
     const witness = this.#witness;
@@ -361,7 +374,7 @@ export class History {
     this.#witness = { key, modRevision };
   }
 
-  /** Acts on a verdict that is beyond doubt. */
+  /** Acts on a verdict that needs no further confirmation. */
   #take(read: HistoryRead, verdict: HistoryVerdict, { gossip }: KnownBefore): void {
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
       if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
@@ -385,7 +398,7 @@ export class History {
     this.#options.logger.warn({ remedy }, text);
   }
 
-  /** @returns false if this elector refuses etcd, and this history does not end the refusal */
+  /** @returns false if this elector refuses etcd, and the given history does not end the refusal */
   #accept(accepted: AcceptedHistory): boolean {
     const refusal = this.#refusal;
     const isRaised = accepted.lineage > (refusal?.lineage ?? -1);
@@ -407,8 +420,8 @@ export class History {
 
   #refuse(refusal: HistoryLoss): void {
     const before = this.#refusal;
-    // Keep the first reason, which is the one to investigate. But a certain loss replaces a
-    // possibly wrong endpoint.
+    // Keep the first reason, which is the one to investigate. But a confirmed loss replaces a
+    // reason that may only be a wrong endpoint.
     const isLater = !refusal.isElsewhere && refusal.lineage > (before?.lineage ?? -1);
     if (before?.isElsewhere === false && !isLater) return;
     if (before?.isElsewhere === true && refusal.isElsewhere) return;
@@ -431,7 +444,7 @@ export class History {
     try {
       await etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, value);
     } catch (error) {
-      // The next read leads here again.
+      // The write is tried again after the next read.
       logger.debug({ err: error }, 'other electors were not told that the history was lost');
     }
     this.#isMarking = false;

@@ -1,7 +1,7 @@
 /**
  * Notices that etcd lost its history, and keeps the elector from leading until an operator has
- * raised the lineage. The campaign has its reads verified here, and writes only while the mark is
- * unchanged.
+ * raised the lineage. This module verifies the campaign's reads. The campaign writes only while the
+ * mark (the key that identifies etcd's history) is unchanged.
  */
 export { History } from './history.ts';
 export { lineageMax, markKey, readMark } from './judge.ts';

@@ -3,24 +3,27 @@
  * of one linearizable read, of what was known before that read was begun, and of the mark that
  * electors leave in etcd.
  *
- * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it records two facts that a restore
- * can change:
+ * The mark identifies one of etcd's histories. A snapshot holds it like any other key, so it
+ * records two facts that a restore can change:
  *
- * - The cluster that it was written in. etcd makes that id from the peers' addresses and the cluster's token
- *   (`RaftCluster.genID`), so a restore under a new token always shows, and one under the same flags does not.
- * - The *surplus*: how many entries raft's log had more than etcd had revisions. Each revision is
- *   an entry, so the surplus never shrinks while an etcd lives, and `snapshot restore` begins a new
- *   log. This is only a hint. The new log makes up the surplus with entries that are not revisions,
- *   such as leases and `alarm list`, and some releases show the log to root only.
+ * - The cluster that it was written in. etcd makes that id from the peers' addresses and the
+ *   cluster's token (`RaftCluster.genID`), so the id reveals every restore under a new token, but
+ *   no restore under the same flags.
+ * - The *surplus*: the number of entries in raft's log minus the number of etcd's revisions. Each
+ *   revision is an entry, so the surplus never shrinks while an etcd lives, and `snapshot restore`
+ *   begins a new log. This is only a hint. The new log regains the surplus through entries that are
+ *   not revisions, such as leases and `alarm list`, and some releases show the log to root only.
  *
- * An etcd that was wiped has no mark. One whose disk was rolled back, or whose hint is gone, looks
- * just as it did at that earlier time, so only an elector that knows a later revision can notice
- * it. So the first one that notices a loss writes it into the mark for all others.
+ * An etcd that was wiped has no mark. One whose disk was rolled back, or whose log has regained the
+ * surplus, looks just as it did at that earlier time, so only an elector that knows a later
+ * revision can notice the loss. The first elector that notices writes the loss into the mark for
+ * all others.
  *
  * A stale read looks like a loss too, so `history.ts` confirms the verdict before it acts.
  *
- * An elector leaves an accepted history only for a higher lineage, which only an operator can write. The elections are checked
- * as well: `campaign/decide.ts` compares the tier's record of each with etcd's candidates.
+ * An elector leaves an accepted history only for a higher lineage, which only an operator can
+ * write. The elections are checked as well: `campaign/decide.ts` compares the tier's record of each
+ * with etcd's candidates.
  */
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
@@ -50,12 +53,12 @@ const valueFormat = 1;
 const valueBytesMax = 1_024;
 const lostLengthMax = 200;
 /**
- * No etcd has this id. The mark of a lost history uses it, so that builds that do not know `lost`
- * refuse too.
+ * No etcd has this cluster id. The mark of a lost history carries it, so that older builds, which
+ * ignore the field `lost`, refuse that history too.
  */
 const nobodysClusterId = '0';
 
-/** No election's name begins with a dot. */
+/** The leading dot avoids a clash with an election, because no election's name begins with one. */
 export function markKey(clusterPath: string): string {
   return `${clusterPath}/.lineage`;
 }
@@ -101,7 +104,7 @@ export interface AcceptedHistory extends KnownHistory {
 
 /** What was known when the read was begun. */
 export interface KnownBefore {
-  /** Undefined at an elector that has just started, and remembers nothing. */
+  /** The accepted history; undefined if the elector has just started and has no saved state. */
   readonly accepted: KnownHistory | undefined;
   /** The newest version that the tier holds of any of this elector's elections. */
   readonly gossip: Version | undefined;
@@ -176,7 +179,7 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
   return acceptUnlessBehindTier(mark.lineage, last.revision);
 }
 
-/** Why a mark does not count in the etcd that it was read from. */
+/** Why the mark is not valid for the etcd that it was read from; undefined if it is valid. */
 function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
   if (mark.lost !== undefined) return mark.lost;
   if (mark.clusterId !== read.clusterId) {
@@ -194,7 +197,8 @@ function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
  */
 function isLogNew({ surplus }: Mark, { markKey, raftLog }: HistoryRead): boolean {
   if (surplus === undefined || markKey === undefined || raftLog === undefined) return false;
-  // A member that has not caught up with the mark yet shows the surplus from before the mark.
+  // An etcd member that has not applied the mark's write yet reports an older surplus, which proves
+  // nothing.
   if (raftLog.revision < markKey.modRevision) return false;
   return raftLog.index - raftLog.revision < surplus;
 }

@@ -42,7 +42,8 @@ export async function raiseLineage(
   const { lineageBefore, raisedTo, trouble } = found;
   if (!(await history.replaceMark(read, raisedTo))) {
     const { markKey } = await history.look();
-    // An elector that begins to refuse writes into the mark, too.
+    // The mark also changes when an elector records a loss in it. That is no competing raise, so
+    // try again.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
       return raiseLineage(context, request, by);
     }

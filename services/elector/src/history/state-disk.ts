@@ -1,4 +1,4 @@
-/** The files of a state folder, which the simulator keeps in memory. */
+/** Access to the files of a state folder. The simulator replaces it with files in memory. */
 import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 

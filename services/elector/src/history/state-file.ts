@@ -1,16 +1,19 @@
 /**
- * Keeps in a folder how far etcd's history has come, for the next start. An etcd whose disk was set back looks as it did then.
- * If no elector has run since that knows better, it issues the same epochs a second time.
+ * Saves etcd's latest known revision in a folder, for the elector's next start. An etcd whose disk
+ * was rolled back looks just as it did at that earlier time. Unless an elector remembers a later
+ * revision, that etcd issues the same epochs a second time.
  *
- * **When it is written.** An epoch has to be in the file before its elector leads, or a crash right after would lose it. It is
- * known when the candidate's key is created, and is written then: so a standby that takes over waits for no disk. Epochs of
- * others are written when their records arrive. That makes a write for each own key and for each new leader, and none for a
- * renewal. Revisions could also be reserved in steps, ahead of their use, which would save some of these writes; but one that
- * was reserved and never reached would look like a loss.
+ * **When it is written.** An epoch has to be in the file before its elector leads, or a crash right
+ * afterwards would lose the epoch. The elector writes it as soon as its key is created, so a
+ * standby that takes over does not wait for the disk. Other electors' epochs are written when their
+ * records arrive. So there is one write for each of this elector's keys and for each new leader,
+ * and none for a renewal. Revisions could also be reserved in steps, ahead of their use, which
+ * would save some of these writes; but a revision that was reserved and never reached would look
+ * like a loss.
  *
- * **How.** A temporary file is written and synced, renamed, and the folder is synced: a crash leaves the previous file or
- * the new one. Each elector writes a file of its own and reads those of its whole cluster, so that electors that share
- * a folder take nothing from each other.
+ * **How.** A temporary file is written and synced, renamed, and the folder is synced: a crash
+ * leaves the previous file or the new one. Each elector writes a file of its own and reads those of
+ * its whole cluster, so that electors that share a folder do not overwrite each other's state.
  *
  * If the folder cannot be used, the elector leads anyway. A warning is logged, and the next write
  * tries again.
@@ -30,14 +33,14 @@ import type { StateDisk } from './state-disk.ts';
 
 export interface StateFileOptions {
   readonly folder: string;
-  /** What all keys of the cluster lie under in etcd. */
+  /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   readonly id: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Default: the real one. */
+  /** Default: the real file system. */
   readonly disk?: StateDisk | undefined;
-  /** How long a write is waited for. Default: `pace.stateWaitMs`. */
+  /** How long to wait for a write. Default: `pace.stateWaitMs`. */
   readonly waitMs?: number | undefined;
 }
 
@@ -87,7 +90,7 @@ export class StateFile {
     return covers(this.#written, { lineage, revision });
   }
 
-  /** Resolves when that is on the disk, or cannot be written; never rejects. */
+  /** Resolves when `known` has been saved, or the write has failed or timed out. Never rejects. */
   async write(known: KnownHistory): Promise<void> {
     if (!covers(this.#next, known)) this.#next = known;
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
@@ -143,7 +146,7 @@ export class StateFile {
   }
 }
 
-/** Whether `known` is at least as far as `other`. */
+/** Whether `known` has reached the given lineage and revision, or is beyond them. */
 function covers(
   known: KnownHistory | undefined,
   { lineage, revision }: Pick<KnownHistory, 'lineage' | 'revision'>,

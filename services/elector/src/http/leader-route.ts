@@ -1,6 +1,7 @@
 /**
- * `GET /leader`: 200 while this elector leads, else 503, which is what load balancers and probes look at (HAProxy's `httpchk`,
- * a readiness probe of Kubernetes). If it does not lead, the answer names the leader that it knows.
+ * `GET /leader`: answers 200 while this elector leads, and 503 otherwise. Load balancers and probes
+ * look at that status (HAProxy's `httpchk`, a readiness probe of Kubernetes). If this elector does
+ * not lead, the answer names the leader that it knows.
  */
 import { parseElectionName } from '@herald/core';
 import type { NodeId } from '@herald/core';
@@ -110,7 +111,7 @@ function refuse(reply: HttpReply, elector: AskedElector, candidacy: AskedCandida
       : { known: leaderReply({ ...carried, record: carried.sealed.record, status, validForMs }) };
   // The header is in seconds, and 0 would make callers retry in a tight loop.
   reply.header('retry-after', String(Math.max(1, Math.ceil(waitMs / 1_000))));
-  // A proxy must not end connections yet.
+  // Tells a proxy not to close its connections yet, because calls are still finishing.
   if (state === 'leading') reply.header('herald-handing-over', 'true');
   const detail =
     state === 'leading'

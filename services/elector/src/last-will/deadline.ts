@@ -1,7 +1,7 @@
 /**
  * A leader's deadline as its guardian keeps it. Time during which the machine was suspended counts,
  * as it does for the leader (`@herald/member`, `clock.ts`). The guardian loads this file, so it
- * imports only that file and Node's own modules.
+ * imports only `clock.ts` and Node's own modules.
  */
 import { SuspendAwareClock } from '@herald/member/clock';
 import type { SuspendedTime, ClockSources } from '@herald/member/clock';
@@ -39,8 +39,8 @@ export function atDeadline(
   const look = (): void => {
     const leftMs = -overdueMs(deadline, sources);
     if (leftMs > 0) timer = setTimeout(look, Math.min(Math.ceil(leftMs), lookMs));
-    // If this process was stalled, a later deadline may be waiting in the pipe. Node reads input
-    // before it runs an immediate.
+    // If this process was stalled, a later deadline may be waiting in the pipe. So defer `then`
+    // with `setImmediate`, which lets Node read that input first.
     else passed = setImmediate(then);
   };
   look();

@@ -1,8 +1,8 @@
 /**
  * The guardian of a last will: a process that waits until its parent is dead, revokes the parent's
  * leases, and exits. If a command runs under the lease (`herald run`), the guardian first ends that
- * command and removes its notice. It also ends the command and removes the notice if the parent is
- * alive but stopped, and so no longer renews the lease.
+ * command and removes its notice (the file of `--standby`). It also ends the command and removes
+ * the notice if the parent is alive but stopped, and so no longer renews the lease.
  *
  * One guardian runs beside each elector that has a will, so it has to be small. It loads little but
  * Node's own modules, and has no connection until there is something to do.
@@ -25,7 +25,7 @@ for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) process.on(signal
 let will: Will | undefined;
 let endWait = (): void => undefined;
 let rest = '';
-// Each line replaces the one before; one that was cut short is not used.
+// Each line is a complete will and replaces the previous one. An incomplete line is ignored.
 for await (const chunk of process.stdin.setEncoding('utf8')) {
   const lines = (rest + String(chunk)).split('\n');
   rest = lines.pop() ?? '';
@@ -42,7 +42,7 @@ if (will !== undefined && (await isDead(will.pid))) {
 }
 process.exit();
 
-/** SIGKILL when the leader's deadline passes and no later one has arrived. */
+/** Kills the command when the leader's deadline passes, unless a later deadline has arrived. */
 function endInTime(group: LeasedGroup): () => void {
   return atDeadline(group.deadline, () => {
     void unmark(group);
@@ -57,8 +57,8 @@ function endInTime(group: LeasedGroup): () => void {
 async function isEnded({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
-  // In Herald's unit systemd sends SIGTERM when the leader dies, and many programs exit immediately
-  // on a second one.
+  // Under Herald's systemd unit, systemd already sends SIGTERM when the leader dies. Do not send
+  // another, because many programs exit immediately on a second one.
   if (process.env['HERALD_SYSTEMD'] !== String(pid)) session.terminate();
   while (overdueMs(group.deadline) < 0 && session.isAlive()) await pause(pollMs);
   return isKilled(session);
@@ -76,8 +76,8 @@ async function isKilled(session: ProcessSession): Promise<boolean> {
 }
 
 async function unmark(group: LeasedGroup | undefined): Promise<void> {
-  // Ignore a failure. It cannot be reported anywhere, and the file would outlast an expiring lease
-  // too.
+  // Ignore a failure. The guardian has nowhere to report it, and without a guardian the file would
+  // remain after the lease's end as well.
   if (group?.notice !== undefined) await removeNotice(group.notice).catch(() => undefined);
 }
 

@@ -34,7 +34,7 @@ interface Access {
   readonly tls: EtcdTls;
   /** Empty if etcd needs no user. */
   readonly token: string;
-  /** For when etcd refuses the token. */
+  /** The user to sign in as if etcd refuses the token. */
   readonly user?: EtcdUser | undefined;
 }
 
@@ -54,8 +54,8 @@ export interface Will extends Access {
 /** The session of a command, which has to end before the leases are revoked. */
 export interface GuardedGroup extends SessionIdentity {
   /**
-   * Whether the command does the leader's work. If so, it must also end in time if this process is
-   * stopped.
+   * Whether the command does the leader's work. If so, the guardian must also end it by the
+   * leader's deadline if this process is frozen.
    */
   readonly leads: boolean;
   /** The file to remove when the session is ended. */
@@ -99,7 +99,7 @@ export class LastWill implements AsyncDisposable {
   }
 
   /**
-   * The lease was granted or renewed.
+   * Tells the guardian that the lease was granted or renewed.
    *
    * @param untilMs When a leader with this lease has to end, on the clock of this process.
    * @param reached The endpoint that is tried first, and the token for it.
@@ -150,7 +150,8 @@ export class LastWill implements AsyncDisposable {
     try {
       return user && { ...user() };
     } catch {
-      // This must not fail a renewal. The elector's next sign-in reports it.
+      // A failure to get the credentials must not fail a renewal. The elector's next sign-in
+      // reports that failure.
       return this.#access?.user;
     }
   }
@@ -160,7 +161,7 @@ export class LastWill implements AsyncDisposable {
     try {
       const guardian = spawn(process.execPath, guardianLaunch.args, {
         cwd: '/',
-        // Signals to our process group, such as Ctrl-C, do not reach it.
+        // Signals to our process group, such as Ctrl-C, must not reach the guardian.
         detached: true,
         // The guardian must not load the modules that NODE_OPTIONS preloads into this process.
         env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '' },
@@ -175,7 +176,7 @@ export class LastWill implements AsyncDisposable {
       });
       const pipe: Writable & { unref?: () => void } = guardian.stdin;
       pipe.on('error', () => undefined); // it has ended, and 'exit' says so
-      // Neither keeps this process running.
+      // Neither the pipe nor the guardian may keep this process running.
       pipe.unref?.();
       guardian.unref();
     } catch (error) {
@@ -190,7 +191,8 @@ export class LastWill implements AsyncDisposable {
    * kernel has the line when this returns, even if the guardian is not reading yet.
    */
   #sendWill(): void {
-    // A command on standby can run before the first lease, as during a pause.
+    // There may be no access to etcd yet, because a command on standby can run before the first
+    // lease, for example during a pause.
     const access = this.#access ?? { endpoints: [], tls: {}, token: '' };
     const leaseIds = [...this.#leaseIds].map(String);
     const { ttlMs } = this.#options;

@@ -6,19 +6,25 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 
 export interface Notice {
   readonly path: string;
-  /** Contains the epoch, which distinguishes this notice from a successor's at the same path. */
+  /**
+   * The file's content. It includes the epoch, which distinguishes this file from a successor's at
+   * the same path.
+   */
   readonly text: string;
 }
 
 export const draftOf = (path: string): string => `${path}.part`;
 
-/** Whether some build of Herald has written this. A power failure can leave the file empty. */
+/**
+ * Whether any version of Herald could have written this text. Empty text counts, because a power
+ * failure can leave the file empty.
+ */
 export function isNotice(text: string): boolean {
   return /^(HERALD_ELECTION=.+\nHERALD_LINEAGE=\d+\nHERALD_EPOCH=\d+\n)?$/.test(text);
 }
 
 /**
- * The file appears complete, or not at all if the leadership is over by then.
+ * Writes the file atomically. It does not appear if the leadership is over by then.
  *
  * @throws Error if another program has put a file there
  */
@@ -31,7 +37,8 @@ export async function writeNotice({ path, text }: Notice, isLeader: () => boolea
   try {
     if (isLeader()) await rename(draftOf(path), path);
   } catch (error) {
-    // If this process was stopped until its deadline, the guardian has removed the draft.
+    // Ignore the error if the leadership is over. If this process was frozen past its deadline, the
+    // guardian has removed the temporary file.
     if (isLeader()) throw error;
   }
 }

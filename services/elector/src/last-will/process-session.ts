@@ -12,8 +12,8 @@ export interface SessionIdentity {
   /** The session id, which is also the id of its first process and its first group. */
   readonly id: number;
   /**
-   * When its first process was started. Once the session is empty, the system may give the id to a
-   * later process.
+   * When the session's first process was started. Once the session is empty, the system may give
+   * the id to a later process.
    */
   readonly startTicks?: number | undefined;
 }
@@ -40,18 +40,18 @@ export class ProcessSession {
     return new ProcessSession({ id: pid, startTicks: readStat(pid)?.startTicks });
   }
 
-  /** SIGTERM to each of its processes, once. */
+  /** Sends SIGTERM once to each process of the session. */
   terminate(): void {
     const groups = new Set([this.identity.id, ...this.#findGroups()]);
     if (!this.#hasEnded) for (const group of groups) signalGroup(group, 'SIGTERM');
   }
 
-  /** SIGKILL to each of its processes, also to those that `isAlive` finds later. */
+  /** Sends SIGKILL to each process of the session, including those that `isAlive` finds later. */
   kill(): void {
     if (this.#isOver()) return;
     this.#isKilled = true;
     const killed = new Set<number>();
-    // The command itself does not have to wait for the search.
+    // Kill the command's own group first, without waiting for the search of `/proc`.
     let groups = [this.identity.id];
     for (let round = 0; round < roundsMax && groups.length > 0; round++) {
       for (const group of groups) {
@@ -62,7 +62,7 @@ export class ProcessSession {
     }
   }
 
-  /** Whether any of its processes can still run. Cheap enough to be polled. */
+  /** Whether any process of the session can still run. Cheap enough to be polled. */
   isAlive(): boolean {
     const { id } = this.identity;
     if (this.#isOver()) return false;
@@ -76,7 +76,7 @@ export class ProcessSession {
     return groups.length > 0;
   }
 
-  /** The names of its processes that can still run. Empty where there is no `/proc`. */
+  /** The names of the session's processes that can still run. Empty where there is no `/proc`. */
   names(): readonly string[] {
     if (this.#findGroups().length === 0) return [];
     return this.#members.filter(canRun).map(({ name }) => name);
@@ -106,8 +106,9 @@ export class ProcessSession {
 }
 
 /**
- * Whether a process has a handler for the signal. False when it is gone; true where the system does not report it. The runtimes
- * of Go and Java have one for SIGHUP, and end the program unless it has another.
+ * Whether a process has a handler for the signal. False when it is gone; true where the system does
+ * not report it. The Go and Java runtimes always have a SIGHUP handler, which ends the program
+ * unless the program installs its own.
  */
 export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
   if (process.platform !== 'linux') return true;
@@ -130,10 +131,11 @@ function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
 }
 
 /**
- * The processes of a session; none unless one of them can run.
+ * Lists the processes of a session; empty if none of them can still run.
  *
- * A process can fork and end between the listing and the reading. So an empty result counts only
- * once all new processes in a further listing are readable and belong to other sessions.
+ * A process can fork and end after `/proc` was listed and before its own entry is read. So an empty
+ * result counts only once all new processes in a further listing are readable and belong to other
+ * sessions.
  */
 function search(session: number): readonly ProcessStat[] {
   const seen = new Set<string>();
@@ -144,7 +146,7 @@ function search(session: number): readonly ProcessStat[] {
     for (const name of fresh) seen.add(name);
     const stats = fresh.map((name) => readStat(Number(name)));
     const own = stats.filter((stat): stat is ProcessStat => stat?.session === session);
-    // The group of one that has just ended may hold its child.
+    // Include the processes that have just ended, because their groups may still hold a child.
     if (own.some(canRun)) return own;
     if (round > 0 && own.length === 0 && !stats.includes(undefined)) break;
   }
@@ -182,7 +184,7 @@ function readStat(pid: number): ProcessStat | undefined {
     // "PID (NAME) STATE PARENT GROUP SESSION …"; the name can hold anything.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ', 20);
     const [state = '', , group, session] = fields;
-    // It is being removed, and no longer shows where it belonged.
+    // The kernel is removing the process, which no longer shows its session.
     if (session === undefined || session === '-1') return undefined;
     return {
       pid,

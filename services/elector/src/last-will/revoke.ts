@@ -51,7 +51,7 @@ export async function revokeLeases(will: Will): Promise<void> {
     for (const endpoint of endpoints) {
       const session = connect(endpoint, tls);
       session.on('error', () => undefined); // each call fails with it
-      // Another member may do it, or the same one a moment later.
+      // After a failure another etcd member may succeed, or this one a moment later.
       const isDone = await revokeAt(session).catch(() => false);
       session.destroy();
       if (isDone) return;
@@ -65,7 +65,7 @@ function isGone(answer: Answer): boolean {
 }
 
 function revoke(session: ClientHttp2Session, leaseId: string, token: string): Promise<Answer> {
-  // Field 1, a number.
+  // The request's only field is the lease id: protobuf field 1, a varint.
   const request = [0x08, ...varint(BigInt(leaseId))];
   return call(session, 'Lease/LeaseRevoke', request, token, revokeMsMax);
 }

@@ -27,16 +27,17 @@ export const electorLimits = {
    */
   answerBytesMax: 64 * 2 ** 20,
   /**
-   * The value of a key as JSON is longer than its fields in a record, so a value of this length
-   * fits `recordBytesMax` with the election's name, the issuer and the version beside it.
+   * The longest value of a candidate's key. The JSON value is longer than the same fields in a
+   * record, so a value of this length fits into `recordBytesMax` together with the election's name,
+   * the issuer and the version.
    */
   candidateValueBytesMax: limits.recordBytesMax - 512,
   priorityMax: 100,
-  /** With less, the leadership would move each time that an elector is restarted. */
+  /** With a shorter delay, the leadership would move each time that an elector is restarted. */
   preemptDelayMsMin: 1_000,
   preemptDelayMsMax: 86_400_000,
   stopTimeoutMsMax: 600_000,
-  /** No elector takes new work during this wait. */
+  /** The stop delay is limited because no elector accepts new work while it lasts. */
   stopDelayMsMax: 300_000,
   /** A run that takes longer than a day keeps a deployment waiting for too long. */
   finishTimeoutMsMax: 86_400_000,
@@ -58,8 +59,8 @@ export const pace = {
   renewIntervalMs: (ttlMs: number): number => ttlMs / 3,
   /**
    * The timeout of a call that a lease depends on. A renewal and its read are sent together. So if
-   * both connections have just died, the elector notices after T/3 + T/5. After a pause of T/12 it
-   * retries on new connections, long before the deadline at 0.9 T.
+   * both connections have just died, the elector notices after T/3 + T/5, where T is the TTL. After
+   * a pause of T/12 it retries on new connections, long before the deadline at 0.9 T.
    */
   callTimeoutMs: (ttlMs: number): number => clamp(ttlMs / 5, 200, 5_000),
   /** The pause after a failed pass or a broken watch. */
@@ -90,7 +91,7 @@ export const pace = {
     unansweredCount === 0 ? 0 : Math.min(4_000, 500 * 2 ** Math.min(unansweredCount - 1, 30)),
   /**
    * How long before a leader's deadline a command gets SIGTERM if no renewal succeeds. Renewals are
-   * retried until then, and two have failed by 0.7 T.
+   * retried until then, and two have failed after 0.7 of the TTL.
    */
   noticeMs: (ttlMs: number): number => ttlMs / 5,
   /**
@@ -114,7 +115,7 @@ export const pace = {
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
   /**
    * How long a key with this elector's id can be a leftover from before a restart. It lasts until
-   * its lease ends, and etcd extends the lease once if its own leader changes.
+   * its lease ends, and etcd extends the lease once if etcd's own leader changes.
    */
   formerLifeMs: (ttlMs: number): number => 2 * ttlMs,
   /**
@@ -123,10 +124,11 @@ export const pace = {
    */
   health: { intervalMs: 1_000, timeoutMs: 1_000, silencesMax: 3, answersToReturn: 3 },
   /**
-   * The fraction of a record's validity after which other electors vouch for its leader, and the
-   * fraction over which they spread at random, so that usually only one does. A leader renews every
-   * third of its lease, and etcd rounds the remaining time down to whole seconds. So with one half,
-   * electors would vouch for leaders that are on time.
+   * The fraction of a record's validity after which other electors vouch for a silent leader
+   * (publish a record on its behalf). Each adds a random part of the second fraction, so that
+   * usually only one vouches. A leader renews every third of its lease, and etcd rounds the
+   * remaining time down to whole seconds. So with a fraction of one half, electors would vouch for
+   * leaders that are on time.
    */
   vouchAfterShare: 0.65,
   vouchSpreadShare: 0.2,
@@ -149,7 +151,10 @@ export const pace = {
    */
   successorMs: 4_000,
   successorPollMs: 10,
-  /** How long a program that has left its loop may keep leading before it is warned. */
+  /**
+   * How long a program may keep leading after it has left its `leadership()` loop, before Herald
+   * warns about it.
+   */
   leftLoopMs: 500,
   /**
    * How often a leader checks the time of day for its job. If the clock was set or the machine was
@@ -157,11 +162,14 @@ export const pace = {
    */
   dayClockStepMs: 10_000,
   /**
-   * How long after a due time other electors check whether the leader has begun it. Costs each of
-   * them one read.
+   * How long after a run is due the other electors check whether the leader has begun the run. The
+   * check costs each of them one read.
    */
   jobGraceMs: 30_000,
-  /** How often an elector with jobs reads whether an operator has given an order. One read covers all its jobs. */
+  /**
+   * How often an elector with jobs reads whether an operator has given an order for a job. One read
+   * covers all its jobs.
+   */
   ordersLookMs: 2_000,
   /** How often `herald once` checks whether another machine has begun its run, while it waits for its turn. */
   onceLookMs: 1_000,
@@ -197,8 +205,8 @@ export const defaults = {
   /** How long a starting elector waits for etcd. */
   etcdWaitMs: 10_000,
   /**
-   * How long a starting elector that joins a tier waits for its first link, and then for the tier's
-   * records.
+   * How long a starting elector that joins a tier waits for its first connection to a member, and
+   * then for the tier's records.
    */
   linkWaitMs: 1_000,
   linkSyncMs: 100,
@@ -209,6 +217,9 @@ export const defaults = {
    */
   foundingDelayMs: 500,
   closeTimeoutMs: 2_000,
-  /** With an etcd that answers, a hand-over fits into the 10 s that `docker stop` allows. */
+  /**
+   * Chosen so that a hand-over fits into the 10 s that `docker stop` allows, as long as etcd
+   * answers.
+   */
   stopTimeoutMs: 8_000,
 } as const;

@@ -73,8 +73,8 @@ export interface ElectorOptions extends ProtectionOptions {
   /** The lease time in whole seconds. A crashed leader is replaced after this time. Default: 3. */
   readonly ttlSeconds?: number;
   /**
-   * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once that has been on
-   * standby for `preemptDelayMs`. Default: 0.
+   * A whole number from 0 to 100. The leader hands over to an elector with a higher priority once
+   * that elector has been on standby for `preemptDelayMs`. Default: 0.
    */
   readonly priority?: number;
   /**

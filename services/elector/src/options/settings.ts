@@ -67,7 +67,10 @@ export interface ElectorSettings
     Pick<GivenOptions, 'health' | 'metrics' | 'observer' | 'signal' | 'state'> {
   readonly id: NodeId;
   readonly cluster: ClusterName;
-  /** Address and metadata of the service in each election. Without an address, it is that of the elector. */
+  /**
+   * Address and metadata of the service in each election. The address defaults to the elector's
+   * own.
+   */
   readonly elections: ReadonlyMap<ElectionName, ProfileChange>;
   readonly etcd: {
     readonly endpoints: readonly string[];
@@ -90,8 +93,8 @@ export interface ElectorExtras {
   /** See `StateFileOptions.waitMs`. */
   readonly stateWaitMs?: number | undefined;
   /**
-   * The key files of a command. Its metrics count their reloads, and have no label `elector`,
-   * because a command runs only one.
+   * The key files, if a `herald` command runs this elector. The metrics then count reloads of these
+   * files, and omit the label `elector`, because a command runs only one elector.
    */
   readonly keyFiles?: Credentials;
   readonly meter?: Meter;
@@ -109,8 +112,8 @@ export interface ElectorExtras {
 }
 
 /**
- * @param identity From its certificate, if that is known.
- * @param port Where it listens unless `listen` is given.
+ * @param identity The identity in the elector's certificate, if known.
+ * @param port The port to listen on unless `listen` is given.
  * @throws InvalidValueError with the option's name
  */
 export function takeSettings(
@@ -123,7 +126,8 @@ export function takeSettings(
   const insecure = takeYesNo(options.insecure, 'insecure');
   const defaultListen = `${insecure ? '127.0.0.1' : '[::]'}:${port}`;
   const listen = takeName(options.listen ?? defaultListen, 'listen', parseListenAddress);
-  // A wildcard address dials this machine, so it is accepted even if other members are elsewhere.
+  // A wildcard address in `join` connects to this machine, so it is accepted even if other members
+  // are elsewhere.
   const join = takeList(options.join ?? [], 'join', (each, field) =>
     takeDestination(each, field, { isLocal: true, warn }),
   );

@@ -44,7 +44,7 @@ export class ElectorMeter implements Meter {
     this.#countCall({ connection, outcome });
   }
 
-  /** All metrics of the elector that has started with this meter. Call it once. */
+  /** Returns all metrics of the elector that was started with this meter. Call this only once. */
   expose(
     { elections, history, member }: Elector,
     keys: Credentials,
@@ -92,7 +92,10 @@ function exposeCandidacies(metrics: Metrics, candidacies: readonly Candidacy[]):
   );
 }
 
-/** Shows when jobs are due, which all electors with the schedule know, and how their runs ended. */
+/**
+ * Shows when jobs are due and how their runs ended. Every elector that has the schedule knows the
+ * due times.
+ */
 function exposeJobs(metrics: Metrics, candidacies: readonly Candidacy[]): void {
   metrics.gauge(
     'herald_job_next_due_timestamp_seconds',

@@ -1,4 +1,7 @@
-/** Warns if another running elector has this one's id or address, because nothing else fails visibly. */
+/**
+ * Warns if another running elector has this one's id or address, because that mistake causes no
+ * other visible failure.
+ */
 import type { Warn } from '@herald/core';
 import type { Elector } from '../elector.ts';
 
@@ -8,7 +11,8 @@ const checkEveryMs = 1_000;
 export function warnOfTwin(elector: Elector, isNamedByCertificate: boolean, warn: Warn): void {
   const { elections, id, member } = elector;
   const check = (): void => {
-    // Gossip notices a twin at once if the two are linked. etcd shows every twin, but only after two lease times.
+    // Gossip notices a duplicate at once if the two electors are connected. etcd reveals every
+    // duplicate, but only after two lease times.
     const inEtcd = elections.find(({ double }) => double !== undefined)?.double;
     if (member.hasTwin || inEtcd?.id === id) {
       const problem = `another running elector has the id ${id}, so callers and operators cannot tell them apart`;

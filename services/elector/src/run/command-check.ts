@@ -1,5 +1,6 @@
 /**
- * `--check`: a command that leads and does not serve is killed, and its elector stays out of the election for a while.
+ * `--check`: if the leader's command fails its health check, it is killed, and its elector stays
+ * out of the election for a while.
  *
  * The elector's own health check does not fit: it must pass before the elector becomes a candidate,
  * but the command runs only afterwards.
@@ -14,8 +15,8 @@ import { ElectorError } from '../errors.ts';
 
 /**
  * How long an elector stays out after this many failures in a row, unless the election has no other
- * candidate. Only a new start can show that the command works again, and with a higher priority
- * that start would interrupt a leader that works.
+ * candidate. Only a new start can show that the command works again, and if this elector has a
+ * higher priority, that start would interrupt a healthy leader.
  */
 const stayOutMs = (failureCount: number): number => 60_000 * Math.min(2 ** (failureCount - 1), 30);
 /**
@@ -40,8 +41,8 @@ export class CommandCheck {
   }
 
   /**
-   * Checks the command of this term. After a failure it resolves when the elector may be a
-   * candidate again.
+   * Checks the command during this leadership. After a failed check, this resolves when the elector
+   * may be a candidate again.
    *
    * @param exited Ends the checks.
    * @param stopping Ends the wait after a failure.
@@ -55,7 +56,8 @@ export class CommandCheck {
     const problem = await this.#untilFailed(candidacy, term, exited);
     if (problem === undefined) return;
     this.#failureCount++;
-    // The hand-over comes first, so that the ticket outlasts the command (P1.10).
+    // Begin the hand-over before reporting the failure, so that the leadership outlasts the command
+    // (P1.10).
     const ended = term.handOver({ ending: 'unhealthy', reason: problem.message, patience: 'none' });
     candidacy.reportHealth(problem);
     await ended;

@@ -1,4 +1,7 @@
-/** A command and all that it starts, as one session: it has ended when no process of the session is left. */
+/**
+ * A command and all processes that it starts, as one process session. The group has ended when no
+ * process of the session is left.
+ */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -32,9 +35,9 @@ export class CommandGroup {
   #leftBehind: readonly string[] | undefined;
 
   /**
-   * Prepares the command; it runs from `begin` on.
+   * Prepares the command, which does not run until `begin` is called.
    *
-   * @param stopTimeoutMs Between SIGTERM and SIGKILL.
+   * @param stopTimeoutMs The time between SIGTERM and SIGKILL.
    * @throws Error when the system allows no more processes
    */
   static async create(
@@ -69,7 +72,7 @@ export class CommandGroup {
     return this.#session.identity;
   }
 
-  /** Aborts when the command itself has ended. What it has started may still run. */
+  /** Aborts when the command itself has ended. Processes that it has started may still run. */
   get exited(): AbortSignal {
     return this.#exited.signal;
   }

@@ -20,7 +20,10 @@ export interface Launch {
 
 export const shellProgram = '/bin/sh';
 export const envProgram = '/usr/bin/env';
-/** Linux allows 128 KiB in one argument, and each variable needs 10 bytes of it. */
+/**
+ * Linux allows 128 KiB in one argument, and each variable takes 10 bytes of the argument of
+ * `env -S`.
+ */
 const variablesMax = 12_000;
 
 let canUnpack: Promise<boolean> | undefined;
@@ -47,14 +50,17 @@ function packed(words: readonly string[], env: NodeJS.ProcessEnv): Launch {
     const escaped = entry.includes('\uFFFD') ? originalBytes(entry) : undefined;
     if (escaped === undefined) continue;
     carriers[name] = escaped;
-    // The dot keeps line breaks at the end.
+    // The shell strips trailing line breaks from `$(…)`, so append a dot and remove it afterwards.
     steps.push(`${name}=$(printf %b. "$${name}"); ${name}=\${${name}%.}`);
   }
   steps.push(`exec ${envProgram} -S '-i --${unpack.join('')}' "$@"`);
   return { script: steps.join('; '), words, env: carriers };
 }
 
-/** Node replaces bytes that are not UTF-8. Linux still has them, and `printf %b` turns this text back into them. */
+/**
+ * Recovers the bytes of a variable that is not UTF-8. Node replaces such bytes, but Linux still has
+ * them. Returns escaped text, which `printf %b` turns back into the bytes.
+ */
 function originalBytes(entry: string): string | undefined {
   try {
     const entries = readFileSync('/proc/self/environ', 'latin1').split('\0');
@@ -65,7 +71,10 @@ function originalBytes(entry: string): string | undefined {
   }
 }
 
-/** For BusyBox, which has no `env -S`. Only what its shell would drop is an argument, and only while `env` starts. */
+/**
+ * A fallback for BusyBox, which has no `env -S`. Only the variables that its shell would drop are
+ * passed as arguments, and they are visible only while `env` starts.
+ */
 export function withArguments(words: readonly string[], env: NodeJS.ProcessEnv): Launch {
   const dropped = Object.entries(env).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
   const carriers = carriersOf(dropped, 'HERALD_CARRIED_');

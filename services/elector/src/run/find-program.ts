@@ -26,7 +26,7 @@ export function findProgram(name: string, env: NodeJS.ProcessEnv): string | unde
   return placesOf(name, env).find(isExecutable);
 }
 
-/** Undefined if nothing is known to be wrong. */
+/** Why the program cannot be started; undefined if no problem is found. */
 export function programProblem(name: string, env: NodeJS.ProcessEnv): ProgramProblem | undefined {
   const file = findProgram(name, env);
   if (file !== undefined) {

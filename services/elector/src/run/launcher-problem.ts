@@ -3,7 +3,9 @@ import { envProgram, shellProgram } from './exact-environment.ts';
 import { findProgram } from './find-program.ts';
 import type { ProgramProblem } from './find-program.ts';
 
-/** Undefined if the programs through which each command is started are there. */
+/**
+ * Reports a missing `sh` or `env`, which are needed to start any command; undefined if both exist.
+ */
 export function launcherProblem(
   launchers: readonly string[] = [shellProgram, envProgram],
 ): ProgramProblem | undefined {

@@ -11,8 +11,8 @@
  * | this process is stopped             | by its guardian: SIGKILL at the deadline           |
  *
  * When the command ends by itself, its leadership is given up. A job keeps its leadership, and its
- * command runs again when it is due. What a job's command has left in the background belongs to the
- * run, and gets the stop timeout to end by itself.
+ * command runs again when it is due. Background processes of a job's command belong to the run, and
+ * have until the stop timeout to end by themselves.
  */
 import { assert } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';
@@ -32,21 +32,24 @@ import { CommandGroup } from './command-group.ts';
 import { noticeOf, prepareStandby } from './standby.ts';
 import type { Standby } from './standby.ts';
 
-/** Background work is ended this long before a hand-over would cut its run off, so that the command's result still counts. */
+/**
+ * A run's background processes are ended this long before a hand-over would cut the run off, so
+ * that the command's result still counts.
+ */
 const backgroundMarginMs = 1_000;
 const namesShownMax = 5;
 
 export interface RunnerOptions {
   readonly command: readonly string[];
-  /** Between SIGTERM and SIGKILL, when the leadership is given up on purpose. */
+  /** The time between SIGTERM and SIGKILL when the leadership is given up on purpose. */
   readonly stopTimeoutMs: number;
   /** Whether to become a candidate again after the command has ended by itself. */
   readonly restart: boolean;
-  /** How the command learns that it leads, if it runs before that. */
+  /** How a command that already runs on standby learns that it leads. */
   readonly standby: Standby | undefined;
   /**
-   * Applies once the command leads, because it need not serve on standby. It does not apply to runs
-   * of a job.
+   * The command's health check. It applies only once the command leads, because a standby need not
+   * serve. It does not apply to runs of a job.
    */
   readonly check?: CommandCheck | undefined;
   readonly logger: Logger;
@@ -107,13 +110,14 @@ export class Runner {
     const candidacy = candidacyOf(elector);
     await prepareStandby(standby);
     const isStopping = (): boolean => stopping.aborted;
-    // A command on standby has no term that would stop it.
+    // Stop the command directly, because on standby there is no leadership whose end would stop it.
     void aborted(stopping).then(() => this.#group?.stop());
     for (;;) {
       const first = standby === undefined ? await nextTerm(candidacy, stopping) : undefined;
       if (isStopping()) return 0;
       const group = await this.#create(elector, first && variablesOf(candidacy, first.open));
-      // Since the leadership was seen, this process may have been stopped for any time, or asked to end.
+      // Check again, because this process may have been frozen for any length of time, or asked to
+      // end, since it saw the leadership.
       if (isStopping() || first?.open.isLeader() === false) group.kill();
       else group.begin();
 
@@ -156,7 +160,7 @@ export class Runner {
     if (term !== undefined) bind(candidacy, term, group, cleared);
     const exitCode = await cleared;
     this.#exitCode = exitCode;
-    // If it was told to stop, the run is cut off whatever this returns.
+    // A run that was told to stop counts as cut off, whatever this function returns.
     const remark = remarkOn(group);
     if (exitCode === 0) return remark === undefined ? undefined : new RunRemark(remark);
     throw new CommandFailed(`exit code ${exitCode}${remark === undefined ? '' : `; ${remark}`}`);
@@ -174,7 +178,10 @@ export class Runner {
     return group;
   }
 
-  /** @returns the command's exit code, when nothing of it is left and nothing marks it as the leader */
+  /**
+   * @returns the command's exit code, once all its processes have ended and its `--standby` file
+   *   has been removed
+   */
   async #clearAfter(
     elector: RunningElector,
     group: CommandGroup,
@@ -189,7 +196,7 @@ export class Runner {
       if (report === undefined) logger.warn(text);
       else report(text);
     }
-    // `run` reports a failure.
+    // Ignore a failed announcement here, because `run` reports it.
     await announced?.catch(() => undefined);
     elector.includeInLastWill(undefined);
     return exitCode;
@@ -216,8 +223,8 @@ export class Runner {
 }
 
 /**
- * Registers the command as that term's work until `cleared` settles. The command is ended in time,
- * however the term ends.
+ * Registers the command as work in progress of the leadership until `cleared` settles. Ends the
+ * command in time, no matter how the leadership ends.
  */
 function bind(
   candidacy: Candidacy,
@@ -270,7 +277,7 @@ async function stepDownInTime(
   await candidacy.handOver('the lease is not renewed', { patience: 'work' });
 }
 
-/** What a command finds in its environment, or in the file of `--standby`. */
+/** The variables that a command finds in its environment, or in the file of `--standby`. */
 type LeaderVariables = Readonly<Record<`HERALD_${string}`, string>>;
 
 function variablesOf({ election }: Candidacy, { token }: Leadership): LeaderVariables {

@@ -65,7 +65,8 @@ export async function applyPause(
   const { election, term } = campaign;
   if (pauseKey.isSet && term !== undefined) {
     await term.handOver({ ...manner, ending: 'paused', signal: campaign.resumed });
-    // It was resumed meanwhile. A later pause has a request of its own.
+    // The elector was resumed meanwhile, so it still leads. A later pause requests its own
+    // hand-over.
     if (term.held.isLeader()) return;
   } else if (!pauseKey.isSet) {
     campaign.resume();
@@ -88,9 +89,10 @@ export async function leave(campaign: Campaign, manner: Manner): Promise<void> {
 }
 
 /**
- * Makes `to` the first standby. In etcd the lowest create revision leads, so the candidates in between have to give up their
- * keys and create new ones. The leader deletes those keys while its own still exists, so none of these candidates can lead.
- * They notice it as they notice every loss of their key.
+ * Makes `to` the first standby. In etcd the lowest create revision leads, so the candidates in
+ * between have to give up their keys and create new ones. The leader deletes those keys while its
+ * own still exists, so none of these candidates can lead. They detect the deletion like any other
+ * loss of their key.
  *
  * @param leader This elector's key, which is the lowest.
  * @throws ElectorError `HAND_OVER_REFUSED` with the reason why `to` cannot lead next. Nothing has

@@ -1,4 +1,7 @@
-/** The `leadership()` loops of a program. While the body of one runs, it is work that a hand-over waits for. */
+/**
+ * Tracks a program's `leadership()` loops. A running loop body counts as work in progress, so a
+ * hand-over waits for it.
+ */
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../options/config.ts';
 import type { Leadership } from './leadership.ts';

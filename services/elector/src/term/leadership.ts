@@ -27,7 +27,10 @@ export interface Leadership {
   readonly leadingForMs: () => number;
 }
 
-/** @param signal Ends the leadership. It must abort no later than the ticket ends. */
+/**
+ * @param signal The leadership ends when this aborts. The signal must have aborted by the time that
+ *   `ticket` ends.
+ */
 export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
   const { epoch, lease, lineage } = ticket;
   const isLeader = (): boolean => ticket.isLeader() && !signal.aborted;
@@ -37,7 +40,7 @@ export function toLeadership(ticket: Ticket, signal: AbortSignal): Leadership {
     signal,
     isLeader,
     leadingForMs: () => (isLeader() ? lease.remainingMs() : 0),
-    // Enumerable, so that copies such as a job's run have it too.
+    // `toJSON` is enumerable, so that copies of this object, such as a job's run, have it too.
     toJSON: fieldsToJson,
   };
   return leadership;

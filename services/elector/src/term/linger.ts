@@ -9,7 +9,10 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { successorOf } from './successor.ts';
 import type { Surroundings } from './successor.ts';
 
-/** A standby takes over in milliseconds. One that has died must not hold up the exit. */
+/**
+ * The limit of the wait for a successor. A standby takes over in milliseconds, and a dead standby
+ * must not delay this process's exit.
+ */
 export const successorWaitMs = 1_000;
 /**
  * The time for the update to reach callers, and for two checks by a load balancer such as the
@@ -26,8 +29,8 @@ export const lingerMsMax = 1_500;
 
 const stepMs = 25;
 /**
- * A step that takes longer shows that this process has stalled. It has sent no updates meanwhile,
- * and read no request.
+ * If one step of the wait takes longer than this, the process has stalled. It has sent no updates
+ * meanwhile, and read no request.
  */
 const stalledStepMs = 100;
 
@@ -38,7 +41,7 @@ export interface FormerLeadership {
   readonly calledAtMs: () => number;
 }
 
-/** @param ended Leaderships that had a standby. */
+/** @param ended The ended leaderships for which a standby was ready to take over. */
 export async function linger(
   ended: readonly FormerLeadership[],
   surroundings: Surroundings,

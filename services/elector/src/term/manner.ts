@@ -1,11 +1,12 @@
-/** How a leadership is given up: who asks for it, and what that waits for. */
+/** How a leadership is given up: who requests the hand-over, and what the hand-over waits for. */
 
 /**
  * What a hand-over waits for.
  *
- * - `all`: a planned change.
- * - `work`: a planned change in which a job's run gets no time to finish, because the lease is running out.
- * - `none`: only for the record of a run that has just returned, and for work that it kills.
+ * - `all`: all work in progress, as in a planned change.
+ * - `work`: like `all`, but a job's run gets no time to finish, because the lease is running out.
+ * - `none`: only the write of a finished run's result, and the end of work that the hand-over
+ *   kills.
  */
 export type Patience = 'all' | 'work' | 'none';
 
@@ -27,7 +28,7 @@ export function ownManner(isGraceful: boolean): Manner {
   return { patience: isGraceful ? 'all' : 'none', isOwn: true };
 }
 
-/** Whether it waits for work in progress. */
+/** Whether the hand-over waits for work in progress. */
 export function isPlanned({ patience }: Manner): boolean {
   return patience !== 'none';
 }

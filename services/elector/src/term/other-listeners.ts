@@ -1,21 +1,22 @@
 /**
  * Finds out whether the other listeners of a signal leave it to Herald to end the process.
  *
- * Some listeners end the process only if they are alone, as those of `signal-exit` and of earlier builds of Herald do. They
- * see Herald's listener and do nothing, so Herald must pass the signal on. A program's own handler ends the process when it
- * is ready, so Herald must not. Node has no mark for the difference. But the first kind has to count the signal's listeners,
- * and that can be observed while Node calls them.
+ * Some listeners end the process only if they are alone, as those of `signal-exit` and of earlier
+ * builds of Herald do. They see Herald's listener and do nothing, so Herald must pass the signal
+ * on. A program's own handler ends the process when it is ready, so Herald must not. Node cannot
+ * tell the two kinds apart. But a listener of the first kind has to count the signal's listeners,
+ * and Herald can observe that while Node calls the listener.
  */
 import { createHook } from 'node:async_hooks';
 
 const countingMethods = ['listenerCount', 'listeners', 'rawListeners'] as const;
 
 /**
- * Call it at the end of the signal's first listener.
+ * Call this function at the end of the signal's first listener.
  *
  * @param others The listeners that Node is about to call.
- * @param then Called if each of them has counted the listeners, as soon as they have finished the
- *   promises that they created.
+ * @param then Called if all of `others` have counted the signal's listeners, once the promises that
+ *   they created have settled.
  */
 export function whenLeftToHerald(
   signal: NodeJS.Signals,
@@ -34,8 +35,9 @@ export function whenLeftToHerald(
       promises.stop();
       return;
     }
-    // A handler may count only for its log, and then clean up. An earlier Herald makes promises that never settle, but it
-    // removes its listener when its electors have closed.
+    // A handler may count the listeners only to log the number, and then clean up, so wait for its
+    // promises. Earlier versions of Herald create promises that never settle, but they remove their
+    // listener when their electors have closed.
     void Promise.race([begun, untilRemoved(signal, others)])
       .then(promises.stop)
       .then(then);

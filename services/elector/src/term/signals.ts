@@ -25,7 +25,10 @@ interface Shutdown {
 }
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
-/** Listeners for signals do not keep a process alive, so it could exit with 0 while they pass the signal on. */
+/**
+ * How long to keep the process alive while other listeners pass the signal on. Listeners alone do
+ * not keep it alive, so it could otherwise exit with code 0.
+ */
 const passOnMs = 1_000;
 
 const open = new Set<Closable>();
@@ -72,7 +75,8 @@ function stayFirst(event: unknown): void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  // List them before they are called, because those added with `once` are gone afterwards.
+  // List the other listeners before Node calls them, because those added with `once` are gone
+  // afterwards.
   const others = process.listeners(signal).filter((listener) => listener !== onSignal);
   const nowMs = monotonicNowMs();
   const asked = (shutdown ??= { sinceMs: nowMs, closed: stopAll(), isPassedOn: false });
@@ -94,7 +98,10 @@ async function stopAll(): Promise<void> {
   shutdown = undefined;
 }
 
-/** Delivers the signal as if there had been no elector. Without a listener it does not reach process 1 of a container. */
+/**
+ * Delivers the signal as if there had been no elector. Process 1 of a container ignores a signal
+ * that has no listener, so it exits explicitly.
+ */
 function endBy(signal: NodeJS.Signals): void {
   const hasListeners = process.emit(signal, signal);
   if (process.pid === 1) process.exit(128 + constants.signals[signal]);

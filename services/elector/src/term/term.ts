@@ -4,9 +4,10 @@
  *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
  *                                `open` ends here                                       `held` ends here
  *
- * The ticket leads throughout, so its lease and its record are renewed, and whatever ends a ticket
- * ends all waits at once. Each request for a hand-over goes through these steps on its own. The one
- * with the shortest wait therefore decides, and a later request never extends a limit.
+ * The ticket (`campaign/lease.ts`) leads during all these steps, so its lease and its record are
+ * still renewed. If the ticket ends for any reason, all waits end at once. Each request for a
+ * hand-over goes through these steps on its own. The request with the shortest wait therefore
+ * decides, and a later request never extends a limit.
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -24,15 +25,23 @@ import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
 export interface HandOverRequest extends Manner {
   readonly ending: Ending;
   readonly reason?: string;
-  /** Called before step 2. If it rejects, the request is withdrawn. */
+  /**
+   * Called before the leadership stops admitting new work (step 2). If it rejects, the request is
+   * withdrawn.
+   */
   readonly prepare?: (() => Promise<void>) | undefined;
-  /** Withdraws the request, unless step 2 has begun. */
+  /**
+   * Withdraws the request, unless the leadership has already stopped admitting new work (step 2).
+   */
   readonly signal?: AbortSignal;
 }
 
 /** What a hand-over is waiting for. */
 export interface HandOverProgress {
-  /** `finishing`: step 1, in which it leads as usual. `stopping`: step 3. */
+  /**
+   * `finishing`: the elector leads as usual while a job's run finishes (step 1). `stopping`: no new
+   * work may begin, and work in progress is ending (step 3).
+   */
   readonly step: 'finishing' | 'stopping';
   /** A human-readable description of the work. */
   readonly waitingFor: string;
@@ -43,11 +52,17 @@ export interface HandOverProgress {
 export interface TermOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The limit of step 3, and the default for that of step 1. */
+  /**
+   * How long a hand-over waits for work in progress (step 3). Also the default for how long it lets
+   * a job's run finish (step 1).
+   */
   readonly stopTimeoutMs: number;
 }
 
-/** How long abandoned work counts. Without a limit, one handler that returns without an answer would stall every hand-over. */
+/**
+ * How long work whose caller has disconnected still counts as in progress. Without a limit, one
+ * handler that returns without an answer would stall every hand-over.
+ */
 export const abandonedMs = 60_000;
 
 const isOfJob: WorkFilter = ({ kind }) => kind === 'run' || kind === 'result';
@@ -81,7 +96,10 @@ export class Term {
     });
   }
 
-  /** Whether a hand-over has begun. Then no run is claimed, and health checks are ignored. */
+  /**
+   * Whether a hand-over has begun. From then on no run of a job is started, and health checks are
+   * ignored.
+   */
   get isHandingOver(): boolean {
     return this.#requests.size > 0;
   }
@@ -91,12 +109,18 @@ export class Term {
     return [...this.#requests.keys()].some(isPlanned);
   }
 
-  /** The manner in which an elector closes: it joins a planned change that is under way, instead of cutting it short. */
+  /**
+   * Adjusts the manner in which an elector closes. If a planned change is under way, closing waits
+   * for that change instead of cutting it short.
+   */
   join(manner: Manner): Manner {
     return this.isPlanned ? { ...manner, patience: 'all' } : manner;
   }
 
-  /** When a caller last named this leadership as the newest that it knows, also after its end. */
+  /**
+   * The last time that a caller named this leadership as the newest one it knows. This is also
+   * updated after the leadership has ended.
+   */
   get calledAtMs(): number {
     return this.#calledAtMs;
   }
@@ -119,22 +143,23 @@ export class Term {
     };
   }
 
-  /** Whether work of one of these kinds is in progress; without kinds, of any. */
+  /** Whether work of one of these kinds is in progress. If no kinds are given, any work counts. */
   has(...kinds: readonly WorkKind[]): boolean {
     return this.#work.has(({ kind }) => kinds.length === 0 || kinds.includes(kind));
   }
 
   /**
-   * Registers work that a hand-over has to wait for. Check `open.isLeader()` first, unless it
-   * continues other work.
+   * Registers work that a hand-over has to wait for. Check `open.isLeader()` first, unless the new
+   * work continues work that is already registered.
    */
   begin(kind: WorkKind, options?: WorkOptions): Work {
     return this.#work.begin(kind, options);
   }
 
   /**
-   * Ends work whose end may never be reported, such as a call whose caller is gone, after `abandonedMs` or a longer stop
-   * timeout. Until then it may still take effect.
+   * Sets a time limit for work whose end may never be reported, such as a call whose caller is
+   * gone. The work counts as ended after `abandonedMs`, or after the stop timeout if that is
+   * longer. Until then it may still take effect.
    */
   abandon({ end }: Work): void {
     const { clock, stopTimeoutMs } = this.#options;
@@ -175,7 +200,8 @@ export class Term {
 
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
     const { clock, stopTimeoutMs } = this.#options;
-    // The program may have seen a run return before its job has.
+    // Yield once even if there is nothing to wait for, because the program may have seen a run
+    // return before the job has recorded that.
     if (request.patience !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
     const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
     const { signal = this.open.signal } = request;

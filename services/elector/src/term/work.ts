@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Changes } from '../time/wait.ts';
 
-/** Each kind, in the words of the log and of `herald status`: for one, and for several. */
+/** How the log and `herald status` name each kind of work, in the singular and the plural. */
 const kinds = {
   run: ['a run of the job', 'runs of the job'],
   result: ["the record of a run's result", 'records of results'],
@@ -17,7 +17,10 @@ export type WorkKind = keyof typeof kinds;
 export interface WorkOptions {
   /** How long a run may take to finish before it is told to stop. Default: the stop timeout. */
   readonly finishMs?: number | undefined;
-  /** Ends the work by force. A hand-over then waits for its end beyond any limit (P1.10). */
+  /**
+   * Ends the work by force. A hand-over then waits until the work has really ended, even past its
+   * time limit (P1.10).
+   */
   readonly kill?: () => void;
 }
 
@@ -68,8 +71,8 @@ export class WorkInProgress {
 }
 
 /**
- * Tells which work a call comes from. Up to Node 22 this slows down every promise of the process while it is enabled, so it is
- * used for runs only, and disabled between them.
+ * Tracks which piece of work the calling code belongs to. Up to Node 22 this tracking slows down
+ * every promise of the process, so it is enabled only for runs of a job, and disabled between them.
  */
 const context = new AsyncLocalStorage<Work>();
 let contextUsers = 0;

@@ -1,4 +1,7 @@
-/** Electors without members, around one etcd and one tier in memory, for tests of the campaign. */
+/**
+ * Electors for tests of the campaign. They share one etcd and one in-memory tier, and have no real
+ * gossip members.
+ */
 import { parseAddress, parseClusterName, parseElectionName } from '@herald/core';
 import { patienceMs } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
@@ -32,8 +35,9 @@ export interface Contestant extends AsyncDisposable {
 }
 
 /**
- * Longer than any test waits. So nothing happens merely because a lease expired, and a busy machine
- * cannot cost a leader its lease. Tests that wait for an expiry set a shorter TTL.
+ * The lease lasts longer than any test waits. So nothing happens merely because a lease expired,
+ * and a busy machine cannot cost a leader its lease. Tests that wait for an expiry set a shorter
+ * TTL.
  */
 const ttlSecondsDefault = 60;
 

@@ -12,7 +12,7 @@ import { MemoryGossip } from './memory-gossip.ts';
 /** A request to raise the lineage if that is needed. */
 export const order = { dryRun: false, knownLineage: 0, atLeast: 0 };
 
-/** Each test gets its own etcd, because it damages it, and an in-memory tier. */
+/** Each test gets its own in-memory tier, and its own etcd, because the test damages etcd. */
 export class Scene implements AsyncDisposable {
   readonly etcd: EtcdServer;
   gossip = new MemoryGossip(parseNodeId('tier'));
@@ -32,7 +32,8 @@ export class Scene implements AsyncDisposable {
       name,
       gossip,
       endpoint: etcd.endpoint,
-      // A command waits for the last leader's lease to end, and a call to etcd may take a fifth of it.
+      // A compromise: raising the lineage waits for the last leader's lease to end, but a call to
+      // etcd may take only a fifth of the TTL.
       ttlSeconds: 6,
       callTimeoutMs: patienceMs,
       stateWaitMs: patienceMs,

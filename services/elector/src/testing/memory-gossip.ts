@@ -9,13 +9,13 @@ import { processClock } from '../time/clock.ts';
 export class MemoryGossip extends LoneGossip {
   /** All records that were new, in order. */
   readonly published: LeaderRecord[] = [];
-  /** Why the cluster refuses the elector that it belongs to. */
+  /** Why the cluster refuses the elector that uses this gossip. */
   refusal: string | undefined;
   readonly acceptance = new Acceptance();
   /** Selects records to drop, as if the tier were cut off from their issuer. */
   isDeafTo: (record: LeaderRecord) => boolean = () => false;
 
-  /** Called with each new record that its own elector publishes. */
+  /** Called with each new record that the elector of this gossip publishes. */
   onPublish: (record: LeaderRecord) => void = () => undefined;
 
   constructor(nodeId: NodeId, clock: LeaseClock = processClock) {

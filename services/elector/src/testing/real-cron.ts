@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { eventually, startProgram } from '@herald/testbed';
 
 const cron = '/usr/sbin/cron';
-/** Far cheaper than a search through all processes, which would be needed after each minute. */
+/** Reading this file is far cheaper than searching all processes after each simulated minute. */
 const childrenFile = (pid: number): string => `/proc/${pid}/task/${pid}/children`;
 
-/** Why it cannot run here; undefined if it can. */
+/** Why cron cannot run here; undefined if it can. */
 export function whyNoCron(): string | undefined {
   if (process.getuid?.() !== 0) return 'NOT RUN, since only root can start cron';
   const canRun = (program: string, ...args: string[]): boolean =>
@@ -45,9 +45,11 @@ exec env LD_PRELOAD="$library" FAKETIME_TIMESTAMP_FILE="$PWD/time" FAKETIME_FMT=
 
 export interface RealCron extends AsyncDisposable {
   /**
-   * Sets cron's clock, and resolves when all jobs of that minute have ended. The jobs have the real time.
+   * Sets cron's clock, and resolves when all jobs of that minute have ended. The jobs themselves
+   * see the real time.
    *
-   * @param atMs More than three hours after the last one, because cron makes up for a shorter jump.
+   * @param atMs Must be more than three hours after the previous visit, because after a shorter
+   *   jump cron runs the jobs that it missed.
    */
   visit(atMs: number): Promise<void>;
 }
@@ -77,7 +79,7 @@ export async function startCron(
   const untilJobsEnd = async (...names: readonly string[]): Promise<void> => {
     const haveBegun = async (): Promise<boolean> => {
       if (!program.isRunning) throw new Error(program.describeEnd());
-      // It ends cron's sleep, which goes by the real clock.
+      // The signal wakes cron, whose sleep follows the real clock.
       program.signal('SIGCHLD');
       return (await readdir(marks)).length === names.length;
     };

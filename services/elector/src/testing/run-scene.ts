@@ -21,7 +21,7 @@ export const shell = [
    echo "runs $HERALD_EPOCH"
    sleep 600 & wait`,
 ];
-/** Needs a moment to end. */
+/** A command that needs a moment to exit after SIGTERM. */
 export const polite = [
   'sh',
   '-c',
@@ -46,7 +46,9 @@ export const stubborn = [
    echo "runs $HERALD_EPOCH"
    while :; do sleep 0.1; done`,
 ];
-/** Its work has the lock, is in a process group of its own, and ignores SIGTERM. */
+/**
+ * A command whose child holds the lock, runs in a process group of its own, and ignores SIGTERM.
+ */
 export const escaping = [
   'bash',
   '-c',
@@ -115,7 +117,7 @@ export interface RunElection {
   readonly inLine: (count: number) => Promise<unknown>;
 }
 
-/** How often its command has begun. */
+/** How many times the program has started its command. */
 export function lives({ lines }: Program): number {
   return lines.filter(({ msg = '' }) => /^runs \d+$/.test(msg)).length;
 }

@@ -91,7 +91,7 @@ const parts: Readonly<Record<string, () => unknown>> = {
     process.once('SIGTERM', () => {
       if (process.listenerCount('SIGTERM') < 9) void cleanUp();
     }),
-  // Its clean-up begins with a callback, so it makes no promise while Node calls it.
+  // This handler starts its clean-up from a callback, so it creates no promise while Node calls it.
   'cleans-later': () => process.once('SIGTERM', () => setImmediate(() => void cleanUp())),
   'cleans-first': () => process.prependOnceListener('SIGTERM', () => void cleanUp()),
   // Another copy of the module, with an elector that closes long before the leader does.

@@ -34,7 +34,10 @@ export class Auth {
     return token;
   }
 
-  /** Prolongs the token. A call for which etcd does not look at the token therefore does not keep it alive. */
+  /**
+   * Identifies the caller, and prolongs its token. So a call that skips this check does not keep
+   * the token alive.
+   */
   identify(token: string): Caller {
     if (this.#isRootActing) return 'root';
     if (token === '') return this.#password === undefined ? 'root' : 'anonymous';

@@ -1,4 +1,7 @@
-/** What etcd checks in a transaction before it looks at the caller or the store, in all branches. */
+/**
+ * The checks that etcd applies to all branches of a transaction, before it looks at the caller or
+ * the store.
+ */
 import type { IRequestOp, ITxnRequest } from 'etcd3';
 import { contains, nameOf, rangeOf } from './key-range.ts';
 import type { KeyRange } from './key-range.ts';
@@ -14,12 +17,17 @@ export function checkTxn(request: ITxnRequest): void {
   collectWrites(request.failure);
 }
 
-/** Such a transaction does not go through the log. One with an inner transaction always does. */
+/**
+ * A read-only transaction does not go through the raft log. A transaction that contains another one
+ * always does.
+ */
 export function isReadOnly({ success = [], failure = [] }: ITxnRequest): boolean {
   return success.every(isRange) && failure.every(isRange);
 }
 
-/** Any member answers such a transaction from its own store, without asking the leader. */
+/**
+ * Any etcd member answers a serializable transaction from its own store, without asking the leader.
+ */
 export function isSerializable({ success = [], failure = [] }: ITxnRequest): boolean {
   return success.every(isSerializableRange) && failure.every(isSerializableRange);
 }
@@ -32,7 +40,10 @@ function isSerializableRange(operation: IRequestOp): boolean {
   return operation.request_range?.serializable === true;
 }
 
-/** An inner transaction may have as many operations as the longest list of the outer one leaves over. */
+/**
+ * The limit for an inner transaction is the outer transaction's limit minus the length of the outer
+ * transaction's longest list.
+ */
 function checkShape({ compare = [], success = [], failure = [] }: ITxnRequest, room: number): void {
   const left = room - Math.max(compare.length, success.length, failure.length);
   if (left < 0) throw refusal('tooManyOperations');
@@ -54,8 +65,9 @@ interface Writes {
 }
 
 /**
- * Refuses a key that is put twice, or put and deleted. The order is that of etcd's `checkIntervals`, which overlooks an
- * inner put that a later inner transaction deletes. It also overlooks a deletion of all keys from one key on.
+ * Refuses a key that is put twice, or put and deleted. The checks run in the same order as in
+ * etcd's `checkIntervals`. Like etcd, they miss a put in an inner transaction whose key a later
+ * inner transaction deletes. They also miss a deletion whose range has no upper end.
  */
 function collectWrites(operations: readonly IRequestOp[] = []): Writes {
   const puts = new Set<string>();

@@ -60,7 +60,7 @@ export interface EtcdModelOptions {
   readonly isStatusForRoot?: boolean;
 }
 
-/** It can be restored any number of times. */
+/** A snapshot can be restored any number of times. */
 export interface EtcdSnapshot {
   readonly store: Store;
   readonly leases: readonly Readonly<Lease>[];
@@ -83,11 +83,11 @@ export interface KeyChange {
 
 const memberId = '10276657743932975437';
 
-/** A new or restored cluster of one member, when it answers its first call. */
+/** The raft log of a new or restored cluster of one member, at the time of its first answer. */
 const newLog = { index: 4, term: 2 } as const;
 
 export class EtcdModel {
-  /** How many revisions the member that answers serializable reads lags behind. */
+  /** The number of revisions by which serializable reads lag behind. */
   lagRevisions = 0;
 
   readonly #options: EtcdModelOptions;
@@ -136,7 +136,7 @@ export class EtcdModel {
     return { header: this.#header(), ID: id, TTL: String(ttlSeconds), error: '' };
   }
 
-  /** One request of the stream, and its answer. */
+  /** Answers one request of the keep-alive stream. */
   leaseKeepAlive({ ID = 0 }: ILeaseKeepAliveRequest, token = ''): ILeaseKeepAliveResponse {
     this.#checkLeaseCaller(token);
     return { header: this.#header(), ID: String(ID), TTL: String(this.#leases.renew(String(ID))) };
@@ -192,7 +192,10 @@ export class EtcdModel {
     return { header: this.#header(), token };
   }
 
-  /** Calls `send` before it returns, and later from within the calls that change keys. Returns the function that cancels. */
+  /**
+   * Opens a watch. `send` is called before this returns, and later from within the calls that
+   * change keys. Returns a function that cancels the watch.
+   */
   watch(request: IWatchCreateRequest, send: Send, token = ''): () => void {
     const caller = this.#auth.identify(token);
     if (caller === 'root' || caller === 'user')
@@ -262,7 +265,7 @@ export class EtcdModel {
     return BigInt(this.#store.revision);
   }
 
-  /** In key order. */
+  /** The keys with this prefix, sorted by name. */
   keysUnder(prefix: string): readonly StoredKey[] {
     return this.#store.read(rangeUnder(prefix)).map(({ kv, createRevision, modRevision }) => ({
       key: kv.key,
@@ -277,7 +280,7 @@ export class EtcdModel {
     return this.#leases.all().map(({ id }) => BigInt(id));
   }
 
-  /** On the clock of `nowMs`. Undefined if there is no such lease. */
+  /** When the lease expires, on the clock of `nowMs`. Undefined if there is no such lease. */
   leaseEndsAtMs(leaseId: bigint): number | undefined {
     return this.#leases.get(String(leaseId))?.endsAtMs;
   }

@@ -1,6 +1,6 @@
 /** Keys are bytes. The model holds them as Latin-1 strings, which keep every byte and sort as etcd sorts. */
 
-/** `to` is not included. */
+/** The keys from `from` up to, but not including, `to`. */
 export interface KeyRange {
   readonly from: string;
   readonly to: string;

@@ -1,7 +1,10 @@
 /** The leases and their deadlines. A lease outlives its deadline until it is revoked, but cannot be renewed then. */
 import { refusal } from './refusals.ts';
 
-/** etcd's default. A new leader adds it to every lease. */
+/**
+ * etcd's default election timeout. When etcd's own leader changes, the new one extends every lease
+ * by this time.
+ */
 const electionTimeoutMs = 1_000;
 /** One and a half election timeouts, rounded up. */
 const ttlSecondsMin = 2;
@@ -17,7 +20,7 @@ export interface Lease {
 export class Leases {
   readonly #nowMs: () => number;
   readonly #byId = new Map<string, Lease>();
-  /** A restore does not set it back, because etcd makes its ids from the time. */
+  /** A restore does not reset this counter, because etcd derives its lease ids from the time. */
   #nextId = firstId;
 
   constructor(nowMs: () => number) {
@@ -50,7 +53,7 @@ export class Leases {
     return lease.ttlSeconds;
   }
 
-  /** Whole seconds, or -1 for an unknown lease. */
+  /** The lease's remaining time in whole seconds, or -1 for an unknown lease. */
   secondsLeft(id: string): number {
     const lease = this.#byId.get(id);
     return lease === undefined ? -1 : Math.trunc((lease.endsAtMs - this.#nowMs()) / 1_000);
@@ -60,14 +63,17 @@ export class Leases {
     if (!this.#byId.delete(id)) throw refusal('leaseNotFound');
   }
 
-  /** In the order of their deadlines. */
+  /** The expired leases, sorted by deadline. */
   expired(): readonly Readonly<Lease>[] {
     const nowMs = this.#nowMs();
     const expired = this.all().filter(({ endsAtMs }) => endsAtMs <= nowMs);
     return expired.sort((one, other) => one.endsAtMs - other.endsAtMs);
   }
 
-  /** Only the leader knows the deadlines, so a new leader starts all leases again, even expired ones. */
+  /**
+   * Only etcd's leader knows the deadlines, so a new leader resets all leases to their full time,
+   * even expired ones.
+   */
   startAgain(): void {
     const fromMs = this.#nowMs() + electionTimeoutMs;
     for (const lease of this.#byId.values()) lease.endsAtMs = fromMs + lease.ttlSeconds * 1_000;

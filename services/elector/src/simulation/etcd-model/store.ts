@@ -46,7 +46,7 @@ export class Store {
     return entry?.name === name ? entry : undefined;
   }
 
-  /** In key order. */
+  /** Returns the keys sorted by name. */
   read(range: KeyRange, revision = this.revision): readonly Entry[] {
     const present = this.#entries.slice(this.#indexOf(range.from), this.#indexOf(range.to));
     if (revision >= this.revision) return present;

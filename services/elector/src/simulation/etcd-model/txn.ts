@@ -90,7 +90,7 @@ export class Transaction {
   }
 
   #apply({ succeeded, steps }: Branch): Omit<ITxnResponse, 'header'> {
-    // etcd3 types an answer as if it had all four fields. It has one.
+    // etcd3's type requires all four fields of a response, although only one is ever set.
     return { succeeded, responses: steps.map((step) => this.#applyStep(step) as IResponseOp) };
   }
 
@@ -160,7 +160,7 @@ function holds(compare: ICompare, entry: Entry | undefined): boolean {
   }
 }
 
-/** Positive if the key's side is the greater one. */
+/** Positive if the key's field is greater than the value that it is compared with. */
 function differenceOf(compare: ICompare, entry: Entry | undefined): number {
   const { target = 'Version' } = compare;
   assert(typeof target === 'string', 'the model of etcd takes the target of a comparison by name');

@@ -83,7 +83,7 @@ export class Watchers {
 
 const tombstone = { value: Buffer.alloc(0), create_revision: '0', version: '0', lease: '0' };
 
-/** etcd3's type does not admit the null that it delivers. */
+/** etcd3 delivers null here, although its type does not allow that. */
 const noPreviousKey = null as unknown as IEvent['prev_kv'];
 
 function toEvent({ key, revision, after }: Change): IEvent {

@@ -23,11 +23,15 @@ export function put(key: string, lease = '0'): Call {
 
 export const readAll: Call = ['txn', { success: [{ request_range: allKeys }] }];
 
-/** Sends `count` calls to both, with watches and a few compactions in between. */
+/**
+ * Sends `count` calls to both the real etcd and the model, with watches and a few compactions in
+ * between.
+ */
 export async function compareRandomCalls(twins: Twins, seed: number, count: number): Promise<void> {
   const calls = new RandomCalls(twins.model, seededRandom(seed));
   const watches: { readonly key: string; readonly watch: TwinWatch }[] = [];
-  // A last event shows that a watch has sent nothing more, and that it has caught up: a compaction cancels one that has not.
+  // Trigger one last event on each watch. Its arrival shows that the watch has sent nothing else,
+  // and has caught up. A compaction would cancel a watch that is still behind.
   const compareWatches = async () => {
     for (const { key } of watches) await twins.call(put(key));
     for (const { watch } of watches) await watch.compare();
@@ -62,7 +66,7 @@ class RandomCalls {
     if (this.chance(0.5)) return ['txn', this.#txn(() => this.#operation(2))];
     if (this.chance(0.4)) return ['txn', this.#txn(() => ({ request_range: this.#read() }))];
     return this.#pick<Call>([
-      // So long that no lease expires during a test.
+      // The TTLs are so long that no lease expires during a test.
       ['leaseGrant', { ID, TTL: 9_000 }],
       ['leaseGrant', { ID, TTL: 9_001 }],
       ['leaseKeepAlive', { ID }],
@@ -83,7 +87,7 @@ class RandomCalls {
     return { key, range_end: this.#pick([...later, bytes('\0')]) };
   }
 
-  /** No revision, or one between some way back and just ahead of the current one. */
+  /** Either 0 (no revision), or a revision from 21 before the current one to 1 after it. */
   revision(): string {
     const back = this.#pick([-1, 0, 1, 2, 3, 5, 8, 13, 21]);
     return this.chance(0.2) ? '0' : String(Math.max(1, Number(this.#model.revision) - back));

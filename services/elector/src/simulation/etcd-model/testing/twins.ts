@@ -30,7 +30,7 @@ export interface Token {
 export const noToken: Token = { real: '', model: '' };
 
 export interface TwinWatch {
-  /** Waits until etcd has sent as much as the model, and compares it. */
+  /** Waits until etcd has sent as much on this watch as the model has, and compares the two. */
   compare(): Promise<void>;
   cancel(): void;
 }
@@ -42,7 +42,10 @@ export interface TwinOptions {
 export class Twins implements AsyncDisposable {
   /** The model's clock stands still unless a test moves it. */
   nowMs = 0;
-  /** The text of each refusal, and `METHOD` for each answer, so that a test can show what it has covered. */
+  /**
+   * Collects the text of each refusal and the method name of each successful call, so that a test
+   * can show what it has covered.
+   */
   readonly outcomes = new Set<string>();
   readonly server: EtcdServer;
   readonly model: EtcdModel;
@@ -100,7 +103,7 @@ export class Twins implements AsyncDisposable {
 
   async compact(): Promise<void> {
     const request = { revision: String(this.model.revision), physical: true };
-    // etcd refuses to compact a revision twice, which changes nothing either.
+    // etcd refuses to compact the same revision twice. That refusal is harmless.
     await this.#real.call('compact', request).catch((error: unknown) => {
       assert.match(messageOf(error), /has been compacted/);
     });
@@ -154,7 +157,10 @@ export class Twins implements AsyncDisposable {
   }
 }
 
-/** Fields that belong to one installation, and `response`, in which etcd3 names the field of an answer that is set. */
+/**
+ * Fields that are not compared: those that differ between installations, and `response`, which
+ * etcd3 adds to name the field that is set in an answer.
+ */
 const notCompared = new Set([
   'member_id',
   'leader',
