@@ -91,9 +91,8 @@ export class PendingCall implements Disposable {
   }
 
   /**
-   * Calls `listener` once when the call ends without a result, or immediately if it has already ended.
-   *
-   * @returns A function that removes the listener.
+   * Calls `listener` once when the call ends without a result. If that has already happened, it is
+   * called at once. Returns a function that removes the listener.
    */
   onEnd(listener: () => void): () => void {
     if (this.endReason !== undefined) listener();

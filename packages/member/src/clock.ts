@@ -78,7 +78,7 @@ const machine: ClockSources = {
 export class SuspendAwareClock implements LeaseClock {
   readonly #sources: ClockSources;
   readonly #bootAheadAtStartMs: number;
-  /** Wall clock minus monotonic clock, when the two were last compared with the boot clock. */
+  /** How far the wall clock was ahead of the monotonic clock at the last check for a suspension. */
   #wallAheadMs: number;
   #suspendedMs = 0;
 

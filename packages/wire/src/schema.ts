@@ -25,7 +25,7 @@ export type AnyField = Pick<Field<never>, 'rawName' | 'write'> & {
   readonly read: (raw: never) => unknown;
 };
 
-/** The type that a field or a message holds. */
+/** The TypeScript type of the value that the schema of a field or of a message reads. */
 export type ValueOf<Of> = Of extends { readonly read: (raw: never) => infer Value } ? Value : never;
 
 export type MessageOf<Fields extends Readonly<Record<string, AnyField>>> = {

@@ -88,7 +88,7 @@ export class StubCall implements LowerCall {
 
   constructor(options: InterceptorOptions, nextCall: NextCall, settings: StubCallSettings) {
     const { deadline } = options;
-    // The caller may reuse its `Date`, as it may its metadata and messages.
+    // The deadline is copied, because the caller may change its `Date` after the call has begun.
     this.#options =
       deadline instanceof Date ? { ...options, deadline: new Date(deadline) } : options;
     this.#nextCall = nextCall;

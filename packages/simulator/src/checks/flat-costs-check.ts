@@ -39,8 +39,8 @@ export class FlatCostsCheck implements SimulationObserver {
   readonly #liveBefore = new WeakMap<SimulatedMember, number>();
 
   /**
-   * Register this check as the first observer and `after` as the last. The queries of the observers
-   * in between also read member records, and must not be counted.
+   * The second half of this check, which must be the last observer, while the check itself is the
+   * first. The observers in between also read member records, and their reads must not be counted.
    */
   readonly after: SimulationObserver = {
     stepped: (member) => this.#visitsBefore.set(member, member.engine.memberVisits),

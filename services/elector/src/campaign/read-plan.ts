@@ -56,7 +56,7 @@ export async function findPlan(
     }
   };
   const setAside = new Map<ElectionName, string>();
-  /** Divides the spans into calls that etcd answers. */
+  /** Halves the list of key ranges until etcd accepts a read of each part. */
   const bisect = async (spans: readonly Span[]): Promise<readonly (readonly Span[])[]> => {
     const refusal = await refusalOf(spans.map(rangeOf));
     if (refusal === undefined) return [spans];

@@ -68,9 +68,9 @@ export const pace = {
   /** Pause before an election that etcd has refused is tried again. A refused read can cost etcd as much as the largest answer. */
   probeBackoff: { baseMs: 1_000, capMs: 30_000 },
   /**
-   * The pause before a sign-in that etcd has refused is tried again. Each attempt costs etcd up to
-   * 100 ms of CPU. So an elector with a wrong password uses less than 2 % of a processor, and it is
-   * back within half a minute after the password is corrected in etcd.
+   * How long to wait after etcd has refused a sign-in. Each attempt costs etcd up to 100 ms of CPU,
+   * so a wrong password takes less than 2 % of one of etcd's processors. Once the password is
+   * corrected, the elector signs in within half a minute.
    */
   signInBackoff: { baseMs: 250, capMs: 30_000 },
   /**

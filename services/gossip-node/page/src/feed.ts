@@ -78,7 +78,7 @@ export function followNode(onNews: (news: News) => void): () => void {
       source.addEventListener(part, ({ data }: MessageEvent<string>) => {
         lastSignMs = lastEventMs = performance.now();
         const at = part === 'elections' ? { electionsAtMs: lastSignMs } : {};
-        // The timeline is the last part of a state.
+        // After connecting, the node sends the timeline last, so the page then has everything.
         const isConnecting = news.isConnecting && part !== 'timeline';
         update({
           [part]: parseVisible(data),

@@ -1,7 +1,7 @@
 /**
- * Shows metrics in a registry of prom-client. A registry only asks a metric for `name`, `get()` and `reset()`, so none of
- * prom-client's classes is needed, and the registry may come from any copy of it. It takes each name once, so the members of
- * one process share a collector for each name.
+ * Shows metrics in a registry of prom-client. A registry only asks a metric for `name`, `get()` and
+ * `reset()`, so this file needs no class of prom-client, and works with any installed copy. A
+ * registry rejects duplicate names, so the members of one process share a collector for each name.
  */
 import type { Warn } from '@herald/core';
 import type { Labels, Metric, Metrics } from './metrics.ts';
