@@ -38,7 +38,8 @@ async function freshMachine(t: TestContext) {
     await symlink(path, join(bin, path.slice(path.lastIndexOf('/'))));
   }
   await putPrograms(join(root, folder), '3.6.0');
-  await run({ cwd: root }, 'tar', '-acf', file, folder);
+  if (file.endsWith('.zip')) await run({ cwd: root }, 'zip', '-qr', file, folder);
+  else await run({ cwd: root }, 'tar', '-czf', file, folder);
   const archive = await readFile(join(root, file));
   const sum = createHash('sha256').update(archive).digest('hex');
   const release = {
@@ -80,7 +81,7 @@ async function freshMachine(t: TestContext) {
       esac`,
     );
   };
-  return { archive, bin, cache, cached, env, find, putApt, release };
+  return { archive, bin, cache, cached, env, find, putApt, release, releaseUrl };
 }
 
 describe('a machine without etcd', () => {
@@ -123,6 +124,22 @@ describe('a machine without etcd', () => {
     assert.deepEqual(await readdir(cache), []);
     release.send = whole;
     assert.deepEqual(await find(), cached('3.6.0'));
+  });
+
+  it('is told that a failed download did not use its proxy, and what to do instead', async (t) => {
+    const { env, release, releaseUrl } = await freshMachine(t);
+    release.send = (response) => response.writeHead(403).end();
+    const errorWith = (variables: NodeJS.ProcessEnv): Promise<string> =>
+      findEtcd({ ...env, ...variables }, { releaseUrl }).then(() => 'found', String);
+    const proxy = 'http://user:secret@127.0.0.1:1';
+    const error = await errorWith({ HTTPS_PROXY: proxy, all_proxy: proxy, http_proxy: '' });
+    assert.match(
+      error,
+      /status 403\. This download does not use the proxy in HTTPS_PROXY, all_proxy\./,
+    );
+    assert.match(error, /with curl and put etcd and etcdctl on the PATH\n.*brew install etcd/s);
+    assert.doesNotMatch(error, /secret/);
+    assert.match(await errorWith({ NO_PROXY: 'localhost' }), /status 403\n/);
   });
 
   it('lets several set-ups repair a damaged cache at once', async (t) => {

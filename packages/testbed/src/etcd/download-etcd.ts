@@ -68,11 +68,11 @@ export const downloadRelease: Download = async (scratch, options) => {
   const { env, log, signal, releaseUrl = officialReleaseUrl } = options;
   const { folder, file } = releaseArchive(process.platform, process.arch);
   log?.(`downloading etcd (${releaseUrl}/${file})`);
-  const sums = String(await get(`${releaseUrl}/SHA256SUMS`, signal));
+  const sums = String(await get(`${releaseUrl}/SHA256SUMS`, options));
   const lines = sums.split('\n').map((line) => line.trim().split(/\s+/));
   const [expected] = lines.find(([, name]) => name === file) ?? [];
   if (expected === undefined) throw new Error(`SHA256SUMS does not list ${file}`);
-  const archive = await get(`${releaseUrl}/${file}`, signal);
+  const archive = await get(`${releaseUrl}/${file}`, options);
   const actual = createHash('sha256').update(archive).digest('hex');
   if (actual !== expected) throw new Error(`${file} has the checksum ${actual}, not ${expected}`);
   await writeFile(join(scratch, file), archive);
@@ -102,7 +102,7 @@ export function releaseArchive(
   return { file: `${folder}.${extension}`, folder };
 }
 
-async function get(url: string, signal: AbortSignal | undefined): Promise<Buffer> {
+async function get(url: string, { env, signal }: DownloadOptions): Promise<Buffer> {
   using limit = timeLimit(downloadTimeoutMs, signal);
   try {
     const response = await fetch(url, { signal: limit.signal });
@@ -112,8 +112,19 @@ async function get(url: string, signal: AbortSignal | undefined): Promise<Buffer
   } catch (error) {
     // "fetch failed" has the reason as its cause.
     const { cause, message } = error as Error;
-    throw new Error(`${url}: ${cause instanceof Error ? cause.message : message}`, {
-      cause: error,
-    });
+    const reason = cause instanceof Error ? cause.message : message;
+    throw new Error(`${url}: ${reason}${proxyAdvice(env)}`, { cause: error });
   }
+}
+
+/** Empty unless `fetch` has ignored a proxy. It names only the variables, because their values may hold passwords. */
+function proxyAdvice(env: NodeJS.ProcessEnv): string {
+  const names = Object.keys(env).filter((name) => /^(https?|all)_proxy$/i.test(name) && env[name]);
+  const isUsed =
+    env['NODE_USE_ENV_PROXY'] === '1' && process.allowedNodeEnvironmentFlags.has('--use-env-proxy');
+  if (names.length === 0 || isUsed) return '';
+  return (
+    `. This download does not use the proxy in ${names.join(', ')}. Install etcd as shown below, ` +
+    'or download its release with curl and put etcd and etcdctl on the PATH'
+  );
 }
