@@ -37,6 +37,7 @@ import {
 import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { signalGroup } from '@herald/testbed';
 
 export const execute = promisify(execFile);
 const PATIENCE_MS = 30_000;
@@ -229,6 +230,6 @@ async function succeed(program, options) {
 /** Ends a program and all that it started. */
 async function stop(program) {
   if (program.exitCode !== null || program.signalCode !== null) return;
-  process.kill(-program.pid, 'SIGTERM');
+  signalGroup(program.pid, 'SIGTERM');
   await once(program, 'exit');
 }

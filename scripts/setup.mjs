@@ -86,7 +86,8 @@ async function step(what, command, ...args) {
  * the system releases it however the process ends.
  */
 async function takeTurn() {
-  const port = 61_000 + (statSync('.').ino % 4_000);
+  // Not a port that the system gives out, which Linux does up to 60999, and macOS from 49152 on.
+  const port = (process.platform === 'darwin' ? 45_000 : 61_000) + (statSync('.').ino % 4_000);
   for (let isLogged = false; ; isLogged = true) {
     const server = createServer().unref().listen(port, '127.0.0.1');
     try {

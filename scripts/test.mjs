@@ -141,7 +141,9 @@ async function* results() {
     for await (const event of run({ files: entries, concurrency, timeout, signal })) {
       if (event.type === 'test:fail') process.exitCode = 1;
       const { name, skip } = event.data;
-      if (event.type === 'test:pass' && typeof skip === 'string') skipped.push(`${skip}: ${name}`);
+      if (event.type === 'test:pass' && skip) {
+        skipped.push(`${skip === true ? 'NOT RUN, and no reason is given' : skip}: ${name}`);
+      }
       // A round's totals are the diagnostics that belong to no file.
       if (event.type === 'test:diagnostic' && event.data.file === undefined) {
         const [name, count] = event.data.message.split(' ');

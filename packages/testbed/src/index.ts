@@ -1,6 +1,7 @@
 /** Real programs, a real etcd and a real network, for tests and for `herald dev`. Nothing of Herald is imported here. */
 export { eventually, patienceMs } from './eventually.ts';
 export type { WaitLimits } from './eventually.ts';
+export { needsLinux, pretendPlatform } from './platform.ts';
 export { TestbedError } from './testbed-error.ts';
 export type { TestbedErrorCode } from './testbed-error.ts';
 
@@ -18,6 +19,7 @@ export {
 export type { ProcessUsage } from './program/processes.ts';
 export { runProgram, startProgram } from './program/program.ts';
 export { readFlags } from './program/read-flags.ts';
+export { signalGroup } from './program/signal-group.ts';
 export { Output } from './program/output.ts';
 export type { LogLine, ProgramExit } from './program/output.ts';
 export type { EndedProgram, Program, ProgramOptions } from './program/program.ts';

@@ -41,7 +41,6 @@ describe('an etcd', () => {
 
   it('counts the connections of its clients, excluding those of the testbed', async () => {
     await using etcd = await startEtcd();
-    if (process.platform !== 'linux') return;
     assert.equal(await etcd.countConnections(), 0);
     const sockets = [1, 2, 3].map(() => connect(etcd.clientPort, '127.0.0.1'));
     await eventually('three connections', async () => (await etcd.countConnections()) === 3);

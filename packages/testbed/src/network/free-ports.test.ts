@@ -20,7 +20,6 @@ describe('free ports', () => {
   });
 
   it('are not given to another process, even while they are unused', async () => {
-    if (process.platform !== 'linux') return;
     const [port = 0] = await takeFreePorts(1);
     const module = JSON.stringify(new URL('./free-ports.js', import.meta.url).href);
     const script = `const { takeFreePorts } = await import(${module});

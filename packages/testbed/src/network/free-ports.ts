@@ -2,6 +2,7 @@
  * Finds free TCP ports. They lie below the ports that the system gives to outgoing
  * connections, so that a process which is stopped and started again finds its port still free.
  */
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { ListenOptions, Server } from 'node:net';
@@ -17,7 +18,7 @@ let nextPort =
   portMin + ((process.pid * portsPerProcess) % (portMax + 1 - portMin - portsPerProcess));
 
 /**
- * Finds `count` different ports that are free on `host`. On Linux they stay reserved while this
+ * Finds `count` different ports that are free on `host`. They stay reserved while this
  * process runs, so that a stopped server can be restarted on its port.
  *
  * @param from the first port to try; default: where the last search ended
@@ -43,10 +44,27 @@ export async function takeFreePorts(
  * needs no file and ends with its process. Like the port, it belongs to one network namespace.
  */
 async function reserve(port: number): Promise<boolean> {
-  if (process.platform !== 'linux') return true;
+  if (process.platform !== 'linux') return reserveByUdp(port);
   const reservation = await listen({ path: `\0herald-testbed-port-${port}` });
   reservation?.unref();
   return reservation !== undefined;
+}
+
+/**
+ * macOS has no abstract sockets, so a UDP port stands in. It lies between our ports and those that
+ * macOS gives out, where no server of a test wants it.
+ */
+async function reserveByUdp(port: number): Promise<boolean> {
+  const reservation = createSocket('udp4').unref();
+  reservation.bind({ port: portMax + 1 + (port % 16_384), address: '127.0.0.1', exclusive: true });
+  try {
+    await once(reservation, 'listening');
+    return true;
+  } catch (error) {
+    reservation.close();
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
 }
 
 async function isFree(place: ListenOptions): Promise<boolean> {

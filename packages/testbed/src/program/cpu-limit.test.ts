@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
+import { needsLinux } from '../platform.ts';
 import { confine, cpuCgroupIn } from './cgroup.ts';
 import { limitCpu, stopInTurns } from './cpu-limit.ts';
 import { totalUsage } from './processes.ts';
@@ -20,7 +21,7 @@ async function coresOf(pid: number): Promise<number> {
   return ((await used()) - before) / ((performance.now() - startMs) / 1_000);
 }
 
-describe('a CPU limit', { skip: process.platform !== 'linux' }, () => {
+describe('a CPU limit', { skip: needsLinux('the CPU time of a process') }, () => {
   for (const limit of [limitCpu, stopInTurns]) {
     it(`by ${limit.name} slows a busy program down, and lets it continue when the limit ends`, async () => {
       await using program = startProgram(busy);

@@ -1,7 +1,9 @@
 /**
- * Reads information about processes from Linux's /proc. On other systems the answers are undefined.
+ * Reads information about processes from Linux's /proc. macOS has none, so there `ps` lists the
+ * processes and `lsof` their connections, and usage is undefined.
  */
 import { readdir, readFile, readlink } from 'node:fs/promises';
+import { run } from './run.ts';
 
 /** The unit of CPU time in /proc, which is the same on every architecture that Node supports. */
 const ticksPerSecond = 100;
@@ -68,8 +70,9 @@ export async function countConnectionsFrom(pid: number, port: number): Promise<n
   return connections?.filter(({ remotePort, isOwn }) => remotePort === port && isOwn).length;
 }
 
-/** All established connections in the network namespace of this process. */
+/** The established connections of a process, and on Linux all others in its network namespace. */
 async function readConnections(pid: number): Promise<readonly TcpConnection[] | undefined> {
+  if (process.platform !== 'linux') return askLsof(pid);
   const tables = await Promise.all(['tcp', 'tcp6'].map((name) => read(`/proc/${pid}/net/${name}`)));
   const sockets = await socketsOf(pid);
   if (tables[0] === undefined || sockets === undefined) return undefined;
@@ -85,6 +88,18 @@ async function readConnections(pid: number): Promise<readonly TcpConnection[] | 
         isOwn: sockets.has(`socket:[${inode}]`),
       })),
   );
+}
+
+async function askLsof(pid: number): Promise<readonly TcpConnection[] | undefined> {
+  // It lists all files, because it would fail if a filter for connections matched nothing.
+  const files = await run({}, 'lsof', '-nPw', '-p', String(pid)).catch(() => undefined);
+  if (files === undefined) return undefined;
+  const connections = files.matchAll(/ TCP \S+:(\d+)->\S+:(\d+) \(ESTABLISHED\)/g);
+  return Array.from(connections, ([, local, remote]) => ({
+    localPort: Number(local),
+    remotePort: Number(remote),
+    isOwn: true,
+  }));
 }
 
 /** `0100007F:0CEA` is an address and a port, in hexadecimal. */
@@ -107,6 +122,7 @@ function read(path: string): Promise<string | undefined> {
 
 /** Whether a process is running. A zombie is not. */
 export async function processRuns(pid: number): Promise<boolean> {
+  if (process.platform !== 'linux') return (await askPs()).some((each) => each.pid === pid);
   try {
     process.kill(pid, 0);
   } catch {
@@ -124,6 +140,10 @@ export interface ChildProcess {
 
 /** The running children of a process. */
 export async function childrenOf(parentPid: number): Promise<readonly ChildProcess[]> {
+  if (process.platform !== 'linux') {
+    const children = (await askPs()).filter(({ parent }) => parent === parentPid);
+    return children.map(({ pid, command }) => ({ pid, command }));
+  }
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
   const found = pids.map(async (pid) => {
     const status = (await read(`/proc/${pid}/status`)) ?? '';
@@ -132,4 +152,16 @@ export async function childrenOf(parentPid: number): Promise<readonly ChildProce
     return isIts ? [{ pid: Number(pid), command }] : [];
   });
   return (await Promise.all(found)).flat();
+}
+
+const psFlags = ['-A', '-ww', '-o', 'pid=', '-o', 'ppid=', '-o', 'state=', '-o', 'command='];
+
+/** All processes, except zombies and `ps` itself. */
+async function askPs(): Promise<readonly (ChildProcess & { readonly parent: number })[]> {
+  const rows = (await run({}, 'ps', ...psFlags)).matchAll(/^ *(\d+) +(\d+) +[^Z\s]\S* +(.*)$/gm);
+  return Array.from(rows, ([, pid, parent, command = '']) => ({
+    pid: Number(pid),
+    parent: Number(parent),
+    command,
+  })).filter(({ command }) => command !== `ps ${psFlags.join(' ')}`);
 }

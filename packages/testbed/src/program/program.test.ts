@@ -54,7 +54,6 @@ describe('a program', () => {
   });
 
   it('receives a signal without its children, but is killed together with them', async () => {
-    if (process.platform !== 'linux') return;
     const script = 'trap "echo asked" TERM; sleep 1000 & echo ready; while :; do wait; done';
     await using parent = startProgram(['sh', '-c', script]);
     await parent.logged('ready');

@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { TestbedError } from '../testbed-error.ts';
 import { Output } from './output.ts';
 import type { LogLine, ProgramExit, OutputName } from './output.ts';
+import { signalGroup } from './signal-group.ts';
 import { watchOver } from './watchdog.ts';
 
 /**
@@ -148,13 +149,7 @@ export class Program extends Output implements AsyncDisposable {
   }
 
   #signalAll(signal: NodeJS.Signals): void {
-    if (this.exit !== undefined) return;
-    try {
-      process.kill(-this.pid, signal);
-    } catch (error) {
-      // ESRCH means that the program ended a moment ago, and its 'close' event has not arrived yet.
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-    }
+    if (this.exit === undefined) signalGroup(this.pid, signal);
   }
 }
 

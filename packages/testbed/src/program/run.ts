@@ -5,6 +5,8 @@ import { promisify } from 'node:util';
 const execute = promisify(execFile);
 /** Enough for a quick command on a busy machine. */
 const timeoutMsDefault = 30_000;
+/** Enough for the command lines of all processes of a desktop. */
+const outputBytesMax = 2 ** 26;
 
 export interface ExecOptions {
   readonly env?: NodeJS.ProcessEnv | undefined;
@@ -23,7 +25,8 @@ export async function run(
   ...args: readonly string[]
 ): Promise<string> {
   try {
-    return (await execute(command, args, { env, cwd, signal, timeout: timeoutMs })).stdout;
+    const options = { env, cwd, signal, timeout: timeoutMs, maxBuffer: outputBytesMax };
+    return (await execute(command, args, options)).stdout;
   } catch (error) {
     signal?.throwIfAborted();
     const failure = error as Error & { code?: unknown; killed?: boolean; stderr?: string };
