@@ -226,6 +226,15 @@ describe('the keys of a cluster', () => {
     assert.deepEqual(await write(), []);
   });
 
+  it('are refused on macOS if two folders would differ only in case', async (t) => {
+    const { platform } = process;
+    t.after(() => Object.defineProperty(process, 'platform', { value: platform }));
+    Object.defineProperty(process, 'platform', { value: 'darwin' });
+    for (const name of ['Node', 'Authority', 'Elector-1'])
+      await assert.rejects(write(0, { etcd: [name] }), { message: /is the name of two/ });
+    assert.deepEqual(await readdir(folder), []);
+  });
+
   it('are completed by the next run after an interrupted one', async () => {
     await write();
     for (const name of [...holders, 'etcd-1']) await rm(join(folder, name), { recursive: true });

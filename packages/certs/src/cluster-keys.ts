@@ -362,8 +362,11 @@ function parseCertificate(pem: string): X509Certificate | undefined {
 function checkNames(names: readonly string[]): void {
   const taken = new Set<string>([...sharedRoles, authorityFolder]);
   for (const name of names) {
-    if (taken.has(name)) throw refusal(`${name} is the name of two, or of a role; choose another`);
-    taken.add(name);
+    // The file systems of macOS ignore case, so "Node" would put a signing key into the nodes' folder.
+    const folder = process.platform === 'darwin' ? name.toLowerCase() : name;
+    if (taken.has(folder))
+      throw refusal(`${name} is the name of two, or of a role; choose another`);
+    taken.add(folder);
   }
 }
 

@@ -38,7 +38,7 @@ const limits: readonly Limit[] = [
     subject: 'free memory',
     // A member of a large cluster takes some 150 MB.
     least: 256 * 1_048_576,
-    read: () => Math.min(freemem(), process.constrainedMemory() || Infinity),
+    read: freeMemory,
     format: (bytes) => `${Math.round(bytes / 1_048_576)} MB`,
     remedy:
       'free some memory, or raise the limit of the container: a member that has to swap looks dead to others',
@@ -53,6 +53,12 @@ export function checkLimits(): Finding[] {
     if (value >= least) return finding('system', subject, found);
     return finding('system', subject, `${found}, less than ${format(least)}`, remedy);
   });
+}
+
+/** Undefined on macOS, where Node does not count caches as free, so that a healthy machine seems full. */
+function freeMemory(): number | undefined {
+  if (process.platform === 'darwin') return undefined;
+  return Math.min(freemem(), process.constrainedMemory() || Infinity);
 }
 
 interface ProcessReport {
@@ -95,7 +101,11 @@ export async function checkPort(
     }
     const asked = await Promise.all(localAddresses(address).map(isMember));
     if (asked.includes(true)) return finding('port', subject, 'taken by a member of the cluster');
-    const remedy = `stop the program that uses it ("ss -ltnp sport = :${address.port}" names it), or choose another port with --listen`;
+    const command =
+      process.platform === 'darwin'
+        ? `lsof -nP -iTCP:${address.port} -sTCP:LISTEN`
+        : `ss -ltnp sport = :${address.port}`;
+    const remedy = `stop the program that uses it ("${command}" names it), or choose another port with --listen`;
     return finding('port', subject, 'taken, and no member of the cluster answers there', remedy);
   }
 }
