@@ -324,13 +324,14 @@ function issue(name: string, { extensions, by, days = 1, keepsKey, subject = nam
   };
   const read = (file: string): string => readFileSync(join(root, file), 'utf8');
   if (keepsKey !== true) {
-    openssl(`genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out ${name}.key`);
+    // Not `genpkey`, because that of LibreSSL spells out the curve's parameters, which TLS rejects.
+    openssl(`ecparam -name prime256v1 -genkey -noout -out ${name}.key`);
   }
   openssl(`req -new -key ${name}.key -subj /CN=${subject} -out ${name}.csr`);
   writeFileSync(join(root, `${name}.ext`), extensions);
   const signer = by === undefined ? `-signkey ${name}.key` : `-CA ${by}.pem -CAkey ${by}.key`;
   openssl(
-    `x509 -req -days ${days} -in ${name}.csr -extfile ${name}.ext ${signer} -set_serial 7 -out ${name}.pem`,
+    `x509 -req -sha256 -days ${days} -in ${name}.csr -extfile ${name}.ext ${signer} -set_serial 7 -out ${name}.pem`,
   );
   return { cert: read(`${name}.pem`), key: read(`${name}.key`) };
 }

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { childrenOf, runProgram, startProgram } from '@herald/testbed';
+import { childrenOf, needsLinux, runProgram, startProgram } from '@herald/testbed';
 
 const container = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--mount-proc'];
 const init = [...container, fileURLToPath(new URL('../bin/herald-init', import.meta.url))];
 
 const skip =
-  (await runProgram([...container, 'true'])).exit === 0
-    ? false
-    : 'this system lets us make no process namespace ("unshare")';
+  needsLinux('a PID namespace') ||
+  ((await runProgram([...container, 'true'])).exit !== 0 &&
+    'NOT RUN, since "unshare" cannot make a PID namespace here');
 
 test('it passes on input and exit code, and reaps orphaned processes', { skip }, async () => {
   // The inner shell ends at once, and process 1 inherits ten processes that end soon after.

@@ -73,14 +73,14 @@ test("P5.3: a failure to connect counts only if it names the leader's own addres
 test("P5.3: an attempt at several addresses counts only if each is the leader's", async () => {
   const port = await closedPort();
   const lookup: LookupFunction = (_host, _options, found) => {
-    found(
-      null,
-      ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 })),
-    );
+    found(null, [
+      { address: '127.0.0.1', family: 4 },
+      { address: '::1', family: 6 },
+    ]);
   };
   const socket = connect({ host: 'several.test', port, lookup, autoSelectFamily: true });
   const [error] = (await once(socket, 'error')) as [AggregateError];
-  const leader = `localhost:${String(port)}`;
+  const leader = `127.0.0.1:${String(port)}`;
   assert.equal(await isRepeated(leader, error), false);
   error.errors.pop();
   assert.equal(await isRepeated(leader, error), true);

@@ -12,7 +12,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { connectivityState, credentials, status } from '@grpc/grpc-js';
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import { eventually } from '@herald/testbed';
+import { eventually, needsLinux } from '@herald/testbed';
 import { channelOptions } from './channel-options.ts';
 import { NodeClient } from './services.ts';
 
@@ -55,6 +55,8 @@ async function startBlackHole(t: TestContext): Promise<string> {
   );
   const [port] = (await once(worker, 'message')) as [number];
   const queued = Array.from({ length: 4 }, () => connect(port, '127.0.0.1'));
+  // Other systems than Linux may reset the excess.
+  for (const socket of queued) socket.on('error', () => undefined);
   t.after(async () => {
     for (const socket of queued) socket.destroy();
     await worker.terminate();
@@ -78,7 +80,9 @@ function call(client: Client): Promise<ServiceError | null> {
   );
 }
 
-test('closing a channel ends its dial', async (t) => {
+const skip = needsLinux('a dial that hangs because the queue of the listener is full');
+
+test('closing a channel ends its dial', { skip }, async (t) => {
   const client = open(t, await startBlackHole(t));
   const dials = watchDials(t);
   void call(client);

@@ -32,9 +32,7 @@ const isGone = (pid: number): boolean => {
   }
 };
 
-const skip = process.platform === 'linux' ? false : 'finds processes through /proc';
-
-describe('P1: a last will', { skip, concurrency: 2 }, () => {
+describe('P1: a last will', { concurrency: 2 }, () => {
   let etcd: EtcdServer;
   before(async () => {
     etcd = await startEtcd();

@@ -5,10 +5,10 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
-import { eventually } from '@herald/testbed';
+import { eventually, needsLinux } from '@herald/testbed';
 import { ProcessSession } from './process-session.ts';
 
-const skip = process.platform === 'linux' ? false : 'sessions are read from /proc of Linux';
+const skip = needsLinux('the sessions in /proc');
 
 /** Each job of the script has a process group of its own. Resolves at its first output, which stays open while any of it runs. */
 async function start(context: TestContext, script: string) {

@@ -121,7 +121,10 @@ export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
   }
 }
 
-/** @returns whether the group exists */
+/**
+ * Returns whether the group exists. EPERM means processes of another user, or on macOS only zombies
+ * (`killpg1` in XNU). The two look alike, so the group counts until its zombies are reaped.
+ */
 function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(-id, signal);

@@ -17,7 +17,7 @@ import {
   stubborn,
 } from '../testing/run-scene.ts';
 
-describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () => {
+describe('P1: a command runs only while it leads', { concurrency: 2 }, () => {
   let scene: RunScene;
   before(async () => {
     scene = await RunScene.start();
@@ -66,15 +66,16 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     noneOverlapped(first, next);
   });
 
-  test('"herald run" forwards a signal, ends what the command left behind, and exits with its exit code', async () => {
+  test('"herald run" forwards a signal, ends what the command left behind, and exits with its exit code', async (t) => {
     const { inLine, run } = scene.newElection(shell);
     await using first = run('a');
     await runs(first);
     await using next = run('b');
     await inLine(2);
-    // SIGHUP also reloads certificates, and it would end this command.
-    first.signal('SIGHUP');
-    await first.logged('signal not passed on');
+    await t.test('but not SIGHUP, which would end this command', { skip }, async () => {
+      first.signal('SIGHUP');
+      await first.logged('signal not passed on');
+    });
     first.signal('SIGUSR1');
     assert.equal(await first.ended(), 7);
     await runs(next);

@@ -7,16 +7,20 @@ import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { childrenOf, eventually, startEtcd, startHerald } from '@herald/testbed';
+import { childrenOf, eventually, needsLinux, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 
-/** The reason to skip these tests here; false if they can run. */
-export const skip = process.platform === 'linux' ? false : 'the commands use flock of Linux';
+/** For tests that need more of a command than its own process group. */
+export const skip = needsLinux('the sessions and signal handlers in /proc');
+
+/** macOS has no program `flock`. The lock belongs to the shell's descriptor, so it outlasts Perl. */
+const takeLock = `exec 9>"$0"
+   perl -e 'use Fcntl ":flock"; exit !flock(STDIN, LOCK_EX | LOCK_NB)' <&9 || { echo overlap; exit 1; }`;
 
 export const shell = [
   'sh',
   '-c',
-  `exec 9>"$0"; flock -n 9 || { echo overlap; exit 1; }
+  `${takeLock}
    trap 'exit 7' USR1
    echo "runs $HERALD_EPOCH"
    sleep 600 & wait`,
@@ -41,7 +45,7 @@ export const listening = [
 export const stubborn = [
   'sh',
   '-c',
-  `exec 9>"$0"; flock -n 9 || { echo overlap; exit 1; }
+  `${takeLock}
    trap 'echo asked' TERM
    echo "runs $HERALD_EPOCH"
    while :; do sleep 0.1; done`,
@@ -52,7 +56,7 @@ export const stubborn = [
 export const escaping = [
   'bash',
   '-c',
-  `exec 9>"$0"; flock -n 9 || { echo overlap; exit 1; }
+  `${takeLock}
    trap 'exit 7' USR1
    set -m
    sh -c 'trap "" TERM; echo "runs $HERALD_EPOCH"; exec sleep 600' & wait`,

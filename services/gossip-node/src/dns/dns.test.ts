@@ -315,16 +315,13 @@ describe('P9: who leads, over DNS', () => {
     await assert.rejects(started, /--dns-listen: .* cannot be part of a name in DNS/);
   });
 
-  test('a client that connects by name reaches the next leader', async () => {
+  test('a client that connects by name reaches the next leader', async (t) => {
     await using node = await startNode();
-    const serve = async (host: string, port: number): Promise<Server> => {
-      const server = createServer((socket) => socket.end(host)).listen(port, host);
-      await once(server, 'listening');
-      return server;
-    };
-    const first = await serve('127.0.0.1', 0);
-    const { port } = first.address() as { port: number };
-    const second = await serve('127.0.0.2', port);
+    // Only the next leader listens, because macOS has no second loopback address.
+    const server = createServer((socket) => socket.end('next')).listen(0, '127.0.0.1');
+    t.after(() => server.close());
+    await once(server, 'listening');
+    const { port } = server.address() as { port: number };
     const greeting = async (): Promise<string> => {
       const socket = connect({
         host: name,
@@ -341,16 +338,11 @@ describe('P9: who leads, over DNS', () => {
       const [text] = (await once(socket, 'data')) as [Buffer];
       return text.toString();
     };
-    try {
-      node.publish(1n, `127.0.0.1:${port}`);
-      assert.equal(await greeting(), '127.0.0.1');
-      node.publish(2n, undefined);
-      await assert.rejects(greeting(), { code: 'ENODATA' });
-      node.publish(3n, `127.0.0.2:${port}`);
-      assert.equal(await greeting(), '127.0.0.2');
-    } finally {
-      first.close();
-      second.close();
-    }
+    node.publish(1n, `10.0.0.7:${port}`);
+    assert.deepEqual(await node.resolver.resolve4(name), ['10.0.0.7']);
+    node.publish(2n, undefined);
+    await assert.rejects(greeting(), { code: 'ENODATA' });
+    node.publish(3n, `127.0.0.1:${port}`);
+    assert.equal(await greeting(), 'next');
   });
 });
