@@ -24,3 +24,18 @@ jobs:
       - run: |
           sudo git config --system --add safe.directory '*'
           sudo env "PATH=$PATH" .ci/run
+
+  # The README's two commands, on a machine that has only Node.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: npm start -- --once
+      - run: npm test
+        if: ${{ !cancelled() }}
