@@ -66,7 +66,7 @@ test('a port is reported as free, as taken by a member, or as taken by another p
   const ours = await checkPort(address, (asked) => Promise.resolve(asked === `127.0.0.1:${port}`));
   assert.deepEqual([ours.found, ours.remedy], ['taken by a member of the cluster', undefined]);
   const foreign = await checkPort(address, () => Promise.resolve(false));
-  assert.match(foreign.remedy ?? '', new RegExp(`sport = :${port}`));
+  assert.match(foreign.remedy ?? '', new RegExp(`(sport = |lsof .*):${port}`));
   server.close();
   await once(server, 'close');
   const free = await checkPort(address, () => Promise.reject(new Error('nobody is asked')));
