@@ -453,3 +453,13 @@ describe('the elector service', () => {
     );
   });
 });
+
+it('K8: a host name that gRPC would take for a scheme is looked up like any other', () => {
+  for (const host of ['dns', 'unix', 'ipv4']) {
+    // A client does not dial before its first call.
+    const client = new NodeClient(`${host}:7400`, credentials.createInsecure());
+    const target = client.getChannel().getTarget();
+    client.close();
+    assert.equal(target, `dns:${host}:7400`);
+  }
+});

@@ -139,6 +139,52 @@ test("operators' orders are logged with the operator's name", async () => {
   }
 });
 
+const graceful = { graceful: true };
+type Change = (elector: Elector) => Promise<unknown>;
+const plannedChanges: Readonly<Record<string, Change>> = {
+  StepDown: ({ address }) => stepDown(address, 'deploy'),
+  SetPaused: ({ address }) =>
+    ask(address, (client, done) => client.setPaused({ paused: true }, done)),
+  'a signal to a command': (elector) => elector.leave(),
+  'a signal to a program': (elector) => elector.stop(),
+  'a graceful stepDown()': (elector) => elector.election(election).stepDown('', graceful),
+  'a graceful pause()': (elector) => elector.pause(graceful),
+  'a graceful close()': (elector) => elector.close(graceful),
+};
+const unplannedChanges: Readonly<Record<string, Change>> = {
+  'stepDown()': (elector) => elector.election(election).stepDown(),
+  'pause()': (elector) => elector.pause(),
+  'close()': (elector) => elector.close(),
+};
+
+/** Makes the change while a job runs, and reports whether the run may go on undisturbed. */
+async function letsRunFinish(change: Change): Promise<boolean> {
+  await using a = await start('a', newPrefix(), { stopTimeoutMs: 10 * patienceMs });
+  const term = await eventually('a leads', () => a.election(election).term);
+  const run = term.begin('run');
+  const changed = change(a);
+  try {
+    await eventually('it waits or stops', () => !!term.progress || term.open.signal.aborted);
+    return term.open.isLeader();
+  } finally {
+    run.end();
+    await changed;
+    assert.ok(!term.held.isLeader(), 'the leadership has ended');
+  }
+}
+
+for (const [name, change] of Object.entries(plannedChanges)) {
+  test(`P12.1: ${name} lets a run finish`, async () => {
+    assert.equal(await letsRunFinish(change), true);
+  });
+}
+
+for (const [name, change] of Object.entries(unplannedChanges)) {
+  test(`P12.5: a plain ${name} does not wait for a run`, async () => {
+    assert.equal(await letsRunFinish(change), false);
+  });
+}
+
 test('Status reports another elector with the same id, but not a key left from before a restart', async () => {
   const prefix = newPrefix();
   // The test waits for a lease to expire. A call to etcd may take a fifth of it before it times

@@ -82,6 +82,15 @@ describe('a false claim about a live member', () => {
     );
   });
 
+  it('P6.3: is overridden by a new generation if its version is the highest one', () => {
+    const bench = new Bench({ self, tuning: { fanout: 0 } });
+    const link = bench.neighbour(contact('peer'));
+    bench.frame(link, membersFrame(member(self, { version: limits.stateVersionMax })));
+    bench.live(1000);
+    const { contact: own, version } = bench.view(self)?.state ?? assert.fail('it lists itself');
+    assert.deepEqual([own.generation, version], [self.generation + 1, 1]);
+  });
+
   it('fails the check if the member does not contradict it', () => {
     const claims = [[member(self, { suspected: true }), 0]] as const;
     assert.throws(() => {

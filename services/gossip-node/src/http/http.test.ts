@@ -391,17 +391,17 @@ describe('P9: changes of leader as events', () => {
 
   test('never include an older version than the last event id', async () => {
     await using node = await startNode();
-    node.member.publish(claim(17n));
-    const sameAgain = events(node.url, '', { 'last-event-id': '0.17.17.0' });
-    assert.equal((await next(sameAgain)).id, '0.17.17.0', 'what was seen may have expired');
-    await sameAgain.return();
     node.member.publish(claim(18n));
+    // This watch comes first, so that the count below cannot be that of another one.
     const ahead = events(node.url, '', { 'last-event-id': '0.19.19.0' });
     const first = next(ahead);
     await eventually('the watch is served', () => node.member.stats().watchers === 1);
     node.member.publish(claim(20n));
     assert.equal((await first).id, '0.20.20.0');
     await ahead.return();
+    const sameAgain = events(node.url, '', { 'last-event-id': '0.20.20.0' });
+    assert.equal((await next(sameAgain)).id, '0.20.20.0', 'what was seen may have expired');
+    await sameAgain.return();
     const foreign = events(node.url, '', { 'last-event-id': 'of another server' });
     assert.equal((await next(foreign)).id, '0.20.20.0');
     await foreign.return();

@@ -3,11 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { credentials, loadPackageDefinition, status } from '@grpc/grpc-js';
-import type { Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
+import type { CallOptions, Client, ClientDuplexStream, ServiceError } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import type { MessageTypeDefinition } from '@grpc/proto-loader';
 import { parseAddress, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import type { Version } from '@herald/core';
+import { patienceMs } from '@herald/testbed';
 import { createGossipNode } from '../gossip-node.ts';
 import type { GossipNode, GossipNodeOptions } from '../gossip-node.ts';
 
@@ -42,9 +43,10 @@ class Follower {
     assert.ok(DiscoveryClient !== undefined);
     this.#client = new DiscoveryClient(address, credentials.createInsecure());
     const open = this.#client as unknown as {
-      streamAggregatedResources(): ClientDuplexStream<object, Answer>;
+      streamAggregatedResources(options: CallOptions): ClientDuplexStream<object, Answer>;
     };
-    this.#stream = open.streamAggregatedResources();
+    // If an answer never comes, the deadline fails the test.
+    this.#stream = open.streamAggregatedResources({ deadline: Date.now() + patienceMs });
     this.ended = new Promise((resolve) => {
       this.#stream.on('error', (error) => {
         resolve(error as ServiceError);

@@ -1,0 +1,155 @@
+/**
+ * What the runner tells the guardian, and what a leadership waits for. The elector and the commands
+ * are real. A list of wills stands in for the guardian.
+ */
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { parseNodeId } from '@herald/core';
+import { silentLogger } from '@herald/program/log';
+import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import type { GuardedGroup } from '../last-will/index.ts';
+import { planned } from '../term/manner.ts';
+import { newContestant } from '../testing/contest.ts';
+import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { CommandCheck } from './command-check.ts';
+import { Runner } from './runner.ts';
+import type { RunnerOptions } from './runner.ts';
+
+/** Longer than any test waits. */
+const stopTimeoutMs = 600_000;
+
+/** Ignores SIGTERM, writes the command's process id, and ends when it is released or its folder is gone. */
+const stubborn = `trap '' TERM; echo $$ >"$0/pid"
+  while [ -d "$0" ] && ! [ -e "$0/released" ]; do sleep 0.02; done`;
+/** Ends at SIGTERM, but its child does not. */
+const parentOfStubborn = `(${stubborn}) & wait`;
+
+function exists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}
+
+describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
+  let etcd: EtcdServer;
+  let prefixCount = 0;
+  before(async () => {
+    etcd = await startEtcd();
+  });
+  after(() => etcd[Symbol.asyncDispose]());
+
+  async function newLeader(t: TestContext) {
+    const folder = await temporaryFolder('herald-runner');
+    const [pidFile, notice] = [join(folder.path, 'pid'), join(folder.path, 'leads')];
+    const { candidacy, runtime } = await newContestant({
+      name: 'a',
+      gossip: new MemoryGossip(parseNodeId('a')),
+      prefix: `runner-${++prefixCount}`,
+      endpoint: etcd.endpoint,
+      stopTimeoutMs,
+    });
+    const term = await eventually('it leads', () => candidacy.term);
+    const wills: unknown[] = [];
+    const elector = {
+      elections: [candidacy],
+      includeInLastWill: (group: GuardedGroup | undefined) => {
+        const hasNotice = existsSync(notice);
+        wills.push(group && { leads: group.leads, removes: group.notice?.path, hasNotice });
+      },
+    };
+    const stopping = new AbortController();
+    let runner: Runner | undefined;
+    let running: Promise<unknown> | undefined;
+    t.after(async () => {
+      stopping.abort();
+      runner?.kill();
+      await running;
+      await runtime.close();
+      await folder[Symbol.asyncDispose]();
+    });
+
+    /** The command's process id, once it ignores SIGTERM. */
+    const pid = (): number | undefined =>
+      (existsSync(pidFile) && Number(readFileSync(pidFile, 'utf8'))) || undefined;
+    const start = (script: string, more: Partial<RunnerOptions> & { isJob?: boolean } = {}) => {
+      const command = ['sh', '-c', script, folder.path];
+      const options = { command, logger: silentLogger, restart: false, standby: undefined };
+      runner = new Runner({ ...options, stopTimeoutMs, ...more });
+      running =
+        more.isJob === true
+          ? runner.runDue(elector, { ...term.open, due: new Date(0), attempt: 1 }).catch(String)
+          : runner.run(elector, stopping.signal);
+      return eventually('the command runs', pid);
+    };
+
+    /** What is left of the command at the instant when the elector gives up its key. */
+    let leftAtEnd: { readonly command: boolean; readonly notice: boolean } | undefined;
+    term.held.signal.addEventListener('abort', () => {
+      leftAtEnd = { command: exists(pid() ?? process.pid), notice: existsSync(notice) };
+    });
+    const ended = () => eventually('the leadership ends', () => leftAtEnd);
+    const release = (): void => writeFileSync(join(folder.path, 'released'), '');
+    return { candidacy, ended, notice, pid, release, start, term, wills };
+  }
+
+  const nothing = { command: false, notice: false };
+
+  for (const isJob of [false, true]) {
+    const subject = isJob ? "a job's command" : 'the command';
+    test(`the guardian is told of ${subject}, and a planned change waits for its children`, async (t) => {
+      const { candidacy, ended, release, start, term, wills } = await newLeader(t);
+      const pid = await start(parentOfStubborn, { isJob });
+      const will = { leads: true, removes: undefined, hasNotice: false };
+      assert.deepEqual(wills, [will]);
+      void candidacy.handOver('test', planned);
+      await eventually('the command itself ends', () => !exists(pid));
+      assert.ok(term.held.isLeader(), 'the leadership outlasts the child');
+      assert.deepEqual(wills, [will], 'the guardian would still end the child');
+      release();
+      await ended();
+      assert.deepEqual(wills.slice(0, 2), [will, undefined]);
+    });
+  }
+
+  test('with --standby the guardian learns of the file before it appears, and it is gone before the leadership ends', async (t) => {
+    const { candidacy, ended, notice, start, wills } = await newLeader(t);
+    await start(stubborn, { standby: { kind: 'file', path: notice } });
+    await eventually('the file', () => existsSync(notice));
+    assert.deepEqual(wills, [
+      { leads: false, removes: undefined, hasNotice: false },
+      { leads: true, removes: notice, hasNotice: false },
+    ]);
+    void candidacy.stepDown();
+    assert.deepEqual(await ended(), nothing);
+  });
+
+  test('with a signal for --standby the guardian learns that the command leads', async (t) => {
+    const { start, wills } = await newLeader(t);
+    // A process ignores this signal by default.
+    await start(stubborn, { standby: { kind: 'signal', signal: 'SIGURG' } });
+    const will = { removes: undefined, hasNotice: false };
+    assert.deepEqual(wills, [
+      { ...will, leads: false },
+      { ...will, leads: true },
+    ]);
+  });
+
+  test('a command that fails its check is killed before the leadership ends', async (t) => {
+    const { ended, pid, start } = await newLeader(t);
+    await start(stubborn, { check: new CommandCheck(() => pid() === undefined, 0) });
+    assert.deepEqual(await ended(), nothing);
+  });
+
+  test('a command is killed if its key is lost', async (t) => {
+    const { start, term } = await newLeader(t);
+    const pid = await start(stubborn);
+    term.ticket.end('key-lost');
+    await eventually('the command ends', () => !exists(pid));
+  });
+});

@@ -1,0 +1,50 @@
+/** SIGTERM starts a planned change in each kind of process that leads. `signals.slow.test.ts` has other listeners too. */
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { startEtcd, startHerald, startProgram } from '@herald/testbed';
+import type { EtcdServer, Program } from '@herald/testbed';
+
+const signalledProgram = fileURLToPath(new URL('../testing/signalled-program.js', import.meta.url));
+
+describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
+  let etcd: EtcdServer;
+  before(async () => {
+    etcd = await startEtcd();
+  });
+  after(() => etcd[Symbol.asyncDispose]());
+
+  const herald = (command: string, ...more: readonly string[]): Program =>
+    startHerald([
+      ...[command, '--etcd', etcd.endpoint, '--cluster', command, '--election', 'payments'],
+      ...['--id', 'a', '--listen', '127.0.0.1:0', '--ttl', '60s', '--log-level', 'info', ...more],
+    ]);
+
+  test('of a program', async () => {
+    const words = [signalledProgram, etcd.endpoint, 'program', 'elector'];
+    await using leader = startProgram([process.execPath, ...words]);
+    await leader.logged('works');
+    leader.signal('SIGTERM');
+    await leader.logged('told');
+    leader.signal('SIGUSR2');
+    await leader.logged('worked');
+  });
+
+  test('of "herald elector --stop-delay"', async () => {
+    await using leader = herald('elector', '--stop-delay', '1m');
+    await leader.logged('leadership started');
+    await leader.logged('elector ready');
+    leader.signal('SIGTERM');
+    await leader.logged('waiting before the hand-over');
+  });
+
+  test('of "herald run"', async () => {
+    const script = `trap '' TERM; trap 'exit 7' USR1; echo runs; while :; do sleep 0.05; done`;
+    await using leader = herald('run', '--stop-timeout', '1m', '--', 'sh', '-c', script);
+    await leader.logged('runs');
+    leader.signal('SIGTERM');
+    await leader.logged('waiting before the hand-over');
+    leader.signal('SIGUSR1');
+    assert.equal(await leader.ended(), 7);
+  });
+});
