@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 
-/** Paths are below the elector's sources, unless they name a package. */
-const pathOf = (name) => (name.startsWith('packages/') ? name : `services/elector/src/${name}`);
+/** Paths are below the elector's sources, unless they name another package. */
+const pathOf = (name) => (name.includes('/src/') ? name : `services/elector/src/${name}`);
 
 /** @param tests Fast test files without their ending, in the order in which they are run. */
 function editsOf(file, tests, edits) {
@@ -230,6 +230,910 @@ export const mutations = [
         'a member that is several renewals behind waits for the tree',
         'version.renewal === before.renewal + 1',
         'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/version.ts',
+    ['packages/core/src/version'],
+    [['P2.1', 'the order of versions ignores the lineage', 'a.lineage !== b.lineage', 'false']],
+  ),
+  editsOf(
+    'packages/core/src/leader/held-records.ts',
+    ['packages/core/src/leader/leader-plane'],
+    [
+      [
+        'P2.2',
+        'a member accepts an older record',
+        '!isNewer(version, previous?.sealed.record.version)',
+        'false',
+      ],
+      [
+        'P4.2',
+        'watchers are not told that a record is valid again',
+        '!isChange && expiryMs(previous) <= held.appliedAtMs',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/held-records.ts',
+    ['packages/core/src/leader/held-records'],
+    [
+      [
+        'P2.6',
+        'a late copy brings a forgotten election back',
+        'held.ageAtApplyMs >= this.#forgetMs * (1 - heldShareMin)',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/members/state.ts',
+    ['packages/core/src/members/state'],
+    [
+      [
+        'P2.5',
+        'a member that left comes back in the same generation',
+        "Number(a.status === 'left') - Number(b.status === 'left') ||",
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/members/own.ts',
+    ['packages/core/src/members/own'],
+    [
+      [
+        'P2.5',
+        'a member does not contradict a state in its name',
+        'compareRecords(theirs, this.#record) <= 0',
+        'true',
+      ],
+      [
+        'P6.3',
+        'a claim with the highest version cannot be overridden',
+        'version >= limits.stateVersionMax',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/tree.ts',
+    ['packages/core/src/leader/tree'],
+    [
+      [
+        'P3.1',
+        'news is not sent on eager links',
+        'this.#plane.push(others, election, mode, nowMs);',
+        '',
+      ],
+      [
+        'P3.2',
+        'a change is not sent on lazy links',
+        "this.#plane.push(lacking, election, 'lazy', nowMs);",
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/tree.ts',
+    ['packages/core/src/links/link-clock'],
+    [
+      [
+        'P4.1',
+        "a record's time on its link does not count",
+        'frame.ageMs + delayMs',
+        'frame.ageMs',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/leader-plane.ts',
+    ['packages/core/src/leader/leader-plane'],
+    [
+      [
+        'P4.1',
+        'the time for which a member held a record does not count',
+        'Math.min(ageMs(held, nowMs),',
+        'Math.min(held.ageAtApplyMs,',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/record.ts',
+    ['packages/core/src/leader/record'],
+    [
+      [
+        'P4.2',
+        'an old record is valid for its whole validity',
+        'record.validityMs - ageMs(held, nowMs)',
+        'record.validityMs',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/links/rounds.ts',
+    ['packages/core/src/links/rounds', 'packages/core/src/leader/repair'],
+    [
+      ['P3.3', 'a round repairs no difference', 'frame.changes !== leaders.records.hash', 'false'],
+      ['P6.2', 'a round goes to every link', 'links.slice(0, count)', 'links'],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/links/admission.ts',
+    ['packages/core/src/links/overlay'],
+    [
+      [
+        'P6.2',
+        'a member accepts any number of links',
+        "links.countInbound('up') - freed < room",
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/members/table.ts',
+    ['packages/core/src/members/absences'],
+    [
+      [
+        'P6.7',
+        'a sample scans the absent members',
+        'for (const record of this.liveRecords()) {',
+        'for (const record of this.records()) {',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/links/addresses.ts',
+    ['packages/core/src/links/dialling'],
+    [
+      [
+        'P6.8',
+        'an address from etcd is dialled indefinitely',
+        "entry[role === undefined ? 'isConfigured' : 'isInEtcd'] = false;",
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/contact.ts',
+    ['packages/core/src/contact'],
+    [['P10.4', 'a member has another id than its certificate', ' && nodeId === member.nodeId', '']],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/forward-only'],
+    [
+      [
+        'P2.3',
+        'a client accepts an older record',
+        "if (!isSameChange(sealed.record.version, known)) return 'older';\n      this.#confirmedAtMs = receivedAtMs;\n      return 'same';",
+        "if (isSameChange(sealed.record.version, known)) return 'same';",
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/client'],
+    [['P4.2', 'a client serves an expired record', 'age >= record.validityMs && ', 'false && ']],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/trusted-keys'],
+    [['P7.4', 'a client checks no signature', 'trust?.objectionTo(sealed)', 'undefined']],
+  ),
+  editsOf(
+    'packages/client/src/followed-election.ts',
+    ['packages/client/src/trusted-keys'],
+    [['P2.6', 'a client keeps the record of a removed key', 'belief.recheckTrust();', '']],
+  ),
+  editsOf(
+    'packages/client/src/node-watch.ts',
+    ['packages/client/src/leader-watch'],
+    [
+      [
+        'P4.4',
+        'a client stays with a silent node',
+        'Math.min(tuning.silenceMaxMs, silenceMs)',
+        '1e9',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/retry-policy.ts',
+    ['packages/client/src/retry-policy'],
+    [
+      [
+        'P5.1',
+        'a call follows any number of hints',
+        'this.#log.redirects < clientLimits.redirectsMax',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/call.ts',
+    ['packages/client/src/time-limit'],
+    [
+      [
+        'P5.2',
+        'a call outlasts its deadline',
+        'Math.max(1, this.limit.leftMs(nowMs))',
+        '1_000 + this.limit.leftMs(nowMs)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/work-refusals'],
+    [['P5.3', 'work that may have run is repeated', 'mayHaveRun && !idempotent && ', 'false && ']],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/grpc/grpc-work-failure'],
+    [
+      [
+        'P5.3',
+        'a refusal about another election repeats the work',
+        '(failure.election ?? name) === name',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/peers.ts',
+    ['packages/client/src/work-refusals'],
+    [
+      [
+        'P5.3',
+        'a refusal from another address repeats the work',
+        'if (peers.length === 0 || server === undefined) return false;',
+        'if (peers.length === 0 || server === undefined) return true;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/connection-probe.ts',
+    ['packages/client/src/grpc-native/connection-probe'],
+    [
+      [
+        'P6.6',
+        'a stub keeps a dead connection',
+        'if (isSilent && this.#wasSilent) this.#ping();',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/push-queue.ts',
+    ['packages/member/src/link-stream'],
+    [
+      [
+        'P3.4',
+        'a slow peer gets the oldest record instead of the newest',
+        'this.#waiting.set(push.sealed.record.election, push);',
+        'if (!this.#waiting.has(push.sealed.record.election)) this.#waiting.set(push.sealed.record.election, push);',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/signing/signed-content.ts',
+    ['packages/wire/src/signing/trust-set'],
+    [
+      [
+        'P7.1',
+        "a signature does not cover the cluster's name",
+        'herald.v1.record\\0${cluster}',
+        'herald.v1.record\\0',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/signing/trust-set.ts',
+    ['packages/wire/src/signing/trust-set'],
+    [
+      [
+        'P7.5',
+        'a removed key stays trusted',
+        'keysOf(trustedKeys, this.#keys);',
+        'new Map([...this.#keys, ...keysOf(trustedKeys)]);',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/key-files.ts',
+    ['integration-tests/src/key-folder'],
+    [
+      [
+        'P7.6',
+        'an elector signs with a key that it does not trust',
+        'trustedIds.includes(keyId)',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/peer-identity.ts',
+    ['packages/wire/src/tls/peer-identity'],
+    [
+      ['P10.1', 'a certificate has several identities', 'uris.length > 1', 'false'],
+      [
+        'P10.1',
+        'a certificate of another cluster is accepted',
+        'identity.cluster !== cluster',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/access.ts',
+    ['packages/wire/src/tls/peer-identity'],
+    [
+      [
+        'P10.3',
+        'a client may order a step-down',
+        'stepDown.path, operators',
+        'stepDown.path, peerRoles',
+      ],
+      [
+        'P10.3',
+        'a method that is not in the table is for everybody',
+        '? peerRoles : operators',
+        '? peerRoles : peerRoles',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/credentials.ts',
+    ['packages/client/src/client-options'],
+    [
+      [
+        'P10.5',
+        "the text 'false' turns plain text on",
+        "takeYesNo(options.insecure, 'insecure')",
+        'options.insecure',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/credentials.ts',
+    ['options/credentials'],
+    [
+      [
+        'P10.5',
+        'insecure is accepted beside keys',
+        "refuseBeside('insecure', keys === undefined ? given : ['keys', ...given]);",
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/tls/tls-keeper.ts',
+    ['integration-tests/src/tls-members'],
+    [['P10.2', 'a TLS session is resumed', ', secureOptions: constants.SSL_OP_NO_TICKET', '']],
+  ),
+  editsOf(
+    'packages/wire/src/tls/tls-material.ts',
+    ['integration-tests/src/key-forms'],
+    [
+      [
+        'P10.7',
+        'TLS gets the text of the file instead of the checked certificates',
+        'cert: textOf(chain), key,',
+        'cert: material.cert, key,',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/tls/handshakes.ts',
+    ['integration-tests/src/tls-members'],
+    [
+      [
+        'P10.6',
+        'a server keeps its old certificate',
+        'handshakes.setSecureContext(gate.tls.serverContext());',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/tls/gatekeeper.ts',
+    ['integration-tests/src/tls-members'],
+    [
+      ['P10.2', 'a certificate of an unknown CA is admitted', '!socket.authorized', 'false'],
+      [
+        'P10.3',
+        'the table of roles is not applied',
+        'if (refusal === undefined) return unchanged(call);',
+        'if (true) return unchanged(call);',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/record-gate.ts',
+    ['packages/member/src/record-gate'],
+    [
+      [
+        'P7.3',
+        'a badly signed record leaves its link standing',
+        "objection === 'unknown-key'",
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/member.ts',
+    ['packages/member/src/record-gate'],
+    [
+      [
+        'P7.5',
+        'a member keeps the records of a removed key',
+        'this.#records.isDistrusted(this.leader(election))',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/node-service.ts',
+    ['packages/member/src/node-service'],
+    [['P4.4', 'a watched member stays silent', ', repeatMs: watchSilenceMs', '']],
+  ),
+  editsOf(
+    'packages/member/src/admission.ts',
+    ['packages/member/src/admission'],
+    [
+      ['P6.3', 'an address opens links at any rate', '!account.links.take(this.#nowMs())', 'false'],
+      [
+        'P6.4',
+        'an address has any number of connections',
+        "connections >= this.#max['per-address']",
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/answering-server.ts',
+    ['packages/member/src/answering-server'],
+    [
+      [
+        'P6.5',
+        'a connection has any number of unread answers',
+        'waiting > 0 && waiting + bytes > connectionBytesMax',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/member/src/member-list.ts',
+    ['packages/member/src/member-list'],
+    [['P13.7', 'each sample indexes all members', 'this.#index?.revision !== revision', 'true']],
+  ),
+  editsOf(
+    'services/gossip-node/src/xds/leader-endpoints.ts',
+    ['services/gossip-node/src/xds/discovery-service'],
+    [['P4.5', 'xDS names a leader whose record has expired', "status !== 'current' || ", '']],
+  ),
+  editsOf(
+    'services/gossip-node/src/http/leader-routes.ts',
+    ['services/gossip-node/src/http/http'],
+    [
+      [
+        'P9.1',
+        'an expired record gets status 200',
+        "known.status !== 'current'",
+        "known.status === 'vacant'",
+      ],
+    ],
+  ),
+  editsOf(
+    'services/gossip-node/src/http/watch-route.ts',
+    ['services/gossip-node/src/http/http'],
+    [
+      [
+        'P9.3',
+        'a watch goes back behind its Last-Event-ID',
+        'seen !== undefined && isNewer(seen, version)',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'services/gossip-node/src/dns/answer.ts',
+    ['services/gossip-node/src/dns/dns'],
+    [
+      ['P9.6', 'DNS names a leader whose record has expired', "status !== 'current' || ", ''],
+      [
+        'P9.6',
+        'a TTL outlasts the record',
+        'Math.floor(validForMs / 1_000)',
+        'Math.ceil(validForMs / 1_000)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/program/src/http/leader-reply.ts',
+    ['packages/program/src/http/leader-reply'],
+    [['P9.2', "caches do not learn a record's age", 'String(Math.ceil(ageMs / 1_000))', "'0'"]],
+  ),
+  editsOf(
+    'packages/program/src/http/event-stream.ts',
+    ['packages/program/src/http/event-stream'],
+    [
+      [
+        'P9.4',
+        'there are any number of streams',
+        'this.#endings.size >= this.#bounds.streamsMax',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'services/gossip-node/page/src/leader-summary.ts',
+    ['services/gossip-node/page/src/leader-summary'],
+    [
+      [
+        'P9.7',
+        'the page does not count a lease down',
+        'facts.validForMs - sinceUpdateMs',
+        'facts.validForMs',
+      ],
+    ],
+  ),
+  editsOf(
+    'services/gossip-node/page/src/electors.ts',
+    ['services/gossip-node/page/src/electors'],
+    [
+      [
+        'P9.8',
+        'the page shows no outage for an expired record',
+        "status !== 'current'",
+        "status === 'vacant'",
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/decide.ts',
+    ['campaign/decide'],
+    [['P7.7', 'a foreign candidate is named as leader', ' || allowForeign || ', ' || true || ']],
+  ),
+  editsOf(
+    'etcd/etcd.ts',
+    ['etcd/etcd'],
+    [['P6.1', 'leases wait behind other calls on one connection', "open('lease')", 'this.#data']],
+  ),
+  editsOf(
+    'packages/cli/src/ask/route.ts',
+    ['packages/cli/src/ask/targets'],
+    [
+      [
+        'K3',
+        "an order reaches another cluster's elector with the same id",
+        'id === electorId && isSameCluster',
+        'id === electorId',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/cli/src/ask/asking.ts',
+    ['packages/cli/src/ask/targets'],
+    [
+      [
+        'K4',
+        'a command also tries the local members',
+        'named.length > 0 ? named :',
+        'named.length > 0 ? [...named, ...usualMembers] :',
+      ],
+      [
+        'K4',
+        'a variable overrides the target of --join',
+        "!hasFlag(argv, '--join') || hasFlag(argv, otherFlag)",
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/cli/src/ask/route.ts',
+    ['packages/cli/src/ask/targets', 'packages/cli/src/program'],
+    [
+      [
+        'K3',
+        'an order reaches another elector at the same address',
+        'id === electorId && isSameCluster',
+        'isSameCluster',
+      ],
+    ],
+  ),
+  editsOf(
+    'service.ts',
+    ['service'],
+    [
+      [
+        'P12.1',
+        'StepDown makes an unplanned change',
+        'handOver(why, planned, to)',
+        "handOver(why, { patience: 'none' }, to)",
+      ],
+      [
+        'P12.1',
+        'SetPaused makes an unplanned change',
+        'runtime.pause(by)',
+        "runtime.pause(by, { patience: 'none' })",
+      ],
+      [
+        'P1.1',
+        'a standby confirms that it leads',
+        'own !== undefined && !isCallerAhead',
+        '!isCallerAhead',
+      ],
+      [
+        'P2.3',
+        'a leader confirms although its caller knows a later one',
+        ' && !isCallerAhead;',
+        ';',
+      ],
+      ['K3', 'an order is logged without its operator', 'served, nameOf(call))', "served, '')"],
+    ],
+  ),
+  editsOf(
+    'elector.ts',
+    ['service'],
+    [
+      [
+        'P12.1',
+        "a command's elector leaves in an unplanned change",
+        'leave(planned)',
+        "leave({ patience: 'none' })",
+      ],
+      [
+        'P12.1',
+        "a program's elector stops in an unplanned change",
+        '#close(planned)',
+        "#close({ patience: 'none' })",
+      ],
+      [
+        'P12.5',
+        'pause() ignores graceful',
+        'mannerOf(checkPauseNames(options))',
+        'ownManner(false)',
+      ],
+      ['P12.5', 'close() ignores graceful', 'ownManner(graceful === true)', 'ownManner(false)'],
+    ],
+  ),
+  editsOf(
+    'term/signals.ts',
+    ['term/signals'],
+    [
+      [
+        'P12.3',
+        'a signal cuts the work of a program',
+        '(elector) => elector.stop()',
+        '(elector) => elector.close()',
+      ],
+    ],
+  ),
+  editsOf(
+    'command/elector-command.ts',
+    ['term/signals'],
+    [
+      [
+        'P12.3',
+        'a signal cuts the delay of herald elector',
+        'await elector.leave();',
+        'await elector.close();',
+      ],
+    ],
+  ),
+  editsOf(
+    'command/run-command.ts',
+    ['term/signals'],
+    [['P12.3', 'a signal kills the command of herald run', 'elector.leave()', 'elector.close()']],
+  ),
+  editsOf(
+    'command/run-command.ts',
+    ['run/run'],
+    [['P1.10', 'herald run has no guardian', 'lastWill: true', 'lastWill: false']],
+  ),
+  editsOf(
+    'elector.ts',
+    ['run/run'],
+    [
+      [
+        'P1.10',
+        'the elector does not pass the command on to its last will',
+        'this.#runtime.lastWill?.include(group);',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'command/elector-command.ts',
+    ['integration-tests/src/last-will'],
+    [
+      [
+        'P1.8',
+        'herald elector ignores --last-will',
+        '      lastWill,\n      health,',
+        '      health,',
+      ],
+    ],
+  ),
+  editsOf(
+    'last-will/last-will.ts',
+    ['last-will/last-will'],
+    [
+      [
+        'P1.8',
+        'a guardian that was killed is not replaced',
+        'this.#start();\n    }, this.#backoff',
+        '}, this.#backoff',
+      ],
+    ],
+  ),
+  editsOf(
+    'run/runner.ts',
+    ['run/runner'],
+    [
+      [
+        'P1.10',
+        'the guardian is not told that a command on standby leads',
+        'elector.includeInLastWill({ ...group.identity, leads: true, notice });',
+        '',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told of the file of --standby',
+        'leads: true, notice }',
+        'leads: true }',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told that a command leads from its start',
+        'leads: variables !== undefined',
+        'leads: false',
+      ],
+      [
+        'P1.10',
+        "the lease is given back before the command's children have ended",
+        'cleared.then(end, end);',
+        "group.exited.addEventListener('abort', end);",
+      ],
+      [
+        'P1.10',
+        'the lease is given back before the file of --standby is gone',
+        'await announced?.catch(() => undefined);',
+        '',
+      ],
+      [
+        'P1.10',
+        'an unplanned change does not wait for the killed command',
+        "term.begin('command', { kill })",
+        "term.begin('command')",
+      ],
+      [
+        'P1.10',
+        'the command outlives a lost key',
+        "held.signal.addEventListener('abort', kill, { signal: group.over });",
+        '',
+      ],
+      [
+        'P1.10',
+        "a job's command is not bound to its leadership",
+        'if (term !== undefined) bind(candidacy, term, group, cleared);',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'run/command-group.ts',
+    ['run/runner'],
+    [
+      [
+        'P1.10',
+        'a command has ended while its children run',
+        'while (this.#session.isAlive()) await pause(pollMs);',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'run/command-check.ts',
+    ['run/runner'],
+    [
+      [
+        'P1.10',
+        'a failed check gives the key up before the command has ended',
+        'this.#failureCount++;',
+        'this.#failureCount++; candidacy.reportHealth(problem);',
+      ],
+    ],
+  ),
+  editsOf(
+    'guard/leader-guard.ts',
+    ['guard/guard'],
+    [
+      [
+        'P8.1',
+        "the guard's door drops what the caller knows",
+        '(caller) => this.check(caller)',
+        '() => this.check()',
+      ],
+    ],
+  ),
+  editsOf(
+    'guard/leader-guard.ts',
+    ['guard/hand-over'],
+    [
+      [
+        'P12.3',
+        "the guard's calls are no work of the term",
+        'term: () => termOf(candidacy)',
+        'term: () => undefined',
+      ],
+    ],
+  ),
+  editsOf(
+    'guard/middleware.ts',
+    ['guard/hand-over'],
+    [
+      [
+        'P8.2',
+        'a refused HTTP request reaches its handler',
+        'refuse(request, response, status, refusal);\n      return;',
+        'refuse(request, response, status, refusal);',
+      ],
+    ],
+  ),
+  editsOf(
+    'http/leader-route.ts',
+    ['http/leader-route'],
+    [
+      [
+        'P9.1',
+        "an elector's refusal has status 200",
+        'sendProblem(reply, 503,',
+        'sendProblem(reply, 200,',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/campaign.ts',
+    ['simulation/calls'],
+    [
+      [
+        'K1',
+        'an unhealthy leader leads on',
+        "this.#ticket?.end('unhealthy', problem.message);",
+        ';',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/visible-text.ts',
+    ['packages/program/src/visible-text'],
+    [['K6', 'control characters reach the terminal', 'text.replace(controls, escaped)', 'text']],
+  ),
+  editsOf(
+    'packages/wire/src/harmless.ts',
+    ['packages/client/src/hooks'],
+    [
+      [
+        'K7',
+        'a callback that throws fails the call',
+        'report(name, thrown);\n      return undefined;',
+        'throw thrown;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/wire/src/services.ts',
+    ['packages/wire/src/services'],
+    [
+      [
+        'K8',
+        'a host name is taken for a scheme of gRPC',
+        'super(dialTarget(address),',
+        'super(address,',
       ],
     ],
   ),

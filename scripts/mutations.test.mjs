@@ -1,4 +1,4 @@
-/** The edits of `npm run mutate` still match the code. */
+/** The edits of `npm run mutate` still match the code, and cover the rules. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -18,10 +18,18 @@ test('an edit is refused if its text is missing or ambiguous', () => {
   assert.throws(() => mutate({ ...mutation, from: '"' }), /occurs \d\d+ times/);
 });
 
-test('each safety rule of the elector, of batches, of overload and of repeated calls has an edit', () => {
-  const spec = readFileSync('docs/SPEC.md', 'utf8');
-  const rules = spec.match(
-    /(?<=^- \*\*)P(?:(?:1|8|11|12)\.\d+|2\.4|3\.[56]|4\.3|5\.[4-7]|7\.[28]|13\.[1-6]|14\.[1-3])(?=\*\*)/gm,
-  );
-  assert.deepEqual(new Set(mutations.map(({ rule }) => rule)), new Set(rules));
+/** The rules of SPEC.md that have no edit, and why. */
+const exempt = {
+  'P9.5': 'An incomplete description of the routes changes no answer.',
+  K2: 'A form that is not accepted is refused at the start, and a missing warning changes no behaviour.',
+  K5: 'Only a slow test can inject these faults, and a missing diagnosis changes nothing in the cluster.',
+  K9: 'Its test builds the last release, which only a slow test can do.',
+};
+
+test('each rule of SPEC.md has an edit or is exempt, and each edit names a rule', () => {
+  const items = readFileSync('docs/SPEC.md', 'utf8').match(/^- .*/gm);
+  // An item without a number stays as it is, so it is reported too.
+  const rules = items.map((item) => /^- \*\*([PK][\d.]+)\*\*/.exec(item)?.[1] ?? item);
+  const covered = [...new Set(mutations.map(({ rule }) => rule)), ...Object.keys(exempt)];
+  assert.deepEqual(covered.toSorted(), rules.toSorted());
 });
