@@ -1,10 +1,12 @@
 /**
- * The mutation test: `npm run mutate -- [FILTER …]`. Breaks one safety rule at a time, by the edits in `mutations.mjs`, and
+ * The mutation test: `npm run mutate -- [--sample] [FILTER …]`. Breaks one safety rule at a time, by the edits in `mutations.mjs`, and
  * reports those that no fast test notices. A filter is a promise (`P1.4`, `P11`), or a part of an edit's name or file.
+ * With `--sample`, as in CI, all edits have to apply and compile, but only a few are tried. The commit's hash chooses them.
  *
  * It works on a copy of the built tree. Exit code 1: an edit survived that the list does not explain, or could not be tried.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,11 +19,15 @@ import { mutate, mutations } from './mutations.mjs';
 /** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
 const TIMEOUT_MS = 5 * 60_000;
 
-const usage = 'npm run mutate -- [FILTER …]';
-const { positionals: filters } = readFlags(usage, { allowPositionals: true });
+/** Most edits take seconds, but one whose test waits for a condition takes a minute. So a sample begins none after `beginMs`. */
+const SAMPLE = { edits: 8, beginMs: 45_000 };
+
+const usage = 'npm run mutate -- [--sample] [FILTER …]';
+const options = { sample: { type: 'boolean' } };
+const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
 const isChosen = ({ rule, name, file }) =>
   filters.some((filter) =>
-    /^P[\d.]+$/.test(filter)
+    /^[PK][\d.]+$/.test(filter)
       ? `${rule}.`.startsWith(`${filter}.`)
       : `${name} ${file}`.includes(filter),
   );
@@ -48,7 +54,7 @@ copyTree();
 /** Test files that were seen to pass without an edit. */
 const sound = new Set();
 const results = [];
-for (const mutant of mutants) {
+for (const mutant of values.sample ? sampleOf(mutants) : mutants) {
   const result = { ...mutant, ...(await judge(mutant)) };
   results.push(result);
   console.log(lineOf(result));
@@ -63,6 +69,19 @@ console.log(
     `(${unexplained.length} without a reason), ${invalid.length} invalid`,
 );
 process.exitCode = unexplained.length + invalid.length > 0 ? 1 : 0;
+
+/** The same commit gives the same order, so a failure in CI can be repeated. */
+function* sampleOf(all) {
+  const commit = execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' });
+  const rankOf = ({ file, name }) =>
+    createHash('sha256').update(`${commit} ${file} ${name}`).digest();
+  const ranked = all.toSorted((a, b) => Buffer.compare(rankOf(a), rankOf(b)));
+  const untilMs = performance.now() + SAMPLE.beginMs;
+  console.log(`All ${all.length} edits apply. A sample of them:`);
+  for (const mutant of ranked.slice(0, SAMPLE.edits)) {
+    if (performance.now() < untilMs) yield mutant;
+  }
+}
 
 function lineOf({ verdict, rule, name, detail }) {
   return `${verdict.padEnd(8)} ${rule.padEnd(5)} ${name}\n${' '.repeat(15)}${detail}`;
@@ -80,8 +99,8 @@ function translate(source, fileName) {
     verbatimModuleSyntax: true,
     rewriteRelativeImportExtensions: true,
   };
-  const options = { compilerOptions, fileName, reportDiagnostics: true };
-  const { outputText, diagnostics } = ts.transpileModule(source, options);
+  const settings = { compilerOptions, fileName, reportDiagnostics: true };
+  const { outputText, diagnostics } = ts.transpileModule(source, settings);
   if (diagnostics.length === 0) return outputText;
   const text = ts.flattenDiagnosticMessageText(diagnostics[0].messageText, '\n');
   throw new Error(`an edit of ${fileName} does not compile: ${text}`);
