@@ -22,14 +22,26 @@ const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
 /** Calls that are made while a machine is cut off. They end before Kubernetes notices the loss, so it cannot help. */
 const callsDuringLoss = 200;
-/**
- * The most calls that may fail in each scenario. Two or three are in flight at a change of leader, and more on a busy
- * machine.
- */
+/** The pace of `pods/caller.ts`, which cannot be imported, because it starts calling. */
+const callIntervalMs = 50;
+/** The most calls that begin within this time. */
+const callsWithin = (ms: number): number => Math.floor(ms / callIntervalMs) + 1;
+/** The service works for 30 ms on a call. On a busy machine the slowest undisturbed call takes this long. */
+const callMsMax = 200;
+/** HAProxy checks an elector every 100 ms, and the chart allows a round trip of up to 100 ms. */
+const noticeMsMax = 100 + 100;
+/** The most calls that may fail in each scenario. */
 const failedMax = {
-  lostLeader: 10,
-  /** In TCP mode, with up to three changes. */
-  rollingUpdate: 20,
+  /**
+   * Only calls that have reached the lost machine fail, because they may have run. Later ones get no connection, and
+   * HAProxy holds them for the successor, which leads long before their deadline of 10 s.
+   */
+  lostLeader: callsWithin(callMsMax),
+  /**
+   * TCP mode cannot repeat a call. The former leader refuses those that reach it until HAProxy notices the change, and
+   * HAProxy then cuts those in flight. Both periods end at that moment, so the longer one counts.
+   */
+  perChangeInTcpMode: callsWithin(Math.max(noticeMsMax, callMsMax)),
   /** The earlier chart's proxies stop without a grace period. A stale address in the DNS would cost hundreds. */
   upgrade: 100,
 };
@@ -62,7 +74,7 @@ test('on Kubernetes, in TCP mode', { skip: !cluster && withoutCluster }, async (
   await step('a rolling update fails only the calls in flight', async () => {
     // The second upgrade also removes the Deployment of proxies that the first has kept.
     const outcome = await release.during(() => release.run(`${upgrade}\n${rollElectors}`));
-    assertAtMost(outcome, failedMax.rollingUpdate);
+    assertAtMost(outcome, failedMax.perChangeInTcpMode * outcome.gapsMs.length);
     assert.deepEqual(await release.namespace.list('deployments'), []);
     return outcome;
   });
