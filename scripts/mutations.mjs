@@ -931,12 +931,12 @@ export const mutations = [
   ),
   editsOf(
     'command/run-command.ts',
-    ['run/run'],
+    ['run/runner'],
     [['P1.10', 'herald run has no guardian', 'lastWill: true', 'lastWill: false']],
   ),
   editsOf(
     'elector.ts',
-    ['run/run'],
+    ['run/runner'],
     [
       [
         'P1.10',

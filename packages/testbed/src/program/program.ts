@@ -8,6 +8,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { Output } from './output.ts';
 import type { LogLine, ProgramExit, OutputName } from './output.ts';
@@ -145,7 +146,12 @@ export class Program extends Output implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // A descendant in another process group can keep the pipes open, which must not hang a failed test.
+    const late = setTimeout(() => {
+      for (const pipe of this.#child.stdio) pipe?.destroy();
+    }, patienceMs);
     await this.kill();
+    clearTimeout(late);
   }
 
   #signalAll(signal: NodeJS.Signals): void {

@@ -1,6 +1,6 @@
 /**
  * What the runner tells the guardian, and what a leadership waits for. The elector and the commands
- * are real. A list of wills stands in for the guardian.
+ * are real. Except in the first test, a list of wills stands in for the guardian.
  */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { silentLogger } from '@herald/program/log';
-import { eventually, startEtcd, temporaryFolder } from '@herald/testbed';
+import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/manner.ts';
@@ -97,6 +97,20 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     const release = (): void => writeFileSync(join(folder.path, 'released'), '');
     return { candidacy, ended, notice, pid, release, start, term, wills };
   }
+
+  test('if "herald run" is killed, its guardian ends the command', async () => {
+    await using folder = await temporaryFolder('herald-runner');
+    // It closes its output, so a command that is left behind does not keep the test waiting.
+    const script = `trap 'echo >"$0/asked"; exit' TERM; echo runs; exec >/dev/null 2>&1
+      while [ -d "$0" ]; do sleep 0.02; done`;
+    await using leader = startHerald([
+      ...['run', '--etcd', etcd.endpoint, '--election', 'payments', '--id', 'a', '--ttl', '60s'],
+      ...['--listen', '127.0.0.1:0', '--', 'sh', '-c', script, folder.path],
+    ]);
+    await leader.logged('runs');
+    leader.signal('SIGKILL');
+    await eventually('the command gets SIGTERM', () => existsSync(join(folder.path, 'asked')));
+  });
 
   const nothing = { command: false, notice: false };
 
