@@ -78,7 +78,7 @@ export async function runOnce(
   /**
    * Whether its run has ended, and the deadline for getting its turn or for recording the result.
    */
-  const here = { isDone: false, isCutOff: false, untilMs: clock.nowMs() + waitMs };
+  const here = { isDone: false, untilMs: clock.nowMs() + waitMs };
   const job = new Job(
     {
       clock,
@@ -98,7 +98,6 @@ export async function runOnce(
           return await work(run);
         } finally {
           here.isDone = run.isLeader();
-          here.isCutOff = !here.isDone;
           here.untilMs = clock.nowMs() + waitMs;
         }
       },
@@ -116,7 +115,7 @@ export async function runOnce(
         if (term !== undefined) {
           own.add(term.ticket.epoch);
           isCaughtUp = (await job.catchUp(term)) !== undefined;
-          if (here.isCutOff) throw cutOffError();
+          if (state.begun !== undefined && state.end === undefined) throw cutOffError();
           if (isCaughtUp && here.isDone) return;
         }
         const { orders, record } = await store.read();
