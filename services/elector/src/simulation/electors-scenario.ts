@@ -3,11 +3,14 @@ import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { GuestScenario } from '@herald/simulator';
 import { pace } from '../options/config.ts';
+import { planned } from '../term/manner.ts';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';
-import { faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
+import { Crontab } from './crontab.ts';
+import { crontabFaults, faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
 import type { FaultName, Strike } from './faults.ts';
 import { findUnrest } from './recovery.ts';
+import type { ClockErrors } from './virtual-process.ts';
 import { World } from './world.ts';
 import type { WorldOptions } from './world.ts';
 
@@ -17,12 +20,16 @@ const faultLeasesMax = 2.5;
 const operatorIntervalMs = 2_000;
 /** Some runs and pieces of work take longer. */
 const stopTimeoutMs = 3_000;
+/** Every third seed also has the job in two crontabs. */
+const crontabSeeds = 3;
+/** `--wait` of `herald once`. Some runs take longer. */
+const onceWaitMs = 5_000;
 /** Keeps the settings apart from what else the seed decides. */
 const settingsSalt = 0x5e771265;
 
 export const electorsScenario: GuestScenario = {
   summary:
-    'Three real electors around a model of etcd, with random faults and calls of their applications',
+    'Three real electors and herald once around a model of etcd, with random faults and calls of their applications',
   prepare: (seed, log) => {
     const run = new Run(seed, log);
     return {
@@ -60,6 +67,7 @@ const settleMsMax = 20_000;
 class Run {
   readonly world: World;
   readonly #applications: readonly Application[];
+  readonly #crontabs: readonly Crontab[];
   readonly #kinds: readonly FaultName[];
   readonly #isStatusForRoot: boolean;
   #backup: ReturnType<Strike['takeBackup']>;
@@ -89,12 +97,13 @@ class Run {
       pieceMs: hasLoops ? () => 200 + 4_000 * random() ** 2 : undefined,
       stopTimeoutMs,
     };
+    const newClock = (): ClockErrors => ({
+      rate: 1 + driftMax * (2 * random() - 1),
+      originMs: 1e9 * random(),
+      dayErrorMs: 25_000 * (2 * random() - 1),
+    });
     this.#applications = ['a', 'b', 'c'].map((id, index) => {
-      const clock = {
-        rate: 1 + driftMax * (2 * random() - 1),
-        originMs: 1e9 * random(),
-        dayErrorMs: 25_000 * (2 * random() - 1),
-      };
+      const clock = newClock();
       const elector = {
         stopTimeoutMs,
         ...(hasState && { state: '/state' }),
@@ -104,6 +113,9 @@ class Run {
       const machine = world.add(id, elector, clock);
       return new Application(world, machine, job);
     });
+    this.#crontabs = (seed % crontabSeeds === 0 ? ['x', 'y'] : []).map(
+      (id) => new Crontab(world, id, { ...job, waitMs: onceWaitMs, clock: newClock() }),
+    );
     // A run with only a few kinds of faults repeats each often, so it finds bugs that a run with
     // all kinds misses.
     const share = pick(world, [0.15, 0.3, 1]);
@@ -117,6 +129,7 @@ class Run {
     return {
       ...checks.figures,
       runs: jobChecks.runCount,
+      onceRuns: this.#crontabs.flatMap(({ runs }) => runs).length,
       ...jobChecks.figures,
       leaderMs: this.#leaderMs,
       recoveryMs: this.#recoveryMs,
@@ -130,6 +143,8 @@ class Run {
       world.elections.every((each) => world.lines.of(each).length === 3),
     );
     this.#raiseWhenNeeded();
+    const cron = new AbortController();
+    for (const crontab of this.#crontabs) crontab.install(cron.signal);
     const backupAt = Math.floor((strikeCount / 2) * random());
     let calmAtMs = 0;
     for (let count = 0; count < strikeCount; count++) {
@@ -138,8 +153,10 @@ class Run {
       if (count === backupAt) this.#makeBackup();
       const forMs = faultLeasesMax * ttlMs * random();
       this.#strike(pick(world, this.#kinds), forMs);
+      if (this.#crontabs.length > 0) this.#strikeCrontab(forMs);
       calmAtMs = Math.max(calmAtMs, time.nowMs + forMs);
     }
+    cron.abort();
     await world.run(calmAtMs + lateMsMax - time.nowMs);
     await this.#recover();
   }
@@ -162,6 +179,24 @@ class Run {
     faults[name]({ application, election, forMs, machine, takeBackup, world });
   }
 
+  #strikeCrontab(forMs: number): void {
+    const { world } = this;
+    // `herald once` gets its turn only while no elector is ahead of it.
+    if (world.random() < 0.25) {
+      world.log?.(`FAULT all electors pause, for ${(2 * forMs).toFixed(0)} ms`);
+      for (const each of this.#applications) {
+        each.giveUp('all', (runtime) => runtime.pause(undefined, planned));
+        each.machine.call((runtime) => runtime.resume(), 2 * forMs);
+      }
+    }
+    if (world.random() < 0.4) return;
+    const crontab = pick(world, this.#crontabs);
+    const { machine } = crontab;
+    const name = pick(world, Object.keys(crontabFaults) as (keyof typeof crontabFaults)[]);
+    world.log?.(`FAULT ${name} at ${machine.id}, for ${forMs.toFixed(0)} ms`);
+    crontabFaults[name]({ forMs, machine, world }, crontab);
+  }
+
   /** Without `Status` only a new cluster token makes sure that a restore is noticed (`docs/ETCD.md`). */
   #makeBackup(): void {
     const hasNewToken = this.#isStatusForRoot || this.world.random() < 0.5;
@@ -174,7 +209,7 @@ class Run {
   /** Simulates the operator, who follows the advice of an elector that refuses etcd. */
   #raiseWhenNeeded(): void {
     const { world } = this;
-    const machine = pick(world, world.machines);
+    const { machine } = pick(world, this.#applications);
     if (machine.runtime?.history.refusal !== undefined) {
       machine.call((runtime) =>
         runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }),
@@ -194,7 +229,7 @@ class Run {
     await world.until('somebody leads after the last fault', areAllLed, limitMs);
     this.#leaderMs = world.time.nowMs - sinceMs;
     for (;;) {
-      const unrest = findUnrest(world, this.#applications);
+      const unrest = findUnrest(world, this.#applications, this.#crontabs);
       this.#recoveryMs = world.time.nowMs - sinceMs;
       if (unrest === undefined) return;
       if (this.#recoveryMs > limitMs + settleMsMax) {

@@ -7,6 +7,7 @@ import type { ElectionName } from '@herald/core';
 import type { Manner } from '../term/manner.ts';
 import { defaults } from '../options/config.ts';
 import type { Application } from './application.ts';
+import type { Crontab } from './crontab.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
@@ -16,12 +17,15 @@ import type { Fate } from './network.ts';
 import type { World } from './world.ts';
 
 /** Where a fault strikes, and for how long. */
-export interface Strike {
+interface MachineStrike {
   readonly world: World;
-  readonly application: Application;
   readonly machine: Machine;
-  readonly election: ElectionName;
   readonly forMs: number;
+}
+
+export interface Strike extends MachineStrike {
+  readonly application: Application;
+  readonly election: ElectionName;
   /** Hands out the backup once; undefined: there is none. */
   readonly takeBackup: () =>
     { readonly snapshot: EtcdSnapshot; readonly clusterId: string | undefined } | undefined;
@@ -45,7 +49,7 @@ const ofProcesses = {
     machine.isHealthy = false;
     world.time.after(forMs, () => (machine.isHealthy = true));
   },
-} satisfies Faults;
+} satisfies Faults<MachineStrike>;
 
 const ofNetwork = {
   cutOff: ({ forMs, machine }) => void machine.network.disturb(() => lost, forMs),
@@ -68,7 +72,7 @@ const ofNetwork = {
     machine.network.disturb(() => ({ replyMs }), forMs);
   },
   brokenWatches: ({ world }) => world.etcd.breakWatches(),
-} satisfies Faults;
+} satisfies Faults<MachineStrike>;
 
 const ofEtcd = {
   raftLeader: ({ world }) => world.etcd.model.changeLeader(),
@@ -173,11 +177,22 @@ const ofApplications = {
   },
 } satisfies Faults;
 
-type Faults = Readonly<Record<string, (strike: Strike) => void>>;
+type Faults<Where = Strike> = Readonly<Record<string, (strike: Where) => void>>;
 
 export const faults = { ...ofProcesses, ...ofNetwork, ...ofEtcd, ...ofKeys, ...ofApplications };
 
 export type FaultName = keyof typeof faults;
+
+const { crash, stall } = ofProcesses;
+const { cutOff, late, lossy } = ofNetwork;
+
+/** What can hit a process of `herald once`, which is the strike's `machine`. */
+export const crontabFaults = {
+  ...{ crash, stall, cutOff, late, lossy },
+  runNow: (_, crontab) => crontab.start({ now: true }),
+  runAgain: (_, crontab) => crontab.start(),
+  stop: (_, crontab) => crontab.stop(),
+} satisfies Readonly<Record<string, (strike: MachineStrike, crontab: Crontab) => void>>;
 
 /** Whether the fault needs a running etcd. */
 export function needsEtcd(name: FaultName): boolean {
@@ -188,7 +203,7 @@ function pickManner({ random }: World): Manner {
   return { patience: random() < 0.7 ? 'all' : 'none' };
 }
 
-function disturbSome({ forMs, machine, world }: Strike, fate: () => Fate): void {
+function disturbSome({ forMs, machine, world }: MachineStrike, fate: () => Fate): void {
   const share = pick(world, [0.1, 0.4]);
   machine.network.disturb(() => (world.random() < share ? fate() : undefined), forMs);
 }

@@ -1,8 +1,8 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import { formatTime, jobKey, ordersKey, readJob, readOrders } from '../jobs/index.ts';
-import type { DueRun, Orders, Run } from '../jobs/index.ts';
+import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '../jobs/index.ts';
+import type { DueRun, Order, Orders, Run } from '../jobs/index.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -26,6 +26,8 @@ export class JobChecks {
   };
   /** Names of the runs that operators have ordered. */
   readonly #orderedRuns = new Set<string>();
+  /** Due times of the runs of `herald once --now`, whose orders are not stored. */
+  readonly #orderedHere = new Set<number>();
   readonly #holds = new Set<number>();
   #manualCount = 0;
 
@@ -72,6 +74,13 @@ export class JobChecks {
     return this.#runs.size;
   }
 
+  /** The order that `herald once --now` gives to itself. */
+  orderHere(atMs: number): Order {
+    const order = orderToRun(this.#read().orders ?? { lineage: 0, runs: [] }, { by: 'cron', atMs });
+    this.#orderedHere.add(order.atMs);
+    return order;
+  }
+
   began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): CheckedRun {
     const { attempt, due, token } = run;
     const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
@@ -106,6 +115,7 @@ export class JobChecks {
     const last = runs.at(-1);
     if (last === undefined) return;
     const name = nameOf(last, lineage);
+    if (this.#orderedHere.has(last.dueMs)) this.#orderedRuns.add(name);
     if (!this.#orderedRuns.has(name)) this.#break(`${last.by} claimed ${name} without an order`);
     this.#written(last, lineage);
   }

@@ -1,6 +1,6 @@
 /**
  * One machine of a simulation. It runs a program with the real elector, and restarts it whenever it
- * ends.
+ * ends, unless that program is `herald once`.
  */
 import { parseAddress, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
@@ -37,6 +37,8 @@ export interface MachineOptions {
   readonly port: number;
   readonly clock: ClockErrors;
   readonly elector: GivenOptions;
+  /** Whether it runs `herald once`, which is not a member, and runs only after `start`. */
+  readonly isOnce: boolean;
 }
 
 export class Machine {
@@ -60,6 +62,9 @@ export class Machine {
     this.#around = around;
     this.network = new Network({ etcd, random, time, onCall: () => around.onCall(this.id) });
     this.#life = this.#begin();
+    if (!options.isOnce) return;
+    this.#life.process.kill();
+    this.isolatedUntilMs = Infinity;
   }
 
   get life(): Life {
@@ -96,9 +101,12 @@ export class Machine {
     const { process } = this.#life;
     if (process.isDead) return;
     process.kill();
-    this.#around.time.after(awayMs, () => {
-      this.#life = this.#begin();
-    });
+    if (!this.#options.isOnce) this.#around.time.after(awayMs, () => this.start());
+  }
+
+  /** Starts a process. The last one must have ended. */
+  start(): void {
+    this.#life = this.#begin();
   }
 
   #begin(): Life {
@@ -117,10 +125,11 @@ export class Machine {
   }
 
   async #start(life: Life): Promise<void> {
-    const { elector, id, port } = this.#options;
+    const { elector, id, isOnce, port } = this.#options;
     const { gossip, process } = life;
     const settings = takeSettings({ ...elector, id, insecure: true, logger: this.#logger() });
     life.runtime = await startRuntime(settings, gossip, parseAddress(`127.0.0.1:${port}`), {
+      ...(isOnce && { isMember: false }),
       clock: process,
       random: this.#around.random,
       openChannel: (endpoint, _, token) => this.network.open(process, endpoint, token),

@@ -3,14 +3,21 @@ import { isSameChange, recordStatus } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { readProposal } from '../campaign/candidate.ts';
 import type { Application } from './application.ts';
+import type { Crontab } from './crontab.ts';
 import type { World } from './world.ts';
 
 /** Two due times of the job, and the errors of two clocks. */
 const lastRunAgeMsMax = 3 * 60_000;
 
 /** Describes the first expectation that does not hold; undefined if all do. */
-export function findUnrest(world: World, applications: readonly Application[]): string | undefined {
-  for (const { id, life, runtime } of world.machines) {
+export function findUnrest(
+  world: World,
+  applications: readonly Application[],
+  crontabs: readonly Crontab[],
+): string | undefined {
+  const once = crontabs.find(({ isRunning }) => isRunning);
+  if (once !== undefined) return `herald once on ${once.machine.id} has not ended`;
+  for (const { id, life, runtime } of applications.map(({ machine }) => machine)) {
     if (runtime === undefined) return `${id} has not started`;
     if (life.openCalls > 0) return `a call of ${id} has not ended`;
   }
@@ -19,9 +26,9 @@ export function findUnrest(world: World, applications: readonly Application[]): 
     if (unrest !== undefined) return `${election}: ${unrest}`;
   }
   if (world.jobChecks.hasOrders) return 'the job is held, or an ordered run has not begun';
-  const isRecent = ({ machine, runs }: Application): boolean =>
+  const isRecent = ({ machine, runs }: Application | Crontab): boolean =>
     machine.life.process.dayMs() - (runs.at(-1)?.due.getTime() ?? 0) < lastRunAgeMsMax;
-  return applications.some(isRecent) ? undefined : 'the job has stopped';
+  return [...applications, ...crontabs].some(isRecent) ? undefined : 'the job has stopped';
 }
 
 function findUnrestIn(

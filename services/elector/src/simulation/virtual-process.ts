@@ -16,7 +16,7 @@ export interface ClockErrors {
 }
 
 /** The time of day runs fast, so that a job of each minute is due every twelve seconds. */
-const daySpeed = 5;
+export const daySpeed = 5;
 const firstDayMs = Date.UTC(2030, 0, 1);
 /** A pass over three elections reads the clock some hundred times. */
 const readingsPerStepMax = 20_000;

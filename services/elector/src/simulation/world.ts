@@ -72,6 +72,15 @@ export class World implements Surroundings {
 
   /** Starts a machine. */
   add(id: string, elector: GivenOptions = {}, clock: Partial<ClockErrors> = {}): Machine {
+    return this.#add(id, elector, clock, false);
+  }
+
+  /** Adds a machine for `herald once`. */
+  addOnce(id: string, elector: GivenOptions, clock: Partial<ClockErrors> = {}): Machine {
+    return this.#add(id, elector, clock, true);
+  }
+
+  #add(id: string, elector: GivenOptions, clock: Partial<ClockErrors>, isOnce: boolean): Machine {
     const user = () => ({ username: 'herald', password: this.password ?? '' });
     const shared: GivenOptions = {
       elections: this.elections,
@@ -82,6 +91,7 @@ export class World implements Surroundings {
     const options = {
       id,
       port,
+      isOnce,
       clock: { ...rightClock, ...clock },
       elector: { ...shared, ...elector },
     };

@@ -1,0 +1,135 @@
+/**
+ * A machine with the job in its crontab. Each start is a process that does what `herald once` does
+ * after its first look at etcd. That look only spares most processes the election, so the
+ * simulation leaves it out.
+ */
+import { assert } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { BrokenPromise } from '@herald/simulator';
+import { isElectorError } from '../errors.ts';
+import type { ElectorError } from '../errors.ts';
+import { Schedule } from '../jobs/index.ts';
+import type { DueRun } from '../jobs/index.ts';
+import type { ElectorRuntime } from '../runtime.ts';
+import { planned } from '../term/manner.ts';
+import { HandOverChecks } from './hand-over-checks.ts';
+import type { Life, Machine } from './machine.ts';
+import { daySpeed } from './virtual-process.ts';
+import type { ClockErrors } from './virtual-process.ts';
+import type { World } from './world.ts';
+
+export interface CrontabOptions {
+  readonly election: ElectionName;
+  /** How long a run takes. */
+  readonly runMs: () => number;
+  /** `--wait`. */
+  readonly waitMs: number;
+  readonly stopTimeoutMs: number;
+  readonly clock?: Partial<ClockErrors>;
+}
+
+/** How a process has ended. `stopped`: by SIGTERM, before its turn. */
+export type Exit = 'ran' | 'skipped' | 'stopped' | ElectorError;
+
+export class Crontab {
+  readonly machine: Machine;
+  /** All runs that were begun on this machine. */
+  readonly runs: DueRun[] = [];
+  /** The ends of all processes that have reached etcd, and were not killed. */
+  readonly exits: Exit[] = [];
+  readonly #world: World;
+  readonly #options: CrontabOptions;
+  readonly #schedule = new Schedule('* * * * *');
+  #stopping = new AbortController();
+
+  constructor(world: World, id: string, options: CrontabOptions) {
+    const { clock, election, stopTimeoutMs } = options;
+    this.machine = world.addOnce(id, { elections: [election], stopTimeoutMs }, clock);
+    this.#world = world;
+    this.#options = options;
+  }
+
+  get isRunning(): boolean {
+    return !this.machine.life.process.isDead;
+  }
+
+  /** Starts a process at each due time, until `signal` aborts. */
+  install(signal: AbortSignal): void {
+    const nowMs = this.machine.life.process.dayMs();
+    this.#world.time.after((this.#schedule.next(nowMs) - nowMs) / daySpeed + 1, () => {
+      if (signal.aborted) return;
+      this.start();
+      this.install(signal);
+    });
+  }
+
+  /** Runs the crontab's line, unless its last process is still running. */
+  start({ now = false } = {}): void {
+    if (this.isRunning) return;
+    const { machine } = this;
+    const startedMs = machine.life.process.dayMs();
+    this.#stopping = new AbortController();
+    machine.onStart = (runtime, life) => {
+      this.#once(runtime, life, startedMs, now).catch(this.#world.report);
+    };
+    machine.start();
+  }
+
+  /** Sends SIGTERM. */
+  stop(): void {
+    this.machine.call(() => this.#stopping.abort());
+  }
+
+  async #once(runtime: ElectorRuntime, life: Life, startedMs: number, now: boolean): Promise<void> {
+    const { election, runMs, stopTimeoutMs, waitMs } = this.#options;
+    const { jobChecks, log, report } = this.#world;
+    const { id } = this.machine;
+    const { signal } = this.#stopping;
+    const candidacy = runtime.candidacies.get(election);
+    assert(candidacy !== undefined, 'it takes part in its election');
+    const checks = new HandOverChecks(id, life.process, stopTimeoutMs, report);
+    void checks.follow(candidacy.terms());
+    signal.addEventListener('abort', () => void checks.during('all', () => runtime.leave(planned)));
+    const fail = (how: string): void => report(new BrokenPromise('P11', `${id} ${how}`));
+    const seen: { exit: Exit | 'begun' } = { exit: 'stopped' };
+    const work = async (run: DueRun): Promise<void> => {
+      if (seen.exit !== 'stopped') fail('began a second run in one process');
+      seen.exit = 'begun';
+      const checked = jobChecks.began(this.machine, run, 1);
+      // It does not wait for ever to record its result.
+      let endedAtMs = Infinity;
+      const hasEnded = () => checked.isSettled() || life.process.nowMs() >= endedAtMs + waitMs;
+      checks.note({ signal: run.signal, what: 'a run', isOfJob: true, hasEnded });
+      this.runs.push(run);
+      await life.process.sleep(runMs());
+      checked.returned();
+      endedAtMs = life.process.nowMs();
+      if (run.isLeader()) seen.exit = 'ran';
+    };
+    try {
+      await candidacy.runOnce({
+        order: now ? jobChecks.orderHere(startedMs) : undefined,
+        schedule: this.#schedule,
+        signal,
+        startedMs,
+        waitMs,
+        work,
+        onEnd: () => undefined,
+        onSkip: () => {
+          if (seen.exit !== 'stopped') fail('reports that it ran nothing, after it began a run');
+          seen.exit = 'skipped';
+        },
+      });
+      if (seen.exit === 'stopped' && !signal.aborted) fail('ran nothing, and does not report it');
+    } catch (error) {
+      if (!isElectorError(error, 'JOB_REFUSED', 'LEADERSHIP_ENDED')) throw error;
+      seen.exit = error;
+    }
+    const { exit } = seen;
+    if (exit === 'begun') return fail('succeeds although its run has not finished');
+    log?.(`${id}: exits  ${String(exit)}`);
+    await checks.during('none', () => runtime.close());
+    this.exits.push(exit);
+    life.process.kill();
+  }
+}
