@@ -95,7 +95,11 @@ export class Checks {
     );
   }
 
-  #checkLeader({ id, life }: Machine, election: ElectionName, leadership: Leadership): void {
+  #checkLeader(
+    { id, life, network }: Machine,
+    election: ElectionName,
+    leadership: Leadership,
+  ): void {
     const { gossip, guardedUntilMs, process } = life;
     const { token } = leadership;
     const fail = (code: PromiseCode, how: string): void => {
@@ -111,8 +115,8 @@ export class Checks {
       fail('P1', 'with another deadline than its guardian');
     const endMs = process.virtualMs(untilMs);
     if (takenAtMs !== undefined) {
-      // P1.11: an elector cannot detect a stale read that shows everything it knew before.
-      const shownAtMs = Math.max(takenAtMs, this.#around.etcd.staleReadAtMs);
+      // P1.11: an elector cannot detect that its own read is stale, if that shows everything it knew before.
+      const shownAtMs = Math.max(takenAtMs, network.staleReadAtMs);
       if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
       return;
     }

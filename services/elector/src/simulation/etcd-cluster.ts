@@ -21,8 +21,6 @@ export class EtcdCluster {
    * old data.
    */
   staleRevisions = 0;
-  /** When such a read was answered last. */
-  staleReadAtMs = -Infinity;
   readonly #time: VirtualTime;
   readonly #streams = new Set<(error: Error) => void>();
   /** When leases that are gone would have ended. */
@@ -54,14 +52,20 @@ export class EtcdCluster {
     return this.model.leaseEndsAtMs(leaseId) ?? this.#formerEnds.get(leaseId) ?? -Infinity;
   }
 
-  answer<Of extends Method>(method: Of, request: RequestOf<Of>, token: string): ResponseOf<Of> {
+  /** @param onStale Called if the answer has old data. */
+  answer<Of extends Method>(
+    method: Of,
+    request: RequestOf<Of>,
+    token: string,
+    onStale: () => void,
+  ): ResponseOf<Of> {
     if (this.#state === 'down') throw connectionDropped();
     if (this.#state === 'no-quorum') throw new Error('14 UNAVAILABLE: etcdserver: no leader');
     if (method === 'leaseRevoke') this.#rememberLeases();
     const { model, staleRevisions } = this;
     if (method === 'txn' && staleRevisions > 0 && isRead(request as ITxnRequest)) {
       this.staleRevisions = 0;
-      this.staleReadAtMs = this.#time.nowMs;
+      onStale();
       return model.staleTxn(request as ITxnRequest, staleRevisions, token);
     }
     const calls: {

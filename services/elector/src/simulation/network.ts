@@ -35,6 +35,8 @@ export interface NetworkOptions {
 }
 
 export class Network {
+  /** When etcd last answered a read of this machine with old data. */
+  staleReadAtMs = -Infinity;
   readonly #options: NetworkOptions;
   readonly #disturbances = new Set<Disturbance>();
 
@@ -87,7 +89,12 @@ export class Network {
         try {
           const answer = isInMinority
             ? this.#answerInMinority(call, token)
-            : etcd.answer(call.method, call.request, token);
+            : etcd.answer(
+                call.method,
+                call.request,
+                token,
+                () => (this.staleReadAtMs = time.nowMs),
+              );
           if (answer !== undefined) reply(() => resolve(answer));
         } catch (error) {
           reply(() => reject(error instanceof Error ? error : new Error(String(error))));

@@ -44,6 +44,18 @@ test('P1.11: a leader whose reads fail ends when a renewal shows that its lease 
   assert.match(String(signal?.reason), /etcd no longer knows the lease/);
 });
 
+test('P1.11: the checks do not excuse a deposed leader for the stale read of another elector', async () => {
+  const { world, b } = await threeInLine();
+  b.network.disturb((call) => {
+    if (reads(call)) world.etcd.staleRevisions = 1;
+    return undefined;
+  });
+  await world.until('b has read old data', () => b.network.staleReadAtMs > 0);
+  // The key stays, so its leader goes on renewing like one that ignores the loss.
+  world.lines.take((key) => key === world.lines.of(election)[0]);
+  await assert.rejects(world.run(world.ttlMs), /a leads .* has renewed since it lost its key/);
+});
+
 test('P1.11: a candidate does not begin to lead by a late read if it knows its successor', async () => {
   const world = new World({ ttlSeconds: 30 });
   const a = world.add('a');
