@@ -1916,6 +1916,7 @@ export const mutations = [
     ],
     ['P11.1', 'a claim that only a read has shown is begun', 'if (held === found)', 'if (false)'],
     ['P11.1', 'a record that went back is believed', 'if (!isOld)', 'if (true)'],
+    ['P11.7', 'a due time from before a restore is run', 'lineage !== this.#lineage', 'false'],
     [
       'P11.2',
       'neither check of the deadline follows the claim',

@@ -181,10 +181,6 @@ export class Job {
     const over = AbortSignal.any([signal, leadership.signal]);
     this.#open = [];
     this.#isLeading = true;
-    const { lineage } = leadership.token;
-    // etcd was restored, so runs that began after the backup are not in the record.
-    if (lineage !== this.#lineage) this.#sinceMs = clock.dayMs();
-    this.#lineage = lineage;
     while (!over.aborted && leadership.isLeader()) {
       try {
         const untilMs = (await this.catchUp(term, signal)) ?? clock.dayMs() + pace.successorPollMs;
@@ -231,6 +227,10 @@ export class Job {
   async catchUp(term: Term, signal?: AbortSignal): Promise<number | undefined> {
     const { clock, election, logger } = this.#options;
     const leadership = term.held;
+    const { lineage } = leadership.token;
+    // etcd was restored, so runs that began after the backup are not in the record.
+    if (lineage !== this.#lineage) this.#sinceMs = clock.dayMs();
+    this.#lineage = lineage;
     let found = await this.#read(leadership);
     let held = found;
     while (leadership.isLeader()) {

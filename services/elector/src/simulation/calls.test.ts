@@ -10,7 +10,16 @@ import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Call, Fate } from './network.ts';
-import { candidacyOf, election, join, reads, threeInLine, untilLeads, writes } from './scene.ts';
+import {
+  candidacyOf,
+  election,
+  join,
+  reads,
+  restore,
+  threeInLine,
+  untilLeads,
+  writes,
+} from './scene.ts';
 import { World } from './world.ts';
 
 /** Applies the fate to the machine's next write only. */
@@ -170,6 +179,18 @@ describe('a schedule', () => {
     await world.run(20);
     assert.equal(runs.length, 2);
     assert.match(candidacyOf(a).trouble, /etcd shows an earlier record/);
+  });
+
+  test('P11.7: after a restore, a standby does not repeat a run that the backup lacks', async () => {
+    const { world, a, application } = await running(100);
+    const b = new Application(world, world.add('b'), { election, retry: false, runMs: () => 100 });
+    await world.run(500);
+    const backup = world.etcd.model.snapshot();
+    await world.until('the next run begins', () => application.runs.length === 2);
+    a.crash(Infinity);
+    await restore(world, backup, b.machine);
+    await world.until('b begins a run', () => b.runs.length === 1);
+    assert.ok(b.runs[0]!.due > application.runs[1]!.due);
   });
 
   test('P11.1: a claim whose answer is lost is begun anyway', async () => {

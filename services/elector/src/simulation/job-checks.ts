@@ -1,6 +1,7 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
+import { markKey, readMark } from '../history/index.ts';
 import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '../jobs/index.ts';
 import type { DueRun, Order, Orders, Run } from '../jobs/index.ts';
 import { clusterPath } from './lines.ts';
@@ -29,11 +30,14 @@ export class JobChecks {
   /** Due times of the runs of `herald once --now`, whose orders are not stored. */
   readonly #orderedHere = new Set<number>();
   readonly #holds = new Set<number>();
+  /** For each raised lineage, the time of day of its raise by the slowest clock. */
+  readonly #raisedAtMs = new Map<number, number>();
   #manualCount = 0;
 
   constructor(
     { etcd, report }: Pick<Surroundings, 'etcd' | 'report'>,
     elections: readonly ElectionName[],
+    machines: readonly Machine[],
   ) {
     this.#report = report;
     const records = elections.map((each) => jobKey(clusterPath, each));
@@ -48,6 +52,11 @@ export class JobChecks {
     };
     this.#read = () => ({ orders: readOrders(valueOf(orders)), record: readJob(valueOf(records)) });
     etcd.model.onChange(({ key, value }) => {
+      const mark = key.toString() === markKey(clusterPath) ? readMark(String(value)) : undefined;
+      if (mark !== undefined && mark.lineage > 0 && !this.#raisedAtMs.has(mark.lineage)) {
+        const daysMs = machines.map(({ life }) => life.process.dayMs());
+        this.#raisedAtMs.set(mark.lineage, Math.min(...daysMs));
+      }
       const record = records.includes(key.toString()) ? readJob(String(value)) : undefined;
       const last = record?.runs.at(-1);
       if (record !== undefined && last !== undefined) this.#written(last, record.lineage);
@@ -81,6 +90,14 @@ export class JobChecks {
     return order;
   }
 
+  /**
+   * The exception of P11.7: a process of `herald once` that first reaches etcd after a raise, and
+   * finds no record of that lineage, cannot know when it was raised.
+   */
+  onceStarted(lineage: number): void {
+    if ((this.#read().record?.lineage ?? -1) < lineage) this.#raisedAtMs.set(lineage, -Infinity);
+  }
+
   began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): CheckedRun {
     const { attempt, due, token } = run;
     const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
@@ -92,6 +109,8 @@ export class JobChecks {
     if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
     if (attempt === 1 && !isManual && due.getTime() > process.dayMs())
       this.#break(`${id} began ${name} before its time`);
+    if (!isManual && due.getTime() < (this.#raisedAtMs.get(token.lineage) ?? -Infinity))
+      this.#break(`${id} began ${name}, which was due before the raise and may have run then`);
     this.#runs.set(name, 'begun');
     return {
       returned: () => this.#runs.set(name, run.isLeader() ? 'finished' : 'told'),
@@ -148,7 +167,10 @@ export class JobChecks {
   }
 }
 
-/** The name includes the lineage, because a restore loses the record of what has run. */
+/**
+ * The name includes the lineage, because a restore loses the record of what has run, and a slow
+ * clock can then reach a due time again. `began` checks that no earlier due time is repeated.
+ */
 function nameOf({ attempt, dueMs }: Pick<Run, 'attempt' | 'dueMs'>, lineage: number): string {
   return `attempt ${attempt} at ${formatTime(dueMs)} in lineage ${lineage}`;
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Application } from './application.ts';
 import { Crontab } from './crontab.ts';
 import { lost } from './network.ts';
-import { candidacyOf, election, join, untilLeads, writes } from './scene.ts';
+import { candidacyOf, election, join, restore, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
 const waitMs = 5_000;
@@ -111,6 +111,22 @@ test('P11.4: it tries to record its result for as long as it would wait for its 
   await world.run(2.9 * waitMs);
   assert.ok(x.machine.candidacy(election)?.isLeader());
   assert.equal(await exitOf(world, x, 10_000), 'ran');
+});
+
+test('P11.7: it does not begin its run again if etcd is restored before the result is recorded', async () => {
+  const world = new World();
+  const x = new Crontab(world, 'x', {
+    election,
+    runMs: () => 50,
+    stopTimeoutMs: 0,
+    waitMs: 30_000,
+  });
+  x.start();
+  await untilLeads(world, x.machine);
+  const backup = world.etcd.model.snapshot();
+  await world.until('x begins its run', () => x.runs.length === 1);
+  await restore(world, backup, x.machine);
+  assert.deepEqual([await exitOf(world, x), x.runs.length], ['ran', 1]);
 });
 
 test('P12.1: on SIGTERM its run finishes, and is recorded', async () => {

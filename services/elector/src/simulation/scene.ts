@@ -3,6 +3,7 @@ import { assert, parseElectionName, recordStatus } from '@herald/core';
 import type { Candidacy } from '../candidacy.ts';
 import type { GivenOptions } from '../options/settings.ts';
 import { isRead } from './etcd-cluster.ts';
+import type { EtcdSnapshot } from './etcd-model/index.ts';
 import type { Machine } from './machine.ts';
 import type { Call } from './network.ts';
 import { World } from './world.ts';
@@ -44,6 +45,18 @@ export function untilLeads(world: World, machine: Machine, withinMs?: number): P
     () => machine.candidacy(election)?.isLeader() === true,
     withinMs,
   );
+}
+
+/** Restores etcd from the backup, and has the operator raise the lineage through that machine. */
+export async function restore(world: World, backup: EtcdSnapshot, through: Machine): Promise<void> {
+  const { etcd, lines } = world;
+  etcd.stop(100, () => lines.endHistory(() => etcd.model.restore(backup, {})));
+  const refuses = (): boolean => through.runtime?.history.refusal !== undefined;
+  await world.until('it refuses etcd', refuses);
+  // A raise is refused while a record of the lost history is valid.
+  await world.run(2 * world.ttlMs);
+  through.call((runtime) => runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }));
+  await world.until('the lineage is raised', () => !refuses());
 }
 
 /** What the machine would tell a caller: `a current`, `a expired`, or `nobody`. */
