@@ -1754,8 +1754,8 @@ export const mutations = [
       [
         'P11.3',
         'the last due time is claimed again',
-        'dueMs > (last?.dueMs',
-        'dueMs >= (last?.dueMs',
+        'dueMs < schedule.latest(nowMs)',
+        'dueMs <= schedule.latest(nowMs)',
       ],
       ['P11.3', 'due times before the schedule are made up for', 'dueMs >= record.sinceMs && ', ''],
       ['P11.4', 'a run is repeated without a request', '!retry || ', ''],
@@ -1905,7 +1905,7 @@ export const mutations = [
       ') return;',
     ],
     ['P12.1', 'a run is claimed during a hand-over', 'term.isHandingOver || ', ''],
-    ['P12.1', 'a result is not written again', 'await this.finish(term);', 'this.rest();'],
+    ['P12.1', 'a result is not written again', ' || isPending()) {', ') {'],
   ]),
   editsOf('jobs/job.ts', simulation, [
     [
@@ -1914,9 +1914,13 @@ export const mutations = [
       'if (!term.open.isLeader()) {',
       'if (false) {',
     ],
-    ['P11.1', 'a claim that only a read has shown is begun', 'if (held === found)', 'if (false)'],
-    ['P11.1', 'a record that went back is believed', 'if (!isOld)', 'if (true)'],
-    ['P11.7', 'a due time from before a restore is run', 'lineage !== this.#lineage', 'false'],
+    ['P11.1', 'a claim that only a read has shown is begun', 'if (held !== claimed)', 'if (false)'],
+    [
+      'P11.7',
+      'a due time from before a restore is run',
+      'lineage !== this.#since.lineage',
+      'false',
+    ],
     [
       'P11.2',
       'neither check of the deadline follows the claim',
@@ -1924,6 +1928,70 @@ export const mutations = [
       "this.#hold(term, 'run'); term.held.isLeader = term.open.isLeader = () => true;",
     ],
   ]),
+  editsOf(
+    'jobs/job.ts',
+    ['simulation/calls'],
+    [
+      [
+        'P11.1',
+        'a new schedule does not wait for the last run',
+        'this.#state.turns.take(',
+        '((act) => act())(',
+      ],
+      ['P11.1', 'a process forgets the run that it has begun', 'this.#state.begun = run;', ''],
+    ],
+  ),
+  editsOf('jobs/job.ts', orders, [
+    ['P11.6', 'an order does not wake the leader', 'this.#isOrdered = true;', ''],
+  ]),
+  editsOf(
+    'jobs/job-snapshot.ts',
+    ['simulation/calls'],
+    [['P11.1', 'a record that went back is believed', 'if (!isOld ||', 'if (true ||']],
+  ),
+  editsOf('jobs/job-snapshot.ts', orders, [
+    ['P11.4', 'a run that was cut off is not reported', 'this.#under = under;', ''],
+  ]),
+  editsOf(
+    'jobs/run-once.ts',
+    ['simulation/once'],
+    [
+      [
+        'P11.2',
+        'once does not report a claim that it could not begin',
+        'if (isOpenHere) throw cutOffError();',
+        '',
+      ],
+      ['P11.3', 'once runs later due times too', 'schedule.at(startedMs)', 'schedule'],
+      [
+        'P11.3',
+        'once skips the due time of a new job',
+        '? 0 : startedMs',
+        '? startedMs : startedMs',
+      ],
+      ['P11.3', 'once takes an earlier run for its own', "standing === 'current'", 'true'],
+      ['P11.3', 'once waits for a run that has begun elsewhere', "standing === 'current'", 'false'],
+      ['P11.3', 'once accepts a run in the future', "standing === 'future'", 'false'],
+      ['P11.3', 'once waits for its turn for ever', 'clock.nowMs() < untilMs', 'true'],
+      ['P11.4', 'once repeats a run that was cut off', 'retry: false', 'retry: true'],
+      [
+        'P11.4',
+        'once succeeds after its run was cut off',
+        'state.begun !== undefined &&',
+        'false &&',
+      ],
+      [
+        'P11.4',
+        'once exits before its result is recorded',
+        'untilMs = clock.nowMs() + waitMs))',
+        '0))',
+      ],
+      ['P11.4', 'once tries for ever to record its result', 'job.rest();', ''],
+      ['P11.5', 'once --now does not report a hold', 'refuseHeld({ election }, orders);', ''],
+      ['P11.6', 'once takes the ordered run of the electors', "order ?? 'schedule'", 'order'],
+      ['P11.6', 'once --now misses another manual run', 'last.dueMs < order.atMs', 'true'],
+    ],
+  ),
   editsOf(
     'etcd/etcd.ts',
     ['etcd/etcd', ...simulation],

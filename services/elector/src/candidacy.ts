@@ -114,6 +114,8 @@ export class Candidacy {
       ...options,
       election,
       id: campaign.profile.id,
+      calls: options.jobCalls,
+      leadership: () => campaign.term?.held,
       line: () => campaign.candidates,
       terms: (signal) => campaign.terms(signal),
     });
@@ -231,9 +233,7 @@ export class Candidacy {
 
   /** The job's last and next run, as far as this elector knows; undefined without a schedule. */
   get job(): JobInfo | undefined {
-    return this.#job.current?.info((epoch) => {
-      return this.#campaign.candidates.some(({ createRevision }) => createRevision === epoch);
-    });
+    return this.#job.current?.info;
   }
 
   /** The current leadership; undefined while this elector does not lead. */

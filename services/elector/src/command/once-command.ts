@@ -28,8 +28,8 @@ import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../history/index.ts';
 import {
   describeHold,
-  findBegunRun,
   formatTime,
+  isBegun,
   orderToRun,
   readHeldJob,
   refuseHeld,
@@ -154,10 +154,7 @@ export const onceCommand = defineCommand({
         refuseOlder({ election }, proposals);
         refuseHeld({ election }, orders);
         order = orderToRun(orders, { by: operatorName(keys.tls?.identity.name), atMs: calledMs });
-      } else if (
-        orders.hold !== undefined ||
-        findBegunRun(election, record, schedule, startedMs) !== undefined
-      ) {
+      } else if (orders.hold !== undefined || isBegun(election, record, { schedule, startedMs })) {
         // Most of these processes need not stand for election.
         onSkip(record?.runs.at(-1), orders.hold);
         return exitCodes.ok;

@@ -20,10 +20,12 @@
  * repeats no run.
  */
 import { limits } from '@herald/core';
-import type { FencingToken, NodeId } from '@herald/core';
-import type { JobChange } from './job-store.ts';
+import type { ElectionName, FencingToken, NodeId } from '@herald/core';
+import { ElectorError } from '../errors.ts';
+import type { JobChange } from './etcd-job-store.ts';
 import { noOrders, ordersIn } from './orders.ts';
 import type { Order, Orders } from './orders.ts';
+import { formatTime } from './record.ts';
 import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
@@ -103,12 +105,36 @@ export function decideRun(
   const [dueMs, nextMs] = [schedule.latest(nowMs), schedule.next(nowMs)];
   if (typeof duty === 'object') return { do: 'wait', untilMs: nextMs };
   const record = recordFor(held, self);
-  if (last !== undefined && last.dueMs > nextMs) return { do: 'refuse', last };
+  const standing = last === undefined ? 'past' : standingOf(last, schedule, nowMs);
+  if (last !== undefined && standing === 'future') return { do: 'refuse', last };
   const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
-  if (isFree && dueMs >= record.sinceMs && dueMs > (last?.dueMs ?? -Infinity)) {
+  if (isFree && dueMs >= record.sinceMs && standing === 'past') {
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: 1 }, nowMs) };
   }
   return record === held ? { do: 'wait', untilMs: nextMs } : { do: 'write', record };
+}
+
+/** Whether the last run is from before the latest due time, covers it, or is dated after the next one. */
+export function standingOf(
+  { dueMs }: Run,
+  schedule: DueTimes,
+  nowMs: number,
+): 'past' | 'current' | 'future' {
+  if (dueMs > schedule.next(nowMs)) return 'future';
+  return dueMs < schedule.latest(nowMs) ? 'past' : 'current';
+}
+
+/** The error for a last run that is dated in the future, which blocks all further runs. */
+export function futureRunError(
+  election: ElectionName,
+  { by, dueMs }: Run,
+  nowMs: number,
+): ElectorError {
+  return new ElectorError(
+    'JOB_REFUSED',
+    `the last run of ${election} is dated in the future: ${formatTime(dueMs)}, by the clock of ${by}; here it is ` +
+      `${formatTime(nowMs)}. Correct the clock that is wrong, then: herald runs ${election} --forget`,
+  );
 }
 
 type EndFields = Pick<Run, 'detail' | 'endedMs' | 'result'>;

@@ -12,11 +12,11 @@ import { silentLogger } from '@herald/program/embedding';
 import { electorLimits } from '../options/config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../time/wait.ts';
-import { findOlder } from './candidates.ts';
-import { EtcdJobStore } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { Job } from './job.ts';
-import type { DueRun, EndedRun, JobState } from './job.ts';
+import type { DueRun, JobState } from './job.ts';
+import { JobSnapshot } from './job-snapshot.ts';
+import type { EndedRun } from './job-snapshot.ts';
 import { jobLogger, withReports } from './run-failures.ts';
 import { runOnce } from './run-once.ts';
 import type { OnceOptions } from './run-once.ts';
@@ -45,14 +45,14 @@ export interface ScheduleOptions {
 
 export class ElectionJob {
   readonly #context: JobContext;
-  readonly #state: JobState = { begun: undefined, end: undefined, written: undefined };
-  /** A schedule waits for the last run of the one before it. */
-  readonly #schedules = new Turns();
+  readonly #state: JobState;
   #ended: AbortSignal | undefined;
   #job: Job | undefined;
 
   constructor(context: JobContext) {
     this.#context = context;
+    const snapshot = new JobSnapshot(context);
+    this.#state = { snapshot, turns: new Turns(), begun: undefined, end: undefined };
   }
 
   /** Undefined without a schedule. */
@@ -66,7 +66,7 @@ export class ElectionJob {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions): void {
-    const { clock, election, history, id, random, terms } = this.#context;
+    const { clock, election, orderWatch } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
       throw invalidArgument('schedule', `${election} has one already`);
     checked(() => takeFunction(work, 'work'));
@@ -89,35 +89,23 @@ export class ElectionJob {
     };
     const schedule = parseSchedule(when, timezone);
     for (const { option, text } of schedule.warnings()) this.#context.warn(option, text);
-    const job = new Job(
-      {
-        election,
-        id,
-        logger,
-        onEnd,
-        random,
-        state: this.#state,
-        retry,
-        schedule,
-        store: this.#context.jobCalls.around(new EtcdJobStore(this.#context)),
-        olderCandidate: () => findOlder(this.#context.line().map(({ proposal }) => proposal)),
-        clock,
-        finishMs,
-        work: withReports(work, { clock, logger, retry }),
-      },
-      { ms: since?.getTime() ?? clock.dayMs(), lineage: history.lineage },
-    );
+    const job = new Job(this.#context, this.#state, {
+      finishMs,
+      logger,
+      onEnd,
+      retry,
+      schedule,
+      sinceMs: since?.getTime() ?? clock.dayMs(),
+      work: withReports(work, { clock, logger, retry }),
+    });
     this.#job = job;
     this.#ended = signal;
     const over = new AbortController();
-    const keepLeading = async (): Promise<void> => {
-      for await (const term of terms(signal)) await job.lead(term, signal);
+    orderWatch?.follow(election, (revision) => job.noteOrders(revision), over.signal);
+    void job.drive(signal).then(() => {
       over.abort();
       if (this.#job === job) this.#job = undefined;
-    };
-    void job.watch(over.signal);
-    this.#context.orderWatch?.follow(election, (revision) => job.noteOrders(revision), over.signal);
-    void this.#schedules.take(keepLeading);
+    });
   }
 
   /** Handles a single due time, for a process that exits afterwards. See `runOnce`. */

@@ -8,9 +8,22 @@ import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { History } from '../history/index.ts';
-import type { HeldJob, JobChange, JobStore } from './job-store.ts';
 import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
+import type { Orders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
+import type { JobRecord } from './record.ts';
+
+/** What etcd holds of a job, at one moment. */
+export interface HeldJob {
+  readonly record: JobRecord | undefined;
+  /** The revision of the record's last change; 0 if there is no record. */
+  readonly revision: bigint;
+  readonly orders: Orders;
+  /** 0: no order was ever given. */
+  readonly ordersRevision: bigint;
+}
+
+export type JobChange = { readonly record: JobRecord } | { readonly orders: Orders };
 
 export interface EtcdJobStoreOptions {
   /** The prefix of all of the cluster's keys in etcd. */
@@ -59,7 +72,7 @@ export function toHeldJob(
   };
 }
 
-export class EtcdJobStore implements JobStore {
+export class EtcdJobStore {
   readonly #options: EtcdJobStoreOptions;
 
   constructor(options: EtcdJobStoreOptions) {
@@ -71,6 +84,14 @@ export class EtcdJobStore implements JobStore {
     return readHeldJob(etcd, clusterPath, election);
   }
 
+  /**
+   * Replaces the record or the orders, if both are as they were read.
+   *
+   * @returns what etcd holds after the change
+   * @throws ElectorError `FENCED` if another elector or an operator has written, or another elector
+   *   leads. Nothing was written then. After any other error the write may or may not have been
+   *   applied.
+   */
   async write(
     change: JobChange,
     held: HeldJob,

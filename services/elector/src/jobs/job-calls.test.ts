@@ -17,11 +17,11 @@ test('calls of jobs are bounded; a renewal goes first, then writes, then reads',
   let endRenewal = (): void => undefined;
   const renewal = new Promise<void>((resolve) => (endRenewal = resolve));
   const calls = new JobCalls(() => renewal);
-  const newStore = () => calls.around({ read: call, write: call });
+  const read = (name: string) => calls.read(() => call(name));
 
-  const failing = assert.rejects(newStore().read('failing'));
-  for (let count = 1; count < jobCallsMax; count++) void newStore().read('early');
-  const late = [newStore().read('read'), newStore().write('write')];
+  const failing = assert.rejects(read('failing'));
+  for (let count = 1; count < jobCallsMax; count++) void read('early');
+  const late = [read('read'), calls.write(() => call('write'))];
   const begunLate = async (): Promise<readonly string[]> => {
     await nextTurn();
     return begun.slice(jobCallsMax);
@@ -38,6 +38,6 @@ test('calls of jobs are bounded; a renewal goes first, then writes, then reads',
 
   await nextTurn();
   begun.length = 0;
-  for (let count = 0; count <= jobCallsMax; count++) void newStore().read('again');
+  for (let count = 0; count <= jobCallsMax; count++) void read('again');
   assert.equal(begun.length, jobCallsMax, 'every place is free again');
 });

@@ -25,19 +25,15 @@ export class JobCalls {
     this.#renewal = renewal;
   }
 
-  /** Wraps the store so that its calls queue with those of all other jobs. */
-  around<Store extends object>(store: Store): Store {
-    return new Proxy(store, {
-      get: (target, name) => {
-        const member: unknown = Reflect.get(target, name);
-        if (typeof member !== 'function') return member;
-        const queue = String(name).startsWith('read') ? this.#reads : this.#writes;
-        return (...args: unknown[]) => this.#take(queue, () => member.apply(target, args));
-      },
-    });
+  read<Answer>(call: () => Promise<Answer>): Promise<Answer> {
+    return this.#take(this.#reads, call);
   }
 
-  async #take(queue: (() => void)[], call: () => unknown): Promise<unknown> {
+  write<Answer>(call: () => Promise<Answer>): Promise<Answer> {
+    return this.#take(this.#writes, call);
+  }
+
+  async #take<Answer>(queue: (() => void)[], call: () => Promise<Answer>): Promise<Answer> {
     if (this.#activeCount < jobCallsMax) this.#activeCount++;
     else await new Promise<void>((resolve) => queue.push(resolve));
     try {

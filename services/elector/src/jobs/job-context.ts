@@ -1,6 +1,7 @@
 import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
+import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';
 import type { History } from '../history/index.ts';
@@ -12,7 +13,9 @@ import type { JobCalls } from './job-calls.ts';
 export interface JobContext extends EtcdJobStoreOptions {
   readonly history: EtcdJobStoreOptions['history'] & Pick<History, 'lineage'>;
   readonly id: NodeId;
-  readonly jobCalls: JobCalls;
+  readonly calls: JobCalls;
+  /** The present leadership, also while it is handed over. */
+  readonly leadership: () => Leadership | undefined;
   readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
   readonly line: () => readonly CandidateKey[];
   /** Undefined where no operator can give an order. */

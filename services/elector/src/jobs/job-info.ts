@@ -12,7 +12,7 @@ import { markKey } from '../history/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
 import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
-import type { HeldJob } from './job-store.ts';
+import type { HeldJob } from './etcd-job-store.ts';
 import { nextDueMs } from './next-due.ts';
 import { ordersIn } from './orders.ts';
 import type { Orders } from './orders.ts';

@@ -1,18 +1,18 @@
 /**
- * One run of a job by a short-lived process, such as one that cron starts. The process handles the
- * latest due time at its start. It campaigns until it leads and has done that run, or until another
- * machine has begun the run. An operator can also start it for a manual run.
+ * One run of a job by a short-lived process, such as one that cron starts. Its job has a single due
+ * time, the latest at its start, or a single manual run. `job.ts` drives it like any other, and
+ * this file only decides when the process is done.
  */
 import type { ElectionName } from '@herald/core';
-import type { Term } from '../term/term.ts';
 import { pace } from '../options/config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
-import { EtcdJobStore } from './etcd-job-store.ts';
+import { futureRunError, standingOf } from './decide-run.ts';
 import { refuseHeld } from './give-order.ts';
-import { Job, futureRunError } from './job.ts';
-import type { DueRun, EndedRun, JobState } from './job.ts';
+import { Job } from './job.ts';
+import type { DueRun, JobState, Round } from './job.ts';
 import type { JobContext } from './job-context.ts';
-import type { Order, Orders } from './orders.ts';
+import type { EndedRun } from './job-snapshot.ts';
+import type { Order } from './orders.ts';
 import type { JobRecord, Run } from './record.ts';
 import type { Schedule } from './schedule.ts';
 
@@ -29,35 +29,26 @@ export interface OnceOptions {
   readonly onSkip: (last: Run | undefined, hold: Order | undefined) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
-  /** How long to wait for its turn. */
+  /** How long to wait for its turn, and then for its result to be recorded. */
   readonly waitMs: number;
   readonly signal: AbortSignal;
 }
 
 /**
- * The last run, if another machine has already begun the latest due time at `startedMs`.
+ * Whether the latest due time at `startedMs` has been begun.
  *
  * @throws ElectorError `JOB_REFUSED`
  */
-export function findBegunRun(
+export function isBegun(
   election: ElectionName,
   record: JobRecord | undefined,
-  schedule: Schedule,
-  startedMs: number,
-): Run | undefined {
-  return isBegun(election, record, schedule, startedMs) ? record?.runs.at(-1) : undefined;
-}
-
-function isBegun(
-  election: ElectionName,
-  record: JobRecord | undefined,
-  schedule: Schedule,
-  startedMs: number,
+  { schedule, startedMs }: Pick<OnceOptions, 'schedule' | 'startedMs'>,
 ): boolean {
   const last = record?.runs.at(-1);
   if (last === undefined) return false;
-  if (last.dueMs > schedule.next(startedMs)) throw futureRunError(election, last, startedMs);
-  return last.dueMs >= schedule.latest(startedMs);
+  const standing = standingOf(last, schedule, startedMs);
+  if (standing === 'future') throw futureRunError(election, last, startedMs);
+  return standing === 'current';
 }
 
 /**
@@ -71,107 +62,69 @@ export async function runOnce(
   options: OnceOptions,
 ): Promise<void> {
   const { onEnd, onSkip, order, schedule, signal, startedMs, waitMs, work } = options;
-  const { clock, election, id, logger, random } = context;
-  const store = new EtcdJobStore(context);
+  const { clock, election, logger } = context;
   /** Leaderships of this process. */
   const own = new Set<bigint>();
-  /**
-   * Whether its run has ended, and the deadline for getting its turn or for recording the result.
-   */
-  const here = { isDone: false, untilMs: clock.nowMs() + waitMs };
-  const job = new Job(
-    {
-      clock,
-      election,
-      id,
-      logger,
-      onEnd,
-      random,
-      retry: false,
-      duty: order ?? 'schedule',
-      finishMs: options.finishTimeoutMs,
-      state,
-      store,
-      schedule: schedule.at(startedMs),
-      work: async (run) => {
-        try {
-          return await work(run);
-        } finally {
-          here.isDone = run.isLeader();
-          here.untilMs = clock.nowMs() + waitMs;
-        }
-      },
-    },
-    // A manual run of a new job must not make all earlier due times overdue.
-    { ms: order === undefined ? 0 : startedMs, lineage: context.history.lineage },
-  );
-  let trouble: string;
-  let term: Term | undefined;
-  try {
-    while (!signal.aborted) {
-      term = await turnOf(context, signal);
-      try {
-        let isCaughtUp = false;
-        if (term !== undefined) {
-          own.add(term.ticket.epoch);
-          isCaughtUp = (await job.catchUp(term)) !== undefined;
-          if (state.begun !== undefined && state.end === undefined) throw cutOffError();
-          if (isCaughtUp && here.isDone) return;
-        }
-        const { orders, record } = await store.read();
-        const last = record?.runs.at(-1);
-        if (order !== undefined) {
-          if (!here.isDone) checkOrder(election, order, orders, own);
-          else if (!orders.runs.some((run) => run.dueMs === order.atMs && !run.result)) return;
-        } else if (isCaughtUp || isBegun(election, record, schedule, startedMs)) {
-          const isOpenHere = last !== undefined && own.has(last.epoch) && last.result === undefined;
-          if (!isOpenHere) {
-            if (!here.isDone) onSkip(last, orders.hold);
-            return;
-          }
-          if (!here.isDone) throw cutOffError();
-        }
-        trouble = '';
-      } catch (error) {
-        if (isElectorError(error, 'JOB_REFUSED', 'LEADERSHIP_ENDED')) throw error;
-        trouble = describeTrouble(error);
-        await clock.sleep(pace.onceLookMs, signal);
-      }
-      if (clock.nowMs() < here.untilMs) continue;
-      if (here.isDone) return;
-      const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
-      const why = trouble === '' ? `${leader} leads ${election}` : trouble;
-      throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
-    }
-    if (term !== undefined) await job.finish(term);
-  } finally {
-    job.rest();
-  }
-}
+  let untilMs = clock.nowMs() + waitMs;
 
-/**
- * @param own Leaderships of this process.
- * @throws ElectorError when the manual run of this process cannot begin any more
- */
-function checkOrder(
-  election: ElectionName,
-  order: Order,
-  orders: Orders,
-  own: ReadonlySet<bigint>,
-): void {
-  refuseHeld({ election }, orders);
-  const last = orders.runs.at(-1);
-  if (last === undefined || last.dueMs < order.atMs) return;
-  if (own.has(last.epoch)) throw cutOffError();
-  throw new ElectorError('JOB_REFUSED', `another manual run has begun meanwhile, on ${last.by}`);
+  /** @throws ElectorError when its run cannot begin any more */
+  const isSettled = (isCaughtUp: boolean): boolean => {
+    const { orders, record } = state.snapshot.held;
+    const last = (order === undefined ? record : orders)?.runs.at(-1);
+    const isOpenHere = last !== undefined && own.has(last.epoch) && last.result === undefined;
+    if (state.end !== undefined) return isCaughtUp || !isOpenHere;
+    if (order === undefined) {
+      if (!isCaughtUp && !isBegun(election, record, options)) return false;
+      if (isOpenHere) throw cutOffError();
+      onSkip(last, orders.hold);
+      return true;
+    }
+    refuseHeld({ election }, orders);
+    if (last === undefined || last.dueMs < order.atMs) return false;
+    if (own.has(last.epoch)) throw cutOffError();
+    throw new ElectorError('JOB_REFUSED', `another manual run has begun meanwhile, on ${last.by}`);
+  };
+
+  /** @throws ElectorError when the process has failed */
+  const isDone = ({ error, isCaughtUp = false, term }: Round): boolean => {
+    if (term !== undefined) own.add(term.ticket.epoch);
+    if (state.begun !== undefined && state.end === undefined) throw cutOffError();
+    if (isElectorError(error, 'JOB_REFUSED')) throw error;
+    if (error === undefined && isSettled(isCaughtUp)) return true;
+    if (clock.nowMs() < untilMs) return false;
+    if (state.end !== undefined) return true;
+    const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
+    const why = error === undefined ? `${leader} leads ${election}` : describeTrouble(error);
+    throw new ElectorError('LEADERSHIP_ENDED', `no turn within ${waitMs / 1_000} s: ${why}`);
+  };
+
+  const done = new AbortController();
+  const failures: unknown[] = [];
+  const job: Job = new Job(context, state, {
+    logger,
+    onEnd,
+    duty: order ?? 'schedule',
+    finishMs: options.finishTimeoutMs,
+    lookMs: pace.onceLookMs,
+    retry: false,
+    schedule: schedule.at(startedMs),
+    // A manual run of a new job must not make all earlier due times overdue.
+    sinceMs: order === undefined ? 0 : startedMs,
+    work: (run) => work(run).finally(() => (untilMs = clock.nowMs() + waitMs)),
+    onRound: (round) => {
+      try {
+        if (done.signal.aborted || !isDone(round)) return;
+      } catch (error) {
+        failures.push(error);
+      }
+      done.abort();
+      job.rest();
+    },
+  });
+  await job.drive(AbortSignal.any([signal, done.signal]));
+  if (failures.length > 0) throw failures[0];
 }
 
 function cutOffError(): ElectorError {
   return new ElectorError('LEADERSHIP_ENDED', 'its run was cut off');
-}
-
-/** The present leadership, or one that begins within a moment. */
-async function turnOf(context: JobContext, signal: AbortSignal): Promise<Term | undefined> {
-  using soon = context.clock.timeout(pace.onceLookMs, signal);
-  return (await context.terms(soon.signal).next()).value ?? undefined;
 }
