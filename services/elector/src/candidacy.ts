@@ -14,13 +14,12 @@ import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@hera
 import { optionCheck } from '@herald/wire';
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
-import { ElectionJob } from './jobs/index.ts';
 import type {
   DueRun,
-  JobCalls,
+  ElectionJob,
+  ElectorJobs,
   JobProgress,
   OnceOptions,
-  OrderWatch,
   ScheduleOptions,
 } from './jobs/index.ts';
 import { TroubleLog } from './report/trouble.ts';
@@ -64,23 +63,13 @@ export function mannerOf({ graceful }: GracefulOptions): Manner {
 
 export interface CandidacyOptions extends CampaignOptions {
   readonly warn: Warn;
-  /** @internal */
-  readonly orderWatch?: OrderWatch;
-  /** Shared by all elections of an elector. */
-  readonly jobCalls: JobCalls;
+  readonly jobs: ElectorJobs;
   /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
   readonly preemptDelayMs: number;
 }
 
 const checkNames = {
   leadership: optionCheck<{ signal: AbortSignal }>('leadership', { signal: true }),
-  schedule: optionCheck<ScheduleOptions>('schedule', {
-    timezone: true,
-    retry: true,
-    finishTimeoutMs: true,
-    since: true,
-    signal: true,
-  }),
   stepDown: optionCheck<StepDownOptions>('stepDown', { to: true, graceful: true }),
   proclaim: optionCheck<ProfileChange>('proclaim', { address: true, metadata: true }),
 } as const;
@@ -110,15 +99,7 @@ export class Candidacy {
       options.logger.child({ election }),
       options.clock,
     );
-    this.#job = new ElectionJob({
-      ...options,
-      election,
-      id: campaign.profile.id,
-      calls: options.jobCalls,
-      leadership: () => campaign.term?.held,
-      line: () => campaign.candidates,
-      terms: (signal) => campaign.terms(signal),
-    });
+    this.#job = options.jobs.add(campaign, options);
     this.#loops = new LeadershipLoops(options.clock, (text) => options.warn(election, text));
   }
 
@@ -228,7 +209,7 @@ export class Candidacy {
    * @throws ElectorError `INVALID_ARGUMENT`
    */
   schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions = {}): void {
-    this.#job.schedule(when, work, checkNames.schedule(options));
+    this.#job.schedule(when, work, options);
   }
 
   /** The job's last and next run, as far as this elector knows; undefined without a schedule. */
@@ -350,8 +331,7 @@ export class Candidacy {
       terms: this.terms(),
       line: () => this.#campaign.candidates,
       handOver: async (to: NodeId) => {
-        if (this.term?.has('run', 'result') === true)
-          throw new ElectorError('HAND_OVER_REFUSED', 'its job is running');
+        if (this.#job.isRunning) throw new ElectorError('HAND_OVER_REFUSED', 'its job is running');
         return this.handOver(`${to} has a higher priority`, planned, to);
       },
     };

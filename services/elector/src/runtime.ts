@@ -13,18 +13,10 @@ import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './time/clock.ts';
 import { defaults } from './options/config.ts';
-import { ElectorError } from './errors.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { History, raiseLineage } from './history/index.ts';
 import type { RaiseAnswer } from './history/index.ts';
-import {
-  forgetRuns,
-  giveOrder,
-  JobCalls,
-  listJobs,
-  OrderWatch,
-  readJobInfo,
-} from './jobs/index.ts';
+import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
 import type { ElectorExtras, ElectorSettings } from './options/settings.ts';
@@ -91,27 +83,21 @@ export class ElectorRuntime implements AsyncDisposable {
     return raiseLineage(this.#options, request, by);
   }
 
-  /** When the job of any election of the cluster is due, and its last runs. */
+  /** This and the next three concern any job of the cluster. See `ElectorJobs`. */
   job(election: ElectionName): Promise<JobInfo> {
-    return readJobInfo({ ...this.#options, election });
+    return this.#options.jobs.info(election);
   }
 
-  /** See `listJobs`. */
   jobs(): Promise<readonly ListedJob[]> {
-    return listJobs(this.#options);
+    return this.#options.jobs.list();
   }
 
-  /** See `giveOrder`. */
-  async orderJob({ election, order }: JobOrderRequest, by: string): Promise<JobInfo> {
-    const { clock, history } = this.#options;
-    // The next lineage would drop an order to run.
-    if (history.refusal !== undefined) throw new ElectorError('JOB_REFUSED', history.refusal);
-    return giveOrder({ ...this.#options, election }, order, { by, atMs: clock.dayMs() });
+  orderJob(request: JobOrderRequest, by: string): Promise<JobInfo> {
+    return this.#options.jobs.order(request, by);
   }
 
-  /** See `forgetRuns`. */
   forgetRuns(election: ElectionName): Promise<JobInfo> {
-    return forgetRuns({ ...this.#options, election }, this.#options.clock.dayMs());
+    return this.#options.jobs.forget(election);
   }
 
   /**
@@ -234,11 +220,10 @@ export async function startRuntime(
     etcd,
     health: settings.health,
     history,
-    jobCalls: new JobCalls(() => loop.renewal),
+    jobs: new ElectorJobs({ clock, clusterPath, etcd, history, logger }, () => loop.renewal),
     leaseObserver: extras.leaseObserver ?? lastWill,
     logger,
     meter,
-    orderWatch: new OrderWatch({ clock, clusterPath, etcd, logger }),
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
     random,

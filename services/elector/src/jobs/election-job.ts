@@ -9,6 +9,7 @@ import {
   takeWholeNumber,
 } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
+import { optionCheck } from '@herald/wire';
 import { electorLimits } from '../options/config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../time/wait.ts';
@@ -43,6 +44,14 @@ export interface ScheduleOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+const checkNames = optionCheck<ScheduleOptions>('schedule', {
+  timezone: true,
+  retry: true,
+  finishTimeoutMs: true,
+  since: true,
+  signal: true,
+});
+
 export class ElectionJob {
   readonly #context: JobContext;
   readonly #state: JobState;
@@ -60,12 +69,18 @@ export class ElectionJob {
     return this.#job;
   }
 
+  /** Whether a run is in progress, or its result is not recorded yet. */
+  get isRunning(): boolean {
+    return this.#context.term()?.has('run', 'result') === true;
+  }
+
   /**
    * Runs `work` whenever it is due and this elector leads, until the signal aborts or the candidacy ends.
    *
    * @throws ElectorError `INVALID_ARGUMENT`
    */
-  schedule(when: string, work: (run: DueRun) => unknown, options: ScheduleOptions): void {
+  schedule(when: string, work: (run: DueRun) => unknown, given: ScheduleOptions): void {
+    const options = checkNames(given);
     const { clock, election, orderWatch } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
       throw invalidArgument('schedule', `${election} has one already`);

@@ -1,7 +1,6 @@
 import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
-import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';
 import type { History } from '../history/index.ts';
@@ -9,19 +8,23 @@ import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 import type { OrderWatch } from './order-watch.ts';
 import type { JobCalls } from './job-calls.ts';
 
-/** The part of its candidacy that a job uses. */
-export interface JobContext extends EtcdJobStoreOptions {
+/** The part of its elector that a job uses. */
+export interface JobSurroundings extends Omit<EtcdJobStoreOptions, 'election' | 'line'> {
   readonly history: EtcdJobStoreOptions['history'] & Pick<History, 'lineage'>;
-  readonly id: NodeId;
-  readonly calls: JobCalls;
-  /** The present leadership, also while it is handed over. */
-  readonly leadership: () => Leadership | undefined;
-  readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
-  readonly line: () => readonly CandidateKey[];
-  /** Undefined where no operator can give an order. */
-  readonly orderWatch?: OrderWatch | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
   readonly warn: Warn;
+}
+
+/** Adds its election, and what all jobs of the elector share. */
+export interface JobContext extends JobSurroundings, Pick<EtcdJobStoreOptions, 'election'> {
+  readonly id: NodeId;
+  readonly line: () => readonly CandidateKey[];
+  /** The present leadership, also while it is handed over. */
+  readonly term: () => Term | undefined;
+  readonly terms: (signal: AbortSignal) => AsyncGenerator<Term, void, undefined>;
+  readonly calls: JobCalls;
+  /** Undefined where no operator can give an order. */
+  readonly orderWatch: OrderWatch | undefined;
 }

@@ -34,7 +34,7 @@ export class JobSnapshot {
 
   /** Like `read`, but beside the leader's own calls, so it never replaces what those have shown meanwhile. */
   async look(): Promise<readonly EndedRun[]> {
-    const [before, under] = [this.#held, this.#context.leadership()];
+    const [before, under] = [this.#held, this.#context.term()?.held];
     const held = await this.#context.calls.read(() => this.#store.read());
     return this.#held === before ? this.#keep(held, under) : [];
   }

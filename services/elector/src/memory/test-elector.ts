@@ -18,7 +18,7 @@ import { warnerOf } from '../create-elector.ts';
 import { Elector } from '../elector.ts';
 import { checked, invalidArgument } from '../errors.ts';
 import type { ElectorOptions } from '../options/options.ts';
-import { JobCalls } from '../jobs/index.ts';
+import { ElectorJobs } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
 import { etcdOver, intactHistory, LoneMember, MemoryKeys } from './stand-ins.ts';
@@ -85,13 +85,14 @@ export class TestElector implements AsyncDisposable {
     const member = new LoneMember(id, electorAddress, standbys);
     const keys = new MemoryKeys();
     const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory() };
+    const clock = new StillClock(dayMs);
     const options = {
       ...settings,
       ...store,
-      clock: new StillClock(dayMs),
+      clock,
       gossip: member,
       health: undefined,
-      jobCalls: new JobCalls(),
+      jobs: new ElectorJobs({ ...store, clock, logger }),
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
       random: () => 0.5,

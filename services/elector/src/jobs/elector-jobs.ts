@@ -1,0 +1,68 @@
+/** The jobs of one elector: what they share, and what operators ask of any job of the cluster. */
+import type { ElectionName } from '@herald/core';
+import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
+import type { Campaign } from '../campaign/campaign.ts';
+import { ElectorError } from '../errors.ts';
+import type { History } from '../history/index.ts';
+import type { AskedJob } from './asked-job.ts';
+import { ElectionJob } from './election-job.ts';
+import { forgetRuns, giveOrder } from './give-order.ts';
+import { JobCalls } from './job-calls.ts';
+import type { JobSurroundings } from './job-context.ts';
+import { listJobs, readJobInfo } from './job-info.ts';
+import { OrderWatch } from './order-watch.ts';
+
+export interface ElectorJobsOptions
+  extends Omit<AskedJob, 'election'>, Pick<JobSurroundings, 'clock' | 'logger'> {
+  readonly history: Pick<History, 'refusal'>;
+}
+
+export class ElectorJobs {
+  readonly #options: ElectorJobsOptions;
+  readonly #calls: JobCalls;
+  readonly #orderWatch: OrderWatch | undefined;
+
+  /** @param renewal See `JobCalls`. An elector in memory has no renewals, and takes no orders. */
+  constructor(options: ElectorJobsOptions, renewal?: () => Promise<unknown> | undefined) {
+    this.#options = options;
+    this.#calls = new JobCalls(renewal);
+    this.#orderWatch = renewal && new OrderWatch(options);
+  }
+
+  /** Makes the job of the campaign's election. */
+  add(campaign: Campaign, surroundings: JobSurroundings): ElectionJob {
+    return new ElectionJob({
+      ...surroundings,
+      calls: this.#calls,
+      election: campaign.election,
+      id: campaign.profile.id,
+      line: () => campaign.candidates,
+      orderWatch: this.#orderWatch,
+      term: () => campaign.term,
+      terms: (signal) => campaign.terms(signal),
+    });
+  }
+
+  /** When the job is due, and its last runs. */
+  info(election: ElectionName): Promise<JobInfo> {
+    return readJobInfo({ ...this.#options, election });
+  }
+
+  /** See `listJobs`. */
+  list(): Promise<readonly ListedJob[]> {
+    return listJobs(this.#options);
+  }
+
+  /** See `giveOrder`. */
+  async order({ election, order }: JobOrderRequest, by: string): Promise<JobInfo> {
+    const { clock, history } = this.#options;
+    // The next lineage would drop an order to run.
+    if (history.refusal !== undefined) throw new ElectorError('JOB_REFUSED', history.refusal);
+    return giveOrder({ ...this.#options, election }, order, { by, atMs: clock.dayMs() });
+  }
+
+  /** See `forgetRuns`. */
+  forget(election: ElectionName): Promise<JobInfo> {
+    return forgetRuns({ ...this.#options, election }, this.#options.clock.dayMs());
+  }
+}
