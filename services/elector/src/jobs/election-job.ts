@@ -81,7 +81,7 @@ export class ElectionJob {
    */
   schedule(when: string, work: (run: DueRun) => unknown, given: ScheduleOptions): void {
     const options = checkNames(given);
-    const { clock, election, orderWatch } = this.#context;
+    const { clock, election } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
       throw invalidArgument('schedule', `${election} has one already`);
     checked(() => takeFunction(work, 'work'));
@@ -115,10 +115,7 @@ export class ElectionJob {
     });
     this.#job = job;
     this.#ended = signal;
-    const over = new AbortController();
-    orderWatch?.follow(election, (revision) => job.noteOrders(revision), over.signal);
     void job.drive(signal).then(() => {
-      over.abort();
       if (this.#job === job) this.#job = undefined;
     });
   }

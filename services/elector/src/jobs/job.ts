@@ -137,20 +137,16 @@ export class Job {
    * when the last run has ended, and its result is recorded or its leadership is over.
    */
   async drive(signal: AbortSignal): Promise<void> {
+    const { election, orderWatch, terms } = this.#context;
     const over = new AbortController();
     void this.#watch(over.signal);
+    // A job that reads at short intervals finds new orders by itself.
+    if (this.#plan.lookMs === undefined)
+      orderWatch?.follow(election, (revision) => this.#noteOrders(revision), over.signal);
     await this.#state.turns.take(async () => {
-      for await (const term of this.#context.terms(signal)) await this.#lead(term, signal);
+      for await (const term of terms(signal)) await this.#lead(term, signal);
     });
     over.abort();
-  }
-
-  /** Takes the revision that etcd shows for the job's orders, and reads them if they have changed. */
-  async noteOrders(revision: bigint): Promise<void> {
-    if (revision === this.#held.ordersRevision) return;
-    this.#isOrdered = true;
-    this.#ordered.notify();
-    await this.#look();
   }
 
   /** Lets a hand-over proceed without waiting for this job, and gives up on a pending result. */
@@ -177,6 +173,14 @@ export class Job {
       if (lookMs === undefined) await this.#untilDue(dueMs + pace.jobGraceMs, over);
       else await clock.sleep(lookMs, over);
     }
+  }
+
+  /** Takes the revision that etcd shows for the job's orders, and reads them if they have changed. */
+  async #noteOrders(revision: bigint): Promise<void> {
+    if (revision === this.#held.ordersRevision) return;
+    this.#isOrdered = true;
+    this.#ordered.notify();
+    await this.#look();
   }
 
   async #look(): Promise<Round> {
