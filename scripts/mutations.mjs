@@ -1958,7 +1958,7 @@ export const mutations = [
     [
       [
         'P11.2',
-        'once does not report a claim that it could not begin',
+        'once succeeds although its claim has no result',
         'if (isOpenHere) throw cutOffError();',
         '',
       ],
@@ -1974,12 +1974,7 @@ export const mutations = [
       ['P11.3', 'once accepts a run in the future', "standing === 'future'", 'false'],
       ['P11.3', 'once waits for its turn for ever', 'clock.nowMs() < untilMs', 'true'],
       ['P11.4', 'once repeats a run that was cut off', 'retry: false', 'retry: true'],
-      [
-        'P11.4',
-        'once succeeds after its run was cut off',
-        'state.begun !== undefined &&',
-        'false &&',
-      ],
+      ['P11.4', 'once does not recognize its own run', 'own.add(term.ticket.epoch);', ';'],
       [
         'P11.4',
         'once exits before its result is recorded',

@@ -67,7 +67,7 @@ export async function runOnce(
   const own = new Set<bigint>();
   let untilMs = clock.nowMs() + waitMs;
 
-  /** @throws ElectorError when its run cannot begin any more */
+  /** @throws ElectorError when its run was cut off, or cannot begin any more */
   const isSettled = (isCaughtUp: boolean): boolean => {
     const { orders, record } = state.snapshot.held;
     const last = (order === undefined ? record : orders)?.runs.at(-1);
@@ -88,7 +88,6 @@ export async function runOnce(
   /** @throws ElectorError when the process has failed */
   const isDone = ({ error, isCaughtUp = false, term }: Round): boolean => {
     if (term !== undefined) own.add(term.ticket.epoch);
-    if (state.begun !== undefined && state.end === undefined) throw cutOffError();
     if (isElectorError(error, 'JOB_REFUSED')) throw error;
     if (error === undefined && isSettled(isCaughtUp)) return true;
     if (clock.nowMs() < untilMs) return false;

@@ -17,6 +17,8 @@ function crontabOn(world: World, id: string, runMs = 100): Crontab {
 async function running(runMs: number, how?: { readonly now: boolean }) {
   const world = new World();
   const x = crontabOn(world, 'x', runMs);
+  // Cron starts it a moment after the due time.
+  await world.run(100);
   x.start(how);
   await world.until('x begins its run', () => x.runs.length === 1);
   return { world, x };
@@ -65,15 +67,6 @@ test('P11.3: it fails at once if the last run is dated in the future', async () 
   assert.match(await exitOf(world, x, 1_500), /is dated in the future: .* by the clock of a;/);
 });
 
-test('P11.4: it fails if its run was cut off, even if a successor has recorded that', async () => {
-  const { world, x } = await running(20_000);
-  const options = { election, retry: false, runMs: () => 100 };
-  const a = new Application(world, world.add('a'), options);
-  x.machine.life.process.pause(6_000);
-  await untilLeads(world, a.machine);
-  assert.equal(await exitOf(world, x), 'its run was cut off');
-});
-
 test('P11.4: it does not repeat a run that was cut off', async () => {
   const { world, x } = await running(20_000);
   x.machine.crash(0);
@@ -102,6 +95,14 @@ for (const now of [false, true]) {
     assert.equal(await exitOf(world, x), 'ran');
     const stored = world.etcd.model.keysUnder('herald/default/.jobs/').map(({ value }) => value);
     assert.match(stored.join(), /"result":"ok"/);
+  });
+
+  test(`P11.4: it fails if ${what} was cut off, even if a successor has recorded that`, async () => {
+    const { world, x } = await running(20_000, { now });
+    const a = new Application(world, world.add('a'), { election, retry: false, runMs: () => 100 });
+    x.machine.life.process.pause(6_000);
+    await untilLeads(world, a.machine);
+    assert.equal(await exitOf(world, x), 'its run was cut off');
   });
 }
 
