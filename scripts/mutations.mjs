@@ -1916,12 +1916,6 @@ export const mutations = [
     ],
     ['P11.1', 'a claim that only a read has shown is begun', 'if (held !== claimed)', 'if (false)'],
     [
-      'P11.7',
-      'a due time from before a restore is run',
-      'lineage !== this.#since.lineage',
-      'false',
-    ],
-    [
       'P11.2',
       'neither check of the deadline follows the claim',
       "this.#hold(term, 'run');",
@@ -1939,6 +1933,18 @@ export const mutations = [
         '((act) => act())(',
       ],
       ['P11.1', 'a process forgets the run that it has begun', 'this.#state.begun = run;', ''],
+    ],
+  ),
+  editsOf(
+    'jobs/job.ts',
+    ['simulation/once', 'simulation/calls'],
+    [
+      [
+        'P11.7',
+        'a due time from before a restore is run',
+        'lineage !== this.#since.lineage',
+        'false',
+      ],
     ],
   ),
   editsOf('jobs/job.ts', orders, [
