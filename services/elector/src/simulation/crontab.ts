@@ -127,7 +127,7 @@ export class Crontab {
       seen.exit = error;
     }
     const { exit } = seen;
-    if (exit === 'begun') return fail('succeeds although its run has not finished');
+    if (exit === 'begun') throw new BrokenPromise('P11', `${id} succeeds after half a run`);
     log?.(`${id}: exits  ${String(exit)}`);
     await checks.during('none', () => runtime.close());
     this.exits.push(exit);
