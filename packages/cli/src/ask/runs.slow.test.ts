@@ -130,7 +130,7 @@ describe('herald runs', { concurrency: 2 }, () => {
       await eventually('the manual run', () => first.stdout.includes('begun'));
       const beside = await herald(...once('echo beside', '--now', '--wait', '1s'));
       assert.deepEqual([beside.exit, beside.stdout], [1, '']);
-      assert.match(beside.stderr, /no turn within 1 s: first leads yearly/);
+      assert.match(beside.stderr, /timed out after 1 s waiting for its turn: first leads yearly/);
     }
 
     const second = await herald(...once('echo "$HERALD_DUE $HERALD_EPOCH"; exit 4', '--now'));

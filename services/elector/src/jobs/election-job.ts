@@ -83,7 +83,7 @@ export class ElectionJob {
     const options = checkNames(given);
     const { clock, election } = this.#context;
     if (this.#job !== undefined && this.#ended?.aborted !== true)
-      throw invalidArgument('schedule', `${election} has one already`);
+      throw invalidArgument('schedule', `${election} already has a schedule`);
     checked(() => takeFunction(work, 'work'));
     const { retry = false, timezone } = options;
     const signal =

@@ -265,7 +265,7 @@ describe('a job', { concurrency: 4 }, () => {
     const again = (): void => {
       candidacy.schedule(yearly, () => undefined);
     };
-    assert.throws(again, { code: 'INVALID_ARGUMENT', message: /has one already/ });
+    assert.throws(again, { code: 'INVALID_ARGUMENT', message: /already has a schedule/ });
     await using other = await newContestant({
       name: 'b',
       gossip: new MemoryGossip(parseNodeId('tier')),
