@@ -30,17 +30,22 @@ import { waitForEtcd } from './etcd/wait-for-etcd.ts';
 
 type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
 
+export interface RuntimeOptions extends CandidacyOptions {
+  /** See `ElectorRuntime.raiseLineage`. */
+  readonly raise: (request: RaiseLineageRequest, by?: string) => Promise<RaiseAnswer>;
+}
+
 export class ElectorRuntime implements AsyncDisposable {
   readonly candidacies: ReadonlyMap<ElectionName, Candidacy>;
   readonly lastWill: LastWill | undefined;
   readonly #loop: Loop;
-  readonly #options: CandidacyOptions;
+  readonly #options: RuntimeOptions;
   readonly #hurry = new AbortController();
 
   constructor(
     loop: Loop,
     candidacies: readonly Candidacy[],
-    options: CandidacyOptions,
+    options: RuntimeOptions,
     lastWill: LastWill | undefined,
   ) {
     this.candidacies = new Map(candidacies.map((each) => [each.election, each]));
@@ -80,7 +85,7 @@ export class ElectorRuntime implements AsyncDisposable {
    * @throws ElectorError when etcd does not answer
    */
   raiseLineage(request: RaiseLineageRequest, by?: string): Promise<RaiseAnswer> {
-    return raiseLineage(this.#options, request, by);
+    return this.#options.raise(request, by);
   }
 
   /** This and the next three concern any job of the cluster. See `ElectorJobs`. */
@@ -213,7 +218,7 @@ export async function startRuntime(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
-  const options: ControlLoopOptions & CandidacyOptions = {
+  const options: ControlLoopOptions & RuntimeOptions = {
     allowForeign: settings.allowForeign,
     clock,
     clusterPath,
@@ -226,6 +231,7 @@ export async function startRuntime(
     meter,
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
+    raise: (request, by) => raiseLineage({ etcd, gossip, history, logger }, request, by),
     random,
     gossip,
     stopTimeoutMs: settings.stopTimeoutMs,

@@ -36,8 +36,11 @@ export interface CampaignOptions {
   readonly ttlSeconds: number;
   /** How long a planned change waits for work in progress. */
   readonly stopTimeoutMs: number;
-  readonly etcd: Etcd;
-  readonly history: History;
+  readonly etcd: Pick<Etcd, 'change' | 'getAll' | 'putIf' | 'remove' | typeof Symbol.dispose>;
+  readonly history: Pick<
+    History,
+    'accepted' | 'lineage' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
+  >;
   readonly pauseKey: PauseKey;
   readonly gossip: Gossip;
   /** If set, a campaign becomes a candidate only after the check has passed. */
@@ -45,6 +48,12 @@ export interface CampaignOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+}
+
+/** The control loop and its helpers use all of etcd and its history. `herald/testing` has no such loop. */
+export interface LoopOptions extends CampaignOptions {
+  readonly etcd: Etcd;
+  readonly history: History;
 }
 
 /** The part of the control loop that campaigns use. */

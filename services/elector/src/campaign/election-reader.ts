@@ -14,7 +14,7 @@ import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { KeyChange } from '../etcd/watch.ts';
 import { Changes, isAborted } from '../time/wait.ts';
-import type { CampaignOptions } from './campaign.ts';
+import type { LoopOptions } from './campaign.ts';
 import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';
 import { contradiction } from './decide.ts';
@@ -54,7 +54,7 @@ export interface DatedLife extends LeaseLife {
 export class ElectionReader {
   readonly cache: ElectionCache;
   readonly #elections: readonly ElectionName[];
-  readonly #options: CampaignOptions;
+  readonly #options: LoopOptions;
   readonly #values: CandidateValues;
   readonly #onSetAside: (election: ElectionName) => void;
   /** The key ranges that are read and watched. */
@@ -82,7 +82,7 @@ export class ElectionReader {
    */
   constructor(
     elections: readonly ElectionName[],
-    options: CampaignOptions,
+    options: LoopOptions,
     onSetAside: (election: ElectionName) => void,
   ) {
     const { clusterPath, etcd, random } = options;

@@ -11,7 +11,7 @@ import type { ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
-import type { Campaign, CampaignOptions } from './campaign.ts';
+import type { Campaign, LoopOptions } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from './lease.ts';
@@ -39,7 +39,7 @@ export interface LeaseObserver {
   drop(leaseId: bigint): void;
 }
 
-export interface LeaseKeeperOptions extends CampaignOptions {
+export interface LeaseKeeperOptions extends LoopOptions {
   readonly leaseObserver: LeaseObserver | undefined;
 }
 

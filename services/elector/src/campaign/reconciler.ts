@@ -5,13 +5,13 @@
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { pace } from '../options/config.ts';
-import type { Campaign, LoopHandle, CampaignOptions } from './campaign.ts';
+import type { Campaign, LoopHandle, LoopOptions } from './campaign.ts';
 import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { ElectionReader, ElectionsRead } from './election-reader.ts';
 
-export interface ReconcilerOptions extends CampaignOptions {
+export interface ReconcilerOptions extends LoopOptions {
   /** Whether this elector signs for leaders that are not Herald's. */
   readonly allowForeign: boolean;
 }

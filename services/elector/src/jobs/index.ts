@@ -4,6 +4,7 @@
  */
 export { CommandFailed, RunRemark } from './command-outcome.ts';
 export { ElectorJobs } from './elector-jobs.ts';
+export type { ElectorJobsOptions } from './elector-jobs.ts';
 export type { ElectionJob, ScheduleOptions } from './election-job.ts';
 export type { DueRun, JobProgress } from './job.ts';
 export { readHeldJob } from './etcd-job-store.ts';

@@ -1,10 +1,13 @@
 /** In-memory replacements for etcd, its history and the gossip member. None of them can fail. */
 import { parseClusterName } from '@herald/core';
 import type { Address, NodeId } from '@herald/core';
+import type { CampaignOptions } from '../campaign/campaign.ts';
 import type { Profile } from '../campaign/candidate.ts';
+import type { PauseKeyOptions } from '../campaign/pause-key.ts';
 import type { ElectorMember } from '../elector.ts';
-import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { History } from '../history/index.ts';
+import { ElectorError } from '../errors.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
+import type { ElectorJobsOptions } from '../jobs/index.ts';
 import { LoneGossip } from '../lone-gossip.ts';
 import { Changes } from '../time/wait.ts';
 
@@ -44,38 +47,43 @@ export class MemoryKeys {
   }
 }
 
-/** The calls that campaigns, pauses and jobs make. */
-export function etcdOver(keys: MemoryKeys): Etcd {
-  const etcd: Pick<Etcd, 'change' | 'create' | 'get' | 'getAll' | 'putIf' | 'remove'> & Disposable =
-    {
-      get: (key) => Promise.resolve(keys.get(key)),
-      getAll: (names) => Promise.resolve(names.map((key) => keys.get(key))),
-      putIf: (entry) => Promise.resolve(keys.put(entry)),
-      change: (key, _, value) => Promise.resolve(keys.put({ key, value })),
-      create: (entry) => {
-        const revision = keys.put(entry);
-        return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
-      },
-      remove: (key) => {
-        keys.remove(key);
-        return Promise.resolve();
-      },
-      [Symbol.dispose]: () => undefined,
-    };
-  return etcd as Etcd;
+/** What the parts of an in-memory elector ask of etcd and its history. */
+type Needs = CampaignOptions & PauseKeyOptions & ElectorJobsOptions;
+
+export function etcdOver(keys: MemoryKeys): Needs['etcd'] {
+  return {
+    get: (key) => Promise.resolve(keys.get(key)),
+    getAll: (names) => Promise.resolve(names.map((key) => keys.get(key))),
+    putIf: (entry) => Promise.resolve(keys.put(entry)),
+    change: (key, _, value) => Promise.resolve(keys.put({ key, value })),
+    create: (entry) => {
+      const revision = keys.put(entry);
+      return Promise.resolve({ ...entry, createRevision: revision, modRevision: revision });
+    },
+    remove: (key) => {
+      keys.remove(key);
+      return Promise.resolve();
+    },
+    readKeys: refuseOperator,
+    readValues: refuseOperator,
+    [Symbol.dispose]: () => undefined,
+  };
 }
 
 /** A history that is never lost. */
-export function intactHistory(): History {
-  const history = {
-    lineage: 0,
-    refusal: undefined,
-    markKey: 'mark',
-    mark: { key: 'mark', createRevision: 0n, modRevision: 0n },
-    accepted: { lineage: 0, markRevision: 0n },
-    remember: () => undefined,
-  };
-  return history as unknown as History;
+export const intactHistory: Needs['history'] = {
+  lineage: 0,
+  refusal: undefined,
+  refusedLineage: undefined,
+  markKey: 'mark',
+  mark: { key: 'mark', modRevision: 0n },
+  accepted: { clusterId: '0', lineage: 0, markRevision: 0n, revision: 0n },
+  remember: () => undefined,
+};
+
+/** Stands for the calls that only operators cause. They cannot reach an elector without a port. */
+export function refuseOperator(): Promise<never> {
+  return Promise.reject(new ElectorError('ETCD_REFUSED', 'an elector in memory has no etcd'));
 }
 
 /** A member without links. The standbys count as reachable, so that `stepDown` can name them. */

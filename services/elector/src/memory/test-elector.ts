@@ -21,7 +21,7 @@ import type { ElectorOptions } from '../options/options.ts';
 import { ElectorJobs } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
-import { etcdOver, intactHistory, LoneMember, MemoryKeys } from './stand-ins.ts';
+import { etcdOver, intactHistory, LoneMember, MemoryKeys, refuseOperator } from './stand-ins.ts';
 import { StillClock } from './still-clock.ts';
 import { TestElection } from './test-election.ts';
 import type { TestRun } from './test-election.ts';
@@ -84,7 +84,7 @@ export class TestElector implements AsyncDisposable {
     const electorAddress = parseAddress('elector.test:7400');
     const member = new LoneMember(id, electorAddress, standbys);
     const keys = new MemoryKeys();
-    const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory() };
+    const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory };
     const clock = new StillClock(dayMs);
     const options = {
       ...settings,
@@ -95,6 +95,7 @@ export class TestElector implements AsyncDisposable {
       jobs: new ElectorJobs({ ...store, clock, logger }),
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
+      raise: refuseOperator,
       random: () => 0.5,
       standbys,
       warn,
