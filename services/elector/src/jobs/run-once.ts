@@ -94,7 +94,10 @@ export async function runOnce(
     if (state.end !== undefined) return true;
     const leader = context.line()[0]?.proposal.leader.id ?? 'nobody';
     const why = error === undefined ? `${leader} leads ${election}` : describeTrouble(error);
-    throw new ElectorError('LEADERSHIP_ENDED', `timed out after ${waitMs / 1_000} s waiting for its turn: ${why}`);
+    throw new ElectorError(
+      'LEADERSHIP_ENDED',
+      `timed out after ${waitMs / 1_000} s waiting for its turn: ${why}`,
+    );
   };
 
   const done = new AbortController();

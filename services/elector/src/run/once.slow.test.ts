@@ -154,7 +154,10 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
     await resident.logged('leadership started');
     await using next = once('b', justDue(), '--wait', '1s');
     assert.equal(await next.ended(), 1);
-    assert.equal(next.stderr, 'herald once: nightly: timed out after 1 s waiting for its turn: resident leads nightly');
+    assert.equal(
+      next.stderr,
+      'herald once: nightly: timed out after 1 s waiting for its turn: resident leads nightly',
+    );
     assert.ok(!resident.lines.some(({ msg }) => msg === 'cannot join'));
   });
 });

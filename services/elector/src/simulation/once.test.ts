@@ -53,7 +53,10 @@ test('P11.3: it fails if another machine leads and does not begin the run', asyn
   await join(world, 'a');
   await world.run(12_000);
   x.start();
-  assert.equal(await exitOf(world, x, waitMs + 1_500), 'timed out after 5 s waiting for its turn: a leads payments');
+  assert.equal(
+    await exitOf(world, x, waitMs + 1_500),
+    'timed out after 5 s waiting for its turn: a leads payments',
+  );
 });
 
 test('P11.3: it fails at once if the last run is dated in the future', async () => {

@@ -1,0 +1,365 @@
+/** Edits that break the rules of the campaign and the history of etcd. */
+import { editsOf, simulation, handOvers } from './edits-of.mjs';
+
+export const campaign = [
+  editsOf(
+    'campaign/decide.ts',
+    ['campaign/decide'],
+    [['P7.7', 'a foreign candidate is named as leader', ' || allowForeign || ', ' || true || ']],
+  ),
+  editsOf(
+    'etcd/etcd.ts',
+    ['etcd/etcd'],
+    [['P6.1', 'leases wait behind other calls on one connection', "open('lease')", 'this.#data']],
+  ),
+  editsOf(
+    'campaign/campaign.ts',
+    ['simulation/calls'],
+    [
+      [
+        'K1',
+        'an unhealthy leader leads on',
+        "this.#ticket?.end('unhealthy', problem.message);",
+        ';',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/lease.ts',
+    ['campaign/lease', ...simulation],
+    [
+      [
+        'P1.1',
+        'isLeader() relies on the timer',
+        "this.#phase === 'leading' && this.lease.isHeld()",
+        "this.#phase === 'leading'",
+      ],
+      [
+        'P1.1',
+        'a late renewal counts',
+        'if (!this.isHeld()) return false;\n    this.#extend',
+        'this.#extend',
+      ],
+      [
+        'P1.1',
+        'tickets outlive their lease',
+        'for (const ticket of [...this.#tickets]) ticket.end(ending);',
+        '',
+      ],
+      [
+        'P1.1',
+        'a ticket begins to lead after the deadline',
+        ' || !this.lease.isHeld()) return false;',
+        ') return false;',
+      ],
+      ['P1.2', 'the deadline has no margin', ' - pace.marginMs(ttlMs)', ''],
+      [
+        'P4.3',
+        'a lease is valid for its whole TTL at any time',
+        'Math.max(0, this.#endsAtMs - this.clock.nowMs())',
+        'this.ttlMs',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/decide.ts',
+    ['campaign/decide', ...simulation],
+    [
+      ['P1.4', 'the first standby leads too', 'position === 0 ?', 'position <= 1 ?'],
+      [
+        'P1.4',
+        'a leader whose key is gone leads on',
+        "if (position < 0) return [{ do: 'resign', why: 'key-lost' }];",
+        '',
+      ],
+      ['P1.12', 'a candidate leads past a key without a lease', 'view.strays.length > 0', 'false'],
+      ['P2.4', 'a key of an earlier lineage counts', 'view.lineage !== own.lineage', 'false'],
+      [
+        'P2.4',
+        'an election that went back is accepted',
+        'if (detail !== undefined) {',
+        'if (false) {',
+      ],
+      [
+        'P4.3',
+        'a lease that etcd prolonged by itself is vouched for',
+        "kind === 'herald' && !isRenewed",
+        'false',
+      ],
+      [
+        'P4.3',
+        'a leader is vouched for with the whole TTL',
+        'Math.min(remainingMs, limits',
+        'Math.min(ttlMs, limits',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/election-cache.ts',
+    ['campaign/election-cache', ...simulation],
+    [
+      ['P1.4', 'a missed deletion goes unnoticed', 'this.#known.size !== count', 'false'],
+      [
+        'P1.6',
+        'deeper keys are candidates',
+        "this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1))",
+        '[...this.#elections].find(([prefix]) => key.startsWith(prefix))?.[1]',
+      ],
+      ['P1.12', 'a key without a lease is a candidate', 'leaseId !== 0n', 'true'],
+    ],
+  ),
+  editsOf(
+    'campaign/candidate.ts',
+    ['campaign/candidate', 'create-elector'],
+    [['P1.6', 'clusters share their keys', '`${prefix}/${cluster}`', '`${prefix}/default`']],
+  ),
+  editsOf(
+    'campaign/strangers.ts',
+    ['campaign/strangers'],
+    [
+      ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
+      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
+      ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
+      ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
+      [
+        'P1.13',
+        'an elector yields to a later stranger',
+        'key.createRevision < ticket.epoch',
+        'key',
+      ],
+    ],
+  ),
+  editsOf(
+    'campaign/membership-check.ts',
+    ['campaign/membership-check'],
+    [
+      [
+        'P1.13',
+        'a refusal after the first look is ignored',
+        'wasRefused || this.#nowMs() - this.#startedMs > provingMs',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'history/judge.ts',
+    ['history/judge'],
+    [
+      ['P2.4', 'a revision that went back is accepted', 'revision < last.revision', 'false'],
+      [
+        'P2.4',
+        'a restore under a new token is accepted',
+        'mark.clusterId !== read.clusterId',
+        'false',
+      ],
+      ['P2.4', 'an etcd behind the members is accepted', 'gossipRevision > revision', 'false'],
+    ],
+  ),
+  editsOf('campaign/election-reader.ts', simulation, [
+    [
+      'P2.4',
+      'a read that contradicts the gossip is not confirmed',
+      'if (this.#contradictsGossip(read))',
+      'if (false)',
+    ],
+    [
+      'P4.3',
+      'a vouched validity counts from the reply',
+      '...life, askedAtMs,',
+      '...life, askedAtMs: clock.nowMs(),',
+    ],
+  ]),
+  editsOf('campaign/campaign.ts', handOvers, [
+    ['P12.4', 'a failed check cuts a hand-over short', ' && !isHandingOver', ''],
+  ]),
+  editsOf(
+    'etcd/etcd.ts',
+    ['etcd/etcd', ...simulation],
+    [
+      [
+        'P1.4',
+        'reads are serializable',
+        '{ compare: [], success, failure }',
+        '{ compare: [], success: success.map((op) => ({ request_range: { ...op.request_range, serializable: true } })), failure }',
+      ],
+      [
+        'P1.5',
+        'a value is changed without its condition',
+        '[condition], [{ request_put: put }]',
+        '[], [{ request_put: put }]',
+      ],
+      [
+        'P1.5',
+        'a key that was changed since is deleted',
+        "isAt(edit.key.key, 'Mod', edit.key.modRevision)",
+        "isAt('none', 'Mod', 0n)",
+      ],
+      ['P1.9', 'a key is removed without its condition', '[stands(other)]', '[]'],
+      [
+        'P2.4',
+        'keys are created in an etcd with another mark',
+        "const condition = [isAt(mark.key, 'Mod', mark.modRevision)];",
+        'const condition = [];',
+      ],
+      [
+        'P1.5',
+        'a creation overwrites a key that is there',
+        "isAt(edit.key.key, 'Create', 0n)",
+        "isAt('none', 'Create', 0n)",
+      ],
+      [
+        'P1.12',
+        'an edit that etcd skipped is taken for done',
+        'each.response_txn.succeeded ?',
+        'true ?',
+      ],
+      [
+        'P2.4',
+        'a single key is created in an etcd with another mark',
+        "0n), isAt(mark.key, 'Mod', mark.modRevision)]",
+        '0n)]',
+      ],
+      [
+        'P2.4',
+        'the mark is replaced without its condition',
+        "[isAt(key, 'Mod', modRevision)]",
+        '[]',
+      ],
+    ],
+  ),
+  editsOf(
+    'etcd/lease-calls.ts',
+    ['etcd/etcd', ...simulation],
+    [
+      [
+        'P1.2',
+        'a renewal counts for longer than etcd granted',
+        'TTL: Number(TTL) }',
+        'TTL: Number(TTL) > 0 ? Number(TTL) + 1 : 0 }',
+      ],
+    ],
+  ),
+  editsOf('campaign/lease-keeper.ts', simulation, [
+    [
+      'P1.1',
+      'the deadline counts from the reply to the grant',
+      'new Lease(granted, sentAtMs, clock)',
+      'new Lease(granted, clock.nowMs(), clock)',
+    ],
+    [
+      'P1.1',
+      'the deadline counts from the reply to the renewal',
+      'return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };',
+      'return { ttlMs: await this.#options.etcd.renew(id, this.#limits), sentAtMs: this.#options.clock.nowMs() };',
+    ],
+    [
+      'P1.10',
+      'the last will is given a later deadline',
+      'keep(id, untilMs, ',
+      'keep(id, untilMs + 1_000, ',
+    ],
+  ]),
+  editsOf(
+    'campaign/control-loop.ts',
+    [...simulation, 'campaign/set-aside'],
+    [
+      [
+        'P1.4',
+        'a renewal counts although its read failed',
+        "if (reading.status === 'rejected') throw reading.reason;",
+        "if (reading.status === 'rejected') { if (renewal.value) this.#keeper.extend(lease, renewal.value); throw reading.reason; }",
+      ],
+      [
+        'P1.4',
+        'an election that cannot be read keeps its leader',
+        'if (campaign !== undefined) this.#keeper.withdraw(campaign);',
+        '',
+      ],
+      ['P1.11', 'a successor that gossip names is ignored', 'reconciler.endIfSucceeded();', ''],
+      [
+        'P1.11',
+        'a lease that etcd has lost is kept',
+        "this.#keeper.lease?.end('lease-lost');",
+        ';',
+      ],
+      [
+        'P1.13',
+        'a refused elector stands',
+        'return this.#membership.refusal === undefined;',
+        'return true;',
+      ],
+      ['P1.13', 'a refused elector keeps its lease', "this.#keeper.lease?.end('refused');", ';'],
+      [
+        'P2.4',
+        'a lease lasts into another history',
+        "this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');",
+        '',
+      ],
+    ],
+  ),
+  editsOf('campaign/reconciler.ts', simulation, [
+    ['P4.3', 'a vouched validity counts from the reply', ' - ageMs;', ';'],
+    [
+      'P1.11',
+      'a candidate begins to lead although its successor is known',
+      'if (!this.#isSucceeded()) this',
+      'this',
+    ],
+  ]),
+  editsOf(
+    'campaign/campaign.ts',
+    [...simulation, 'history/remember'],
+    [
+      [
+        'P4.3',
+        'a record is valid for the whole TTL',
+        'ticket.lease.validityMs()',
+        'ticket.lease.ttlMs',
+      ],
+      [
+        'P4.3',
+        'a step-down is not published if etcd does not answer',
+        'if (!isReleased) this.publisher.retract(ticket.version);',
+        '',
+      ],
+      [
+        'P2.4',
+        'an epoch leads before the state folder holds it',
+        ' || ticket === this.#unsavedTicket',
+        '',
+      ],
+    ],
+  ),
+  editsOf('campaign/publisher.ts', simulation, [
+    [
+      'P2.4',
+      'records are published after a loss of history',
+      'if (history.refusal !== undefined) return;',
+      '',
+    ],
+  ]),
+  editsOf(
+    'history/history.ts',
+    [...simulation, 'history/history'],
+    [
+      [
+        'P2.4',
+        'a refusal ends without a higher lineage',
+        'refusal !== undefined && !isRaised && !refusal.isElsewhere',
+        'false',
+      ],
+      [
+        'P2.4',
+        'a stale read from before a raise is refused at once',
+        'this.#refusal === undefined && verdict.lineage > this.lineage',
+        'false',
+      ],
+      [
+        'P2.4',
+        'one stale read makes the loss final',
+        'const isDoubtful = this.#isDoubtful(verdict);',
+        'const isDoubtful = false;',
+      ],
+    ],
+  ),
+].flat();

@@ -1,0 +1,309 @@
+/** Edits that break the rules of the client. */
+import { editsOf } from './edits-of.mjs';
+
+const cost = ['packages/client/src/cost'];
+
+export const client = [
+  editsOf('packages/client/src/clock.ts', cost, [
+    ['P13.3', "a client's own pause counts against its node", 'lateMs < lateAfterMs ||', 'true ||'],
+  ]),
+  editsOf('packages/client/src/work.ts', cost, [
+    [
+      'P12.4',
+      "a client's own pause aborts a call that has its answer",
+      'startPatientTimer(parts.clock, lastAnswerMs, abort)',
+      'parts.clock.startTimer(lastAnswerMs, abort)',
+    ],
+  ]),
+  editsOf('packages/client/src/second-opinions.ts', cost, [
+    [
+      'P13.1',
+      'second opinions open any number of connections',
+      '!this.#dials.take(nowMs)',
+      'false',
+    ],
+    [
+      'P13.1',
+      'an ordinary change of leader opens a connection',
+      'nowMs - watch.leaderlessAtMs < monitorTuning.changeMs',
+      'false',
+    ],
+    [
+      'P13.1',
+      'a withdrawn record sends all clients to the electors',
+      'record?.validityMs === 0',
+      'false',
+    ],
+    [
+      'P13.3',
+      'busy members get new connections',
+      'this.#open > 0 || nowMs < this.#busyUntilMs',
+      'false',
+    ],
+    ['P13.2', 'every connection is kept', 'transport.keepOnly?.(endpoints.standing);', ''],
+  ]),
+  editsOf('packages/client/src/pace.ts', cost, [
+    [
+      'P13.2',
+      'every election searches while nobody can be reached',
+      'this.failedSearch !== undefined',
+      'false',
+    ],
+    ['P13.3', 'a slow answer is thrown away', ': tuning.questionMaxMs;', ': 1000;'],
+    [
+      'P13.3',
+      'a hedge delay that the program set is adapted',
+      'if (this.#isHedgeFixed)',
+      'if (false)',
+    ],
+  ]),
+  editsOf('packages/client/src/watch-keeper.ts', cost, [
+    [
+      'P13.4',
+      'a client stays on an elector',
+      'isNodeForElector && isAsGood(found, watch)',
+      'false',
+    ],
+  ]),
+  editsOf(
+    'packages/client/src/member-lists.ts',
+    ['packages/client/src/targets'],
+    [
+      [
+        'P13.4',
+        'the member that named an address confirms it',
+        'new Set([namedBy, ...askedLately])',
+        'new Set(askedLately)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/forward-only'],
+    [
+      [
+        'P2.3',
+        'a client accepts an older record',
+        "if (!isSameChange(sealed.record.version, known)) return 'older';\n      this.#confirmedAtMs = receivedAtMs;\n      return 'same';",
+        "if (isSameChange(sealed.record.version, known)) return 'same';",
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/client'],
+    [['P4.2', 'a client serves an expired record', 'age >= record.validityMs && ', 'false && ']],
+  ),
+  editsOf(
+    'packages/client/src/belief.ts',
+    ['packages/client/src/trusted-keys'],
+    [['P7.4', 'a client checks no signature', 'trust?.objectionTo(sealed)', 'undefined']],
+  ),
+  editsOf(
+    'packages/client/src/followed-election.ts',
+    ['packages/client/src/trusted-keys'],
+    [['P2.6', 'a client keeps the record of a removed key', 'belief.recheckTrust();', '']],
+  ),
+  editsOf(
+    'packages/client/src/node-watch.ts',
+    ['packages/client/src/leader-watch'],
+    [
+      [
+        'P4.4',
+        'a client stays with a silent node',
+        'Math.min(tuning.silenceMaxMs, silenceMs)',
+        '1e9',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/retry-policy.ts',
+    ['packages/client/src/retry-policy'],
+    [
+      [
+        'P5.1',
+        'a call follows any number of hints',
+        'this.#log.redirects < clientLimits.redirectsMax',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/call.ts',
+    ['packages/client/src/time-limit'],
+    [
+      [
+        'P5.2',
+        'a call outlasts its deadline',
+        'Math.max(1, this.limit.leftMs(nowMs))',
+        '1_000 + this.limit.leftMs(nowMs)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/work-refusals'],
+    [['P5.3', 'work that may have run is repeated', 'mayHaveRun && !idempotent && ', 'false && ']],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/grpc/grpc-work-failure'],
+    [
+      [
+        'P5.3',
+        'a refusal about another election repeats the work',
+        '(failure.election ?? name) === name',
+        'true',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/peers.ts',
+    ['packages/client/src/work-refusals'],
+    [
+      [
+        'P5.3',
+        'a refusal from another address repeats the work',
+        'if (peers.length === 0 || server === undefined) return false;',
+        'if (peers.length === 0 || server === undefined) return true;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/connection-probe.ts',
+    ['packages/client/src/grpc-native/connection-probe'],
+    [
+      [
+        'P6.6',
+        'a stub keeps a dead connection',
+        'if (isSilent && this.#wasSilent) this.#ping();',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/fetch.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'a request that was sent counts as not sent',
+        'new RequestFailure(lost, error)',
+        'new RequestFailure(notSent, error)',
+      ],
+      [
+        'P5.5',
+        'a failure behind a redirect hides that the first request ran',
+        'throw afterWorkRan(error);',
+        'throw error;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/request.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'every method counts as idempotent',
+        'idempotent ?? idempotentMethod.test(verb)',
+        'idempotent ?? true',
+      ],
+      [
+        'P5.5',
+        'a redirect repeats a POST',
+        'if (!becomesGet && !isRepeatable) return undefined;',
+        '',
+      ],
+      [
+        'P5.5',
+        'credentials follow a redirect to another origin',
+        '!isForLeader && !isSameOrigin',
+        'false',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/replay-body.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.5',
+        'a stream that fails is sent as complete',
+        '      throw error;',
+        '      return undefined;',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/http/body.ts',
+    ['packages/client/src/http/fetch'],
+    [
+      [
+        'P5.6',
+        'fetch repeats bytes that the caller has changed',
+        'body.byteLength).slice()',
+        'body.byteLength)',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/kept-message.ts',
+    ['packages/client/src/grpc-native/kept-message'],
+    [
+      [
+        'P5.6',
+        "a stub keeps the serializer's buffer",
+        'Buffer.from(this.#method.requestSerialize(message))',
+        'this.#method.requestSerialize(message)',
+      ],
+      ['P5.6', 'a later interceptor gets a message that was changed', 'this.#isLate = true;', ''],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/grpc-native/stub-call.ts',
+    [
+      'packages/client/src/grpc-native/kept-message',
+      'packages/client/src/grpc-native/leader-streams',
+    ],
+    [
+      [
+        'P5.6',
+        "a stub keeps the caller's metadata",
+        'this.#metadata = metadata.clone();',
+        'this.#metadata = metadata;',
+      ],
+      [
+        'P5.4',
+        'a stream is repeated although its first messages are gone',
+        ' && this.#messages.canReplay',
+        '',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/time-limit.ts',
+    ['packages/client/src/time-limit'],
+    [
+      [
+        'P5.7',
+        'a hand-over extends a limit that the user has set',
+        'givenMs ?? handOverTuning.timeoutMaxMs',
+        'handOverTuning.timeoutMaxMs',
+      ],
+      ['P5.7', 'any refusal extends the limit', 'refusal.epoch === epoch && ', ''],
+    ],
+  ),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/work'],
+    [
+      [
+        'P12.3',
+        'the news of a successor aborts a call that is being answered',
+        'if (idempotent) abort();',
+        'if (true) abort();',
+      ],
+    ],
+  ),
+].flat();
