@@ -1,7 +1,7 @@
 /** Real programs, a real etcd and a real network, for tests and for `herald dev`. Nothing of Herald is imported here. */
 export { eventually, patienceMs } from './eventually.ts';
 export type { WaitLimits } from './eventually.ts';
-export { needsLinux, pretendPlatform } from './platform.ts';
+export { needsLinux, onPlatform } from './platform.ts';
 export { TestbedError } from './testbed-error.ts';
 export type { TestbedErrorCode } from './testbed-error.ts';
 

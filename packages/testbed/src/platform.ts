@@ -9,12 +9,16 @@ export function needsLinux(feature: string): string | false {
   return process.platform !== 'linux' && `NOT RUN, since it needs Linux for ${feature}`;
 }
 
-/** Changes `process.platform` until the result is disposed of. */
-export function pretendPlatform(platform: NodeJS.Platform): Disposable {
+/** Calls `act` while `process.platform` has another value. */
+export function onPlatform<T>(platform: NodeJS.Platform, act: () => T): T {
   const real = process.platform;
   const set = (value: NodeJS.Platform): void => {
     Object.defineProperty(process, 'platform', { value, configurable: true });
   };
   set(platform);
-  return { [Symbol.dispose]: () => set(real) };
+  try {
+    return act();
+  } finally {
+    set(real);
+  }
 }

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { pretendPlatform } from '../platform.ts';
+import { onPlatform } from '../platform.ts';
 import { signalGroup } from './signal-group.ts';
 
 it('a process group counts as ended after ESRCH, and on macOS also after EPERM', (t) => {
   const failsOn = (platform: NodeJS.Platform, code: string): boolean => {
-    using _ = pretendPlatform(platform);
     const { mock } = t.mock.method(process, 'kill', () => {
       throw Object.assign(new Error(`kill ${code}`), { code });
     });
     try {
-      signalGroup(process.pid, 'SIGCONT');
+      onPlatform(platform, () => signalGroup(process.pid, 'SIGCONT'));
       return false;
     } catch {
       return true;

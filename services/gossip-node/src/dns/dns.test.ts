@@ -5,7 +5,6 @@ import { createSocket } from 'node:dgram';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { Server } from 'node:net';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';

@@ -46,6 +46,7 @@ class Follower {
       streamAggregatedResources(options: CallOptions): ClientDuplexStream<object, Answer>;
     };
     // If an answer never comes, the deadline fails the test.
+    // eslint-disable-next-line no-restricted-properties -- gRPC takes a deadline as a time of day
     this.#stream = open.streamAggregatedResources({ deadline: Date.now() + patienceMs });
     this.ended = new Promise((resolve) => {
       this.#stream.on('error', (error) => {
