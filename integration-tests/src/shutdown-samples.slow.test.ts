@@ -1,6 +1,8 @@
 /** The samples of docs/HANDOVER.md, as they stand there, are restarted under load. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -130,6 +132,10 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const stop = async (at: number): Promise<void> => {
         const leader = copies[at]!;
         await untilAnswered(at);
+        // A connection that is never used must not keep the process alive.
+        const unused = connect(Number(ports[at]), '127.0.0.1').on('error', () => undefined);
+        t.after(() => unused.destroy());
+        await once(unused, 'connect');
         leader.signal('SIGTERM');
         await eventually('the leader ends', () => !leader.isRunning);
         assert.equal(leader.exit, 0, leader.describeEnd());

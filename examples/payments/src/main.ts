@@ -65,5 +65,7 @@ const working = service.campaign(elector);
 // 3. On a signal, finish the work and hand over. Only then close the server and the database.
 await new Promise((resolve) => process.on('SIGTERM', resolve).on('SIGINT', resolve));
 await elector.close({ graceful: true });
+// `close` would wait for a connection that a caller has opened and does not use.
+setTimeout(() => app.server.closeAllConnections(), 2_000).unref();
 await Promise.all([working, app.close()]);
 await Promise.all([pool.end(), healthPool.end()]);

@@ -1,6 +1,7 @@
 /** The README's promise, on `examples/payments` as it stands, with a real etcd and PostgreSQL. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -65,6 +66,14 @@ async function openFeed({ address }: Copy): Promise<void> {
   await once(socket, 'message', { signal: AbortSignal.timeout(60_000) });
 }
 
+/** Opens a connection and sends nothing, as `fetch` does after an aborted call. */
+async function openUnused({ address }: Copy): Promise<void> {
+  const { hostname, port } = new URL(`http://${address}`);
+  const socket = connect(Number(port), hostname).on('error', () => undefined);
+  await once(socket, 'connect');
+  socket.unref();
+}
+
 async function restart(copy: Copy): Promise<void> {
   copy.program.signal('SIGTERM');
   await eventually(`${copy.address} to end`, () => !copy.program.isRunning);
@@ -92,6 +101,7 @@ async function deployUnder(load: Load, fleet: Fleet): Promise<void> {
     const leader = await leaderOf(fleet);
     await openFeed(leader);
     if (round === 1) await restart(copies.find((copy) => copy !== leader)!);
+    if (round === 2) await openUnused(leader);
     const slow = round === 3 ? load.pay('slow', { timeoutMs: 30_000 }) : undefined;
     if (slow) await eventually('the slow payment', () => isHeld(database, 'INSERT INTO payment'));
     if (round === 6) {
