@@ -318,7 +318,7 @@ export class LeaseKeeper {
         continue;
       }
       this.#cache.applyChange({ key: each.key, revision: outcome, isDeleted: true });
-      const text = "deleted a candidate's key without a lease, because no elector owns it";
+      const text = "deleted a candidate's key without a lease: nobody stood behind it";
       if (isStray) logger.warn({ key, value: readable(each.value) }, text);
     }
   }
