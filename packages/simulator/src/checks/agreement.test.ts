@@ -225,9 +225,21 @@ describe('agreement', () => {
     assert.equal(company.agreement.falseSuspicions, 2);
   });
 
+  it('does not count a late verdict on a justified suspicion, but counts a new suspicion', () => {
+    const company = new Company();
+    company.actor(1).disturbedAtMs = 0;
+    company.believe(0, 1, viewOf(1, 1, 'unreachable'));
+    company.surroundings.nowMs = 100_000;
+    company.believe(2, 1, viewOf(1, 1, 'unreachable'));
+    assert.equal(company.agreement.falseSuspicions, 0);
+    company.believe(2, 1, viewOf(1, 1, 'unreachable', 2));
+    assert.equal(company.agreement.falseSuspicions, 1);
+  });
+
   it('does not count a member that was recently dead, cut off or paused for long', () => {
     const company = new Company();
-    const declare = (): void => company.believe(0, 1, viewOf(1, 1, 'unreachable'));
+    let version = 1;
+    const declare = (): void => company.believe(0, 1, viewOf(1, 1, 'unreachable', version++));
     company.actor(1).disturbedAtMs = 0;
     company.surroundings.nowMs = 20_000;
     declare();

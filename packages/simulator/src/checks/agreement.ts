@@ -60,6 +60,8 @@ interface ObservedMember {
   /** When the last running member stopped listing this member as reachable. */
   unlistedAtMs: number;
   declaredAtMs: number;
+  /** The newest record in which this member was declared unreachable for a good reason. */
+  rightlyDeclared?: MemberView;
 }
 
 export class Agreement implements SimulationObserver {
@@ -246,15 +248,20 @@ export class Agreement implements SimulationObserver {
     throw new BrokenPromise('P2', `${nameOf(member)} ${about}`);
   }
 
-  #recordDeclared(subject: ObservedMember, { state }: MemberView): void {
-    const { member } = subject;
+  #recordDeclared(subject: ObservedMember, view: MemberView): void {
+    const { member, rightlyDeclared } = subject;
+    // A member that is far behind may act on a justified suspicion long after the others did.
+    if (rightlyDeclared !== undefined && compareRecords(view, rightlyDeclared) <= 0) return;
     const { nowMs, network } = this.#conditions;
     const excused =
       !member.alive ||
-      state.contact.generation !== subject.generation ||
+      view.state.contact.generation !== subject.generation ||
       nowMs - member.disturbedAtMs < excusedMs ||
       !network.isWhole;
-    if (excused) return;
+    if (excused) {
+      subject.rightlyDeclared = view;
+      return;
+    }
     if (nowMs - subject.declaredAtMs >= excusedMs) this.#falseSuspicions++;
     subject.declaredAtMs = nowMs;
   }
