@@ -89,6 +89,11 @@ export const gossip = [
     ],
   ),
   editsOf(
+    'packages/core/src/links/rounds.ts',
+    ['packages/core/src/links/link-clock'],
+    [['P4.1', 'the first record of a new link looks too young', 'clock.samples > 0', 'true']],
+  ),
+  editsOf(
     'packages/core/src/leader/repair.ts',
     ['packages/core/src/leader/repair'],
     [

@@ -282,6 +282,7 @@ export class Engine {
     nowMs: number,
   ): void {
     this.#detector.frameArrived(link, nowMs);
+    this.#rounds.frameArrived(link, frame, nowMs);
     const { id } = link;
     switch (frame.kind) {
       case 'push':

@@ -21,7 +21,10 @@ export interface EngineTuning {
    * delay avoids needless pushes on a slow network. A shorter one bypasses a broken tree sooner.
    */
   readonly lazyDelayMs: number;
-  /** The time between anti-entropy rounds. A lost message is repaired within about one round. */
+  /**
+   * The time between anti-entropy rounds, or `beatMs` if that is shorter. A lost message is repaired
+   * within about one round.
+   */
   readonly roundMs: number;
   /**
    * Each link carries a frame at least this often. A shorter interval detects a silent failure

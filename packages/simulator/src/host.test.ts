@@ -190,7 +190,8 @@ describe('a port', () => {
         answers.add(input.cause);
       }
       for (const effect of effects) {
-        if (effect.kind !== 'dial' || effect.how !== 'look' || effect.address !== address) continue;
+        // A probe begins with a look, and may come first.
+        if (effect.kind !== 'dial' || effect.how === 'link' || effect.address !== address) continue;
         looks.add(`${member} ${effect.link}`);
       }
     }

@@ -10,8 +10,8 @@ import type { Simulation } from './simulation.ts';
 
 /**
  * The CPU cost of each operation in milliseconds, for a real member with keys on Node 20, with
- * P-384 for handshakes. The costs of tasks and sends add up to the 3 ms per second that an idle
- * member uses. The cost of a member state is an estimate. Only the ratios matter.
+ * P-384 for handshakes. The costs of tasks and sends add up to the 2 ms per second that an idle
+ * member uses. The costs of a member state and of the program are estimates. Only the ratios matter.
  */
 const prices = {
   /** A frame that is received, or a wake. */
@@ -23,6 +23,8 @@ const prices = {
   connect: 0.45,
   /** Each end of a TLS connection with its gRPC stream. */
   handshake: 12,
+  /** The other work of the program that hosts a member, for each second in which it runs. */
+  program: 0.7,
 } as const;
 
 /**
@@ -44,6 +46,7 @@ export class Processors implements SimulationObserver {
   readonly #simulation: Simulation;
   readonly #members: ReadonlySet<number>;
   readonly #count: number;
+  readonly #steppedAtMs = new Map<number, number>();
   #threads: SharedThread[] = [];
   /** How many times slower these processors are than the one on which the prices were measured. */
   #scale = 1;
@@ -103,7 +106,12 @@ export class Processors implements SimulationObserver {
 
   stepped({ index }: SimulatedMember, input: Input, effects: readonly Effect[]): void {
     if (!this.#members.has(index)) return;
-    let extraMs = input.kind === 'link-accepted' ? prices.handshake : 0;
+    const { nowMs } = this.#simulation;
+    // A member steps at least once a second, unless its process is paused or dead.
+    const ranMs = Math.min(1000, nowMs - (this.#steppedAtMs.get(index) ?? nowMs));
+    this.#steppedAtMs.set(index, nowMs);
+    let extraMs = (prices.program * ranMs) / 1000;
+    if (input.kind === 'link-accepted') extraMs += prices.handshake;
     if (input.kind === 'frame' && input.frame.kind === 'members') {
       extraMs += input.frame.states.length * prices.state;
     }
@@ -113,9 +121,8 @@ export class Processors implements SimulationObserver {
     if (thread === undefined) return;
     // Only the extra cost is added here, because the host has already charged the basic cost of the
     // task.
-    thread.freeAtMs = Math.max(thread.freeAtMs, this.#simulation.nowMs) + extraMs * this.#scale;
-    if (thread.freeAtMs - this.#simulation.nowMs > stoppedMs)
-      this.#simulation.host(index).disturb();
+    thread.freeAtMs = Math.max(thread.freeAtMs, nowMs) + extraMs * this.#scale;
+    if (thread.freeAtMs - nowMs > stoppedMs) this.#simulation.host(index).disturb();
   }
 
   #priceOf(effect: Effect): number {

@@ -105,7 +105,7 @@ describe('repair by digests', () => {
   });
 
   it('P3: asks every link once before a record expires, about that election only', () => {
-    const bench = new Bench({ tuning: { fanout: 0, roundMs: 1e9 } });
+    const bench = new Bench({ tuning: { fanout: 0, roundMs: 1e9, beatMs: 1e9 } });
     const links = contacts(6).map((peer) => bench.neighbour(peer));
     const lasting = { election: parseElectionName('a'), version: version(1), validityMs: 60_000 };
     for (const record of [sealed({ version: version(1) }), sealed(lasting)]) {

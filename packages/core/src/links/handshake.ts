@@ -57,7 +57,6 @@ export class Handshake {
       this.#overlay.violated(link, 'unexpected hello', nowMs);
       return;
     }
-    link.clock.delayMs(hello.sentAtMs, nowMs);
     const { member, probe, protocolMax } = hello;
     const refusal = this.#refusalOf(link, hello, nowMs);
     if (refusal !== undefined) {

@@ -4,7 +4,17 @@ import { describe, it } from 'node:test';
 
 import { fc } from '@herald/testbed/properties';
 
-import { Bench, contact, payments, push, sealed, version } from '../test-support/fixtures.ts';
+import type { HelloFrame, PushFrame } from '../frames.ts';
+import {
+  Bench,
+  contact,
+  hello,
+  payments,
+  push,
+  round,
+  sealed,
+  version,
+} from '../test-support/fixtures.ts';
 import { LinkClock, timestamp } from './link-clock.ts';
 
 /** Timestamps are whole milliseconds, at both ends. */
@@ -106,10 +116,25 @@ describe('the clock of a link', () => {
   });
 });
 
+it('P4.1: a new link counts the delay of its first record, even if the hello was as late', () => {
+  const bench = new Bench({ tuning: { fanout: 0 } });
+  const link = bench.engine.newLinkId();
+  bench.input({ kind: 'link-accepted', link });
+  const receiveLate = (frame: HelloFrame | PushFrame): void => {
+    const sentAtMs = timestamp(bench.nowMs);
+    bench.nowMs += 2000;
+    bench.input({ kind: 'frame', link, frame: { ...frame, sentAtMs } });
+  };
+  receiveLate(hello(contact('peer')));
+  receiveLate(push(sealed({ version: version(1) })));
+  assert.equal(bench.engine.held(payments)?.ageAtApplyMs, 2000);
+});
+
 describe('a record that waited in the socket of a paused member', () => {
   function ageAfterPause(brokenRule?: 'ignore-delay'): number | undefined {
     const bench = new Bench({ tuning: { fanout: 0, brokenRule } });
     const link = bench.neighbour(contact('peer'));
+    bench.frame(link, round());
     bench.live(5000);
     const frame = push(sealed({ version: version(1) }), { sentAtMs: timestamp(bench.nowMs) });
     bench.nowMs += 8000;

@@ -213,7 +213,13 @@ describe('overlay: two members that dial each other', () => {
     bench.welcomedBy(link, contact('b'));
     bench.live(handshakeMs + 1);
     const inbound = bench.neighbour(contact('b')); // the peer's later dial replaces ours
-    bench.welcomedBy(bench.nextDial(10_000).link, contact('b')); // it may be a balancer
+    // The alias is probed, because it may be a balancer.
+    let probe;
+    for (let step = 0; step < 1000 && probe === undefined; step++) {
+      [probe] = ofKind(bench.live(10, 'pending'), 'dial');
+    }
+    assert.equal(probe?.address, alias.address);
+    bench.welcomedBy(probe.link, contact('b'));
     bench.live(60_000);
     assert.ok(bench.isUp(inbound));
     assert.equal(ofKind(bench.log, 'dial').filter(({ how }) => how === 'link').length, 1);

@@ -84,13 +84,52 @@ describe('rounds', () => {
     assert.ok(digests(2 * roundMs) > 0);
   });
 
-  it('P4.1: repeat the first round-trip request of a link if records arrive before its reply', () => {
-    const bench = new Bench({ tuning: { fanout: 0 } });
-    const link = bench.neighbour(contact('peer'));
-    bench.nowMs += 500;
-    bench.frame(link, push(sealed({ version: version(1) })));
-    const [first, ...others] = sent(bench.log, 'round').map(({ nonce }) => nonce);
-    assert.deepEqual(others, [first]);
+  it('P6: wake an idle member once per period, with all heartbeats in time', () => {
+    const { bench, links } = linked(8);
+    const sentAtMs = new Map<LinkId, number>();
+    const startMs = bench.nowMs;
+    let [wakes, frames, heardAtMs] = [0, 0, startMs];
+    while (bench.nowMs < startMs + 60 * roundMs) {
+      // Each peer sends a heartbeat every `beatMs`, at a phase of its own.
+      const nextHeardMs = heardAtMs + beatMs / links.length;
+      if (nextHeardMs < bench.engine.nextWakeMs) {
+        bench.nowMs = heardAtMs = nextHeardMs;
+        const from = links[frames++ % links.length] ?? assert.fail();
+        bench.frame(from, { kind: 'round-reply', sentAtMs: 0, nonce: 0 });
+        continue;
+      }
+      wakes++;
+      const effects = bench.advance(bench.engine.nextWakeMs - bench.nowMs);
+      for (const { link } of ofKind(effects, 'send')) {
+        assert.ok(bench.nowMs - (sentAtMs.get(link) ?? startMs) <= beatMs);
+        sentAtMs.set(link, bench.nowMs);
+      }
+    }
+    assert.equal(sentAtMs.size, links.length);
+    // The further wakes are for lost members, every four seconds.
+    assert.ok(wakes <= 1.4 * 60, `${wakes} wakes`);
+  });
+
+  it('P14: keep their phase after a stall, so that a fleet does not fall in step', () => {
+    const { bench } = linked(1);
+    const nextPhaseMs = (): number => {
+      while (sent(bench.live(10), 'round').length === 0);
+      return bench.nowMs % roundMs;
+    };
+    const before = nextPhaseMs();
+    bench.nowMs += 2.5 * roundMs;
+    bench.advance(0);
+    assert.equal(nextPhaseMs(), before);
+  });
+
+  it('measure a link again even if it is never idle', () => {
+    const { bench, link } = linked(8);
+    const from = bench.log.length;
+    for (let second = 0; second < 90; second++) {
+      bench.frame(link, round({ nonce: 1 })); // the reply keeps the link busy
+      bench.live(1000);
+    }
+    assert.ok(sent(bench.log.slice(from), 'round', link).some(({ nonce }) => nonce !== 0));
   });
 
   it('P14.3: measure a slow link again when it brings a record, once a second at most', () => {

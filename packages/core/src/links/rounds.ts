@@ -1,23 +1,27 @@
 /**
  * Decides when two members compare what they hold. In every round, a member sends the hashes of its
- * data over one link. If the peer's hashes differ, the two exchange versions. So anything that a
- * broken tree or a lost message missed is repaired within about one round.
+ * data over at least one link. If the peer's hashes differ, the two exchange versions. So anything
+ * that a broken tree or a lost message missed is repaired within about one round.
  *
- * A round is also the heartbeat of a link. For that purpose, one is sent if the link has carried no
- * other frame for `beatMs`.
+ * The same frame is the heartbeat, and measures the round trip. A round goes to every link that
+ * would otherwise be idle for longer than `beatMs`, or whose measurement is due. So an idle member
+ * needs only one timer for all three.
  */
 import type { MemberContext } from '../context.ts';
-import type { RoundFrame, RoundReplyFrame } from '../frames.ts';
+import type { Frame, RoundFrame, RoundReplyFrame } from '../frames.ts';
 import type { LinkId } from '../ids.ts';
 import type { LeaderPlane } from '../leader/leader-plane.ts';
 import type { LeaderRepair } from '../leader/repair.ts';
 import type { Membership } from '../members/membership.ts';
-import { jittered } from '../random.ts';
 import { timestamp } from './link-clock.ts';
 import type { Link } from './links.ts';
 
-/** Each period varies randomly by this share, so that members do not act in step. */
-const roundJitter = 0.2;
+/**
+ * A member keeps one of this many phases of the period, chosen at random, so a fleet does not act
+ * in step even after a common stall. The phases are few, so that members in one process share their
+ * wake-ups, which cost more than the frames.
+ */
+const phases = 10;
 
 /**
  * How often a link's round trip is measured, because routes change. A new link is measured more
@@ -34,15 +38,6 @@ const firstSamples = 2;
  */
 const slowRoundTripMs = 400;
 const measureSlowAgainMs = 900;
-
-/**
- * A link's first round-trip request is repeated after this time, if records arrive but the reply
- * does not.
- */
-const askAgainMs = 300;
-
-/** Heartbeats that are due within this time are sent together with those that are due now. */
-const beatTogetherMs = 150;
 
 /**
  * How many peers are asked immediately when a leader's renewals are overdue, or when a client knows
@@ -65,41 +60,44 @@ export class Rounds {
   readonly #compared: Compared;
   #nonce = 0;
   #nextRoundMs: number;
-  /** The earliest time at which a link may need a heartbeat. */
-  #nextBeatMs = Infinity;
   #nextPullMs = 0;
 
   constructor(context: MemberContext, compared: Compared, nowMs: number) {
     this.#context = context;
     this.#compared = compared;
-    this.#nextRoundMs = nowMs + context.tuning.roundMs * context.random();
+    const stepMs = this.#periodMs / phases;
+    this.#nextRoundMs = stepMs * Math.ceil(nowMs / stepMs + phases * context.random());
   }
 
   get nextWakeMs(): number {
-    return Math.min(this.#nextRoundMs, this.#nextBeatMs);
+    return this.#nextRoundMs;
   }
 
   /** The acceptor opens the first round, so that both ends compare and measure at once. */
   linkUp(link: Link, nowMs: number): void {
-    this.#nextBeatMs = Math.min(this.#nextBeatMs, nowMs + this.#context.tuning.beatMs);
     if (link.direction === 'inbound') this.begin(link, nowMs);
   }
 
   wake(nowMs: number): void {
-    if (nowMs >= this.#nextRoundMs) {
-      this.#nextRoundMs =
-        nowMs + jittered(this.#context.tuning.roundMs, roundJitter, this.#context.random);
-      const isOverdue = this.#compared.leaders.isOverdue(nowMs);
-      this.#compare(isOverdue ? linksWhenOverdue : 1, isOverdue, nowMs);
+    if (nowMs < this.#nextRoundMs) return;
+    const { links, tuning } = this.#context;
+    const periodMs = this.#periodMs;
+    this.#nextRoundMs += periodMs * (1 + Math.floor((nowMs - this.#nextRoundMs) / periodMs));
+    const isOverdue = this.#compared.leaders.isOverdue(nowMs);
+    if (isOverdue) this.#askForRenewals(nowMs);
+    const isDue = ({ measureAtMs, sentAtMs }: Link): boolean =>
+      sentAtMs + tuning.beatMs < this.#nextRoundMs || measureAtMs <= nowMs;
+    const due = links.up().filter(isDue);
+    for (const link of due.length > 0 || isOverdue ? due : this.#longestAgo(1)) {
+      this.begin(link, nowMs);
     }
-    if (nowMs >= this.#nextBeatMs) this.#beat(nowMs);
   }
 
   /** Compares at once because a client knows a newer version, unless a comparison has just run. */
   pull(nowMs: number): void {
     if (nowMs < this.#nextPullMs) return;
     this.#nextPullMs = nowMs + pullEveryMs;
-    this.#compare(linksWhenOverdue, true, nowMs);
+    this.#askForRenewals(nowMs);
   }
 
   /** Continues a comparison on this link, because the differences did not fit into one page. */
@@ -114,14 +112,17 @@ export class Rounds {
     this.begin(link, nowMs);
   }
 
+  /**
+   * P4.1: the acceptor of a new link has measured no round trip yet. But the dialler sends nothing
+   * between its hello and our welcome, so its first round or push can stand in for a reply.
+   */
+  frameArrived({ clock, sinceMs }: Link, frame: Frame, nowMs: number): void {
+    if (clock.samples > 0 || (frame.kind !== 'push' && frame.kind !== 'round')) return;
+    clock.measured(nowMs - sinceMs, frame.sentAtMs, nowMs);
+  }
+
   /** The link has brought a record. */
   pushArrived(link: Link, nowMs: number): void {
-    if (link.clock.samples === 0 && link.asked !== undefined) {
-      // P4.1: until a round trip is measured, the records from this link look too young. The
-      // repeated request has the same nonce, so that a late reply to the first still counts.
-      if (nowMs >= link.roundAtMs + askAgainMs) this.begin(link, nowMs, link.asked.nonce);
-      return;
-    }
     if (link.clock.roundTripMs <= slowRoundTripMs) return;
     // Wait one round trip for an unanswered request. A new request would make its reply useless,
     // because only the reply to the latest request counts.
@@ -130,13 +131,13 @@ export class Rounds {
     if (nowMs >= (asked?.atMs ?? -Infinity) + pauseMs) this.ping(link, nowMs);
   }
 
-  begin(link: Link, nowMs: number, nonce = this.#nonceFor(link, nowMs)): void {
+  begin(link: Link, nowMs: number): void {
     const { leaders, membership } = this.#compared;
     link.roundAtMs = nowMs;
     const frame: RoundFrame = {
       kind: 'round',
       sentAtMs: timestamp(nowMs),
-      nonce,
+      nonce: this.#nonceFor(link, nowMs),
       changes: leaders.records.hash,
       members: membership.hash,
     };
@@ -175,24 +176,23 @@ export class Rounds {
     return this.#nonce;
   }
 
-  /**
-   * Compares data with the peers whose last round is longest ago. The hashes do not cover renewals,
-   * so a member that lacks renewals also sends a digest, which lists its versions.
-   */
-  #compare(count: number, withDigest: boolean, nowMs: number): void {
-    const links = this.#context.links.up().sort((a, b) => a.roundAtMs - b.roundAtMs);
-    for (const link of links.slice(0, count)) {
+  /** The hashes do not cover renewals, so this also sends a digest, which lists our versions. */
+  #askForRenewals(nowMs: number): void {
+    for (const link of this.#longestAgo(linksWhenOverdue)) {
       this.begin(link, nowMs);
-      if (withDigest) this.#compared.repair.sendDigest(link.id);
+      this.#compared.repair.sendDigest(link.id);
     }
   }
 
-  #beat(nowMs: number): void {
-    const { links, tuning } = this.#context;
-    this.#nextBeatMs = Infinity;
-    for (const link of links.up()) {
-      if (nowMs + beatTogetherMs >= link.sentAtMs + tuning.beatMs) this.begin(link, nowMs);
-      this.#nextBeatMs = Math.min(this.#nextBeatMs, link.sentAtMs + tuning.beatMs);
-    }
+  /** The links whose last round is longest ago. */
+  #longestAgo(count: number): Link[] {
+    const links = this.#context.links.up();
+    return links.sort((a, b) => a.roundAtMs - b.roundAtMs).slice(0, count);
+  }
+
+  /** Rounds carry the heartbeats, so they are at least as frequent. */
+  get #periodMs(): number {
+    const { beatMs, roundMs } = this.#context.tuning;
+    return Math.min(roundMs, beatMs);
   }
 }

@@ -261,7 +261,7 @@ export class FailureDetector {
         if (members.get(nodeId) === undefined) this.#suspectedByUs.delete(nodeId);
       }
     }
-    if (nowMs < this.#nextMs) return;
+    // Deadlines are recomputed at every wake, so links that were heard in time cause no wake.
     this.#nextMs = Infinity;
     const isDue = (atMs: number): boolean => {
       if (atMs > nowMs) this.#wakeBy(atMs);
