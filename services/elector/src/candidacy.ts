@@ -155,7 +155,7 @@ export class Candidacy {
     return withJson(this.#campaign.openTerm?.ticket.version);
   }
 
-  /** The address and metadata that clients see while it leads. */
+  /** The address and metadata that clients see while this elector leads. */
   get profile(): Profile {
     return this.#campaign.profile;
   }

@@ -88,7 +88,7 @@ export class ElectorRuntime implements AsyncDisposable {
     return this.#options.raise(request, by);
   }
 
-  /** This and the next three concern any job of the cluster. See `ElectorJobs`. */
+  /** This method and the next three work on any job of the cluster. See `ElectorJobs`. */
   job(election: ElectionName): Promise<JobInfo> {
     return this.#options.jobs.info(election);
   }
@@ -107,13 +107,13 @@ export class ElectorRuntime implements AsyncDisposable {
 
   /**
    * Leaves all elections permanently, each as soon as its own work has ended. If a planned change
-   * is under way, this joins it even if `manner` would not wait.
+   * is under way, the call waits for that change, even if `manner` says not to wait.
    */
   async leave(manner: Manner): Promise<void> {
     await Promise.all(this.#campaigns.map((each) => leave(each, manner)));
   }
 
-  /** Ends the waits of planned changes. */
+  /** Makes planned changes stop waiting for work in progress. */
   hurry(): void {
     this.#hurry.abort();
     for (const { term } of this.#campaigns) {
@@ -150,8 +150,8 @@ export class ElectorRuntime implements AsyncDisposable {
 /**
  * Waits for etcd, and starts to campaign.
  *
- * @param gossip If there are members to join, an unmarked etcd counts as new only after a delay,
- *   because their records may show that it was wiped.
+ * @param gossip If there are members to join, an etcd without Herald's history mark counts as new
+ *   only after a delay, because the records of those members may show that etcd was wiped.
  */
 export async function startRuntime(
   settings: ElectorSettings,

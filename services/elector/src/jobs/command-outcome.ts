@@ -1,6 +1,9 @@
 /** Lets the command of `herald run` or `herald once` report details of its outcome to the job. */
 
-/** Thrown for an exit code other than 0. The command has written its own errors, so the stack is of no use. */
+/**
+ * Thrown if the command exits with a code other than 0. It needs no stack, because the command has
+ * printed its own errors.
+ */
 export class CommandFailed extends Error {}
 
 /** Returned by a successful run whose record should carry a remark. */

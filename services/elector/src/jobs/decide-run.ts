@@ -38,7 +38,7 @@ export interface RunEnd {
   readonly detail: string;
 }
 
-/** The leader that decides. */
+/** The leader for which a step is decided. */
 export interface JobLeader {
   readonly id: NodeId;
   readonly token: FencingToken;
@@ -54,13 +54,16 @@ export interface JobLeader {
   readonly sinceMs: number;
   /** The last run that this process has begun, in any of its leaderships. */
   readonly begun: Run | undefined;
-  /** How that run ended; undefined while it is in progress, or if it was cut off. */
+  /**
+   * The outcome of the last run that this process began. Undefined while that run is in progress,
+   * or if it was cut off.
+   */
   readonly end: (RunEnd & { readonly atMs: number }) | undefined;
 }
 
 export type RunStep =
   | ({ readonly do: 'write' } & JobChange)
-  /** Write this change, which adds a new run. */
+  /** Claim a new run by writing this change to etcd. */
   | ({ readonly do: 'claim' } & JobChange)
   | { readonly do: 'begin'; readonly run: Run; readonly claim: JobChange }
   | { readonly do: 'wait'; readonly untilMs: number }
@@ -93,11 +96,12 @@ export function decideRun(
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: attempt + 1 }, nowMs) };
   }
   const order = duty === 'all' ? orders.run : duty === 'schedule' ? undefined : duty;
-  // Its own order outlasts a record that was forgotten, so the process has to remember that it has begun the run.
+  // The order of `herald once --now` stays in memory even if an operator makes etcd forget all
+  // runs. So the process itself has to remember that it has begun the ordered run.
   const isNew =
     order !== undefined && order.atMs > (manual?.dueMs ?? 0) && order.atMs !== self.begun?.dueMs;
   if (isNew && !isOnHold) {
-    // Only a job with a record is listed.
+    // Write a record first, because `herald runs` lists only jobs that have one.
     if (held === undefined) return { do: 'write', record: recordFor(held, self) };
     const run = { dueMs: order.atMs, attempt: 1, orderedBy: order.by };
     return { do: 'claim', orders: withRun({ ...orders, run: undefined }, self, run, nowMs) };
@@ -114,7 +118,10 @@ export function decideRun(
   return record === held ? { do: 'wait', untilMs: nextMs } : { do: 'write', record };
 }
 
-/** Whether the last run is from before the latest due time, covers it, or is dated after the next one. */
+/**
+ * Compares the last run with the schedule. The run is either older than the latest due time, or
+ * covers that due time, or is dated after the next one.
+ */
 export function standingOf(
   { dueMs }: Run,
   schedule: DueTimes,
@@ -142,7 +149,7 @@ type EndFields = Pick<Run, 'detail' | 'endedMs' | 'result'>;
 /**
  * Decides the step for a run that has no recorded result.
  *
- * @returns undefined if it was cut off
+ * @returns undefined if the run was cut off
  */
 function endOrBegin(
   last: Run,
@@ -155,7 +162,7 @@ function endOrBegin(
     return { do: 'write', ...change({ detail, endedMs, result }) };
   }
   if (last.epoch === token.epoch) {
-    // A run that was cut off while its leadership still held is left to the next leader, which may
+    // A run that was cut off during this leadership is not begun again here. The next leader may
     // retry it.
     return isBegun
       ? { do: 'wait', untilMs: Infinity }

@@ -1,4 +1,7 @@
-/** The jobs of one elector: what they share, and what operators ask of any job of the cluster. */
+/**
+ * Holds what all jobs of one elector share, and handles operators' requests about any job of the
+ * cluster.
+ */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
@@ -56,7 +59,8 @@ export class ElectorJobs {
   /** See `giveOrder`. */
   async order({ election, order }: JobOrderRequest, by: string): Promise<JobInfo> {
     const { clock, history } = this.#options;
-    // The next lineage would drop an order to run.
+    // Refuse orders while etcd's history is in doubt, because an ordered run would be dropped when
+    // an operator raises the lineage.
     if (history.refusal !== undefined) throw new ElectorError('JOB_REFUSED', history.refusal);
     return giveOrder({ ...this.#options, election }, order, { by, atMs: clock.dayMs() });
   }

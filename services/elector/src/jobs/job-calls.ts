@@ -1,16 +1,16 @@
 /**
- * Bounds the calls to etcd that all jobs of an elector make. Jobs tend to be due in the same minute, and a thousand calls at
- * once delay the renewal of the lease, in this process and in etcd, until every leadership has ended.
+ * Bounds the calls to etcd that all jobs of an elector make. Jobs tend to be due in the same
+ * minute, and a thousand calls at once delay the renewal of the lease, in this process and in etcd,
+ * until every leadership has ended.
  *
- * Queued calls first wait for a renewal in progress, including the publishing of its records, which
- * yields to other work after each slice. Writes go next, so that a run that is due begins and ends
- * before the next job is read. A job waits for each of its calls, so the queues are bounded by the
- * number of jobs.
+ * Queued calls first wait until a lease renewal in progress has ended and its records are
+ * published. Writes go next, so that a run that is due begins and ends before the next job is read.
+ * A job waits for each of its calls, so the queues are bounded by the number of jobs.
  */
 
 /**
- * A renewal's read shares the connection, and waits for at most this many calls. With 50 ms to
- * etcd, 100 runs can begin per second.
+ * The most calls in progress. A lease renewal uses the same connection, so it waits for at most
+ * this many calls. With a round trip of 50 ms to etcd, 100 runs can begin per second.
  */
 export const jobCallsMax = 16;
 

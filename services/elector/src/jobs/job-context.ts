@@ -17,7 +17,10 @@ export interface JobSurroundings extends Omit<EtcdJobStoreOptions, 'election' | 
   readonly warn: Warn;
 }
 
-/** Adds its election, and what all jobs of the elector share. */
+/**
+ * Everything that a job needs: its elector, its election, and the parts that all jobs of the
+ * elector share.
+ */
 export interface JobContext extends JobSurroundings, Pick<EtcdJobStoreOptions, 'election'> {
   readonly id: NodeId;
   readonly line: () => readonly CandidateKey[];

@@ -30,7 +30,10 @@ export const noJob: JobInfo = {
   holdIgnoredBy: undefined,
 };
 
-/** This many of the largest records and orders fit into one answer from etcd. */
+/**
+ * The number of jobs to read at once. Even if their records and orders have the maximum size, they
+ * fit into one answer from etcd.
+ */
 const jobsPerReadMax = 25;
 
 /** @throws ElectorError when etcd cannot be reached, or its record cannot be read */
@@ -117,7 +120,7 @@ async function readEpochs({ clusterPath, election, etcd }: AskedJob): Promise<re
   return directlyBelow(prefix, keys).map(({ createRevision }) => createRevision);
 }
 
-/** Epochs come first, because the clocks of two leaders can differ. */
+/** Sort by epoch before time, because the clocks of two leaders can differ. */
 function byClaim(a: Run, b: Run): number {
   return Number(a.epoch - b.epoch) || a.begunMs - b.begunMs;
 }

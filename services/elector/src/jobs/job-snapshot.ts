@@ -10,12 +10,15 @@ import type { Run, RunResult } from './record.ts';
 
 export type EndedRun = Run & { readonly result: RunResult };
 
-/** Each call returns the runs that the current leadership saw open before, and now sees ended. */
+/**
+ * Reads and writes return the runs that have ended since the current leadership last saw them in
+ * progress.
+ */
 export class JobSnapshot {
   readonly #context: JobContext;
   readonly #store: EtcdJobStore;
   #held: HeldJob = { record: undefined, revision: 0n, orders: noOrders, ordersRevision: 0n };
-  /** The leadership under which it was read or written; undefined on standby. */
+  /** The leadership under which the snapshot was read or written; undefined on standby. */
   #under: Leadership | undefined;
 
   constructor(context: JobContext) {
@@ -32,7 +35,10 @@ export class JobSnapshot {
     return this.#keep(await this.#context.calls.read(() => this.#store.read()), by);
   }
 
-  /** Like `read`, but beside the leader's own calls, so it never replaces what those have shown meanwhile. */
+  /**
+   * Like `read`, but may run concurrently with the leader's own calls. Its result is discarded if
+   * one of those calls has updated the snapshot meanwhile.
+   */
   async look(): Promise<readonly EndedRun[]> {
     const [before, under] = [this.#held, this.#context.term()?.held];
     const held = await this.#context.calls.read(() => this.#store.read());
@@ -46,7 +52,10 @@ export class JobSnapshot {
     return this.#replace(held, by);
   }
 
-  /** A record that is older than one that a leadership has seen would let it begin a run again. */
+  /**
+   * Never go back to an older record within a leadership, because the leader could then begin a run
+   * a second time.
+   */
   #keep(held: HeldJob, under: Leadership | undefined): readonly EndedRun[] {
     // A key that was deleted has the revision 0.
     const isOld = (['revision', 'ordersRevision'] as const).some(

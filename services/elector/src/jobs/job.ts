@@ -41,10 +41,10 @@ export interface DueRun extends Leadership {
   readonly attempt: number;
 }
 
-/** What the job of an election keeps from one schedule to the next. */
+/** The state that an election's job keeps when its schedule is replaced. */
 export interface JobState {
   readonly snapshot: JobSnapshot;
-  /** A schedule waits for the last run of the one before it. */
+  /** A new schedule waits until the previous schedule's last run has ended. */
   readonly turns: Turns;
   /**
    * See `JobLeader`. Without these, a new schedule would treat the last run as claimed but not
@@ -54,7 +54,10 @@ export interface JobState {
   end: JobLeader['end'];
 }
 
-/** One read of etcd by a standby, or all that a leader has done after one. */
+/**
+ * One pass of the job's loop. A standby only reads etcd, and a leader also carries out all steps
+ * that are due.
+ */
 export interface Round {
   /** Undefined on standby. */
   readonly term?: Term;
@@ -66,7 +69,10 @@ export interface Round {
 export interface JobPlan extends Pick<JobLeader, 'duty' | 'retry' | 'schedule' | 'sinceMs'> {
   /** See `WorkOptions`. */
   readonly finishMs: number | undefined;
-  /** Throws or rejects when it has failed. If it is told to stop before it ends, it was cut off. */
+  /**
+   * Does the work of one run, and throws or rejects if the work fails. A run that is told to stop
+   * before it ends counts as cut off.
+   */
   readonly work: (run: DueRun) => unknown;
   /** Called once for each run that has ended, also for those of earlier leaders. */
   readonly onEnd: (run: EndedRun) => void;
@@ -94,14 +100,19 @@ export class Job {
   readonly #ended = { ok: 0, failed: 0, 'cut-off': 0 };
   /** Until the first read, the snapshot is that of the previous schedule. */
   #hasRead = false;
-  /** The hold that was last logged, with the candidate that ignores it. */
+  /**
+   * The hold that was last logged, and the candidate whose build ignores holds, if there is one.
+   */
   #logged: { readonly ignoredBy: NodeId | undefined } | undefined;
   #isLeading = false;
   /** Whether the orders have changed since the leader's round began. */
   #isOrdered = false;
-  /** What a hand-over waits for: the run from its claim on, and then the record of its result. */
+  /**
+   * The work that a hand-over waits for. It begins when a run is claimed, and ends when the run's
+   * result is recorded.
+   */
   #work: Work | undefined;
-  /** If that lineage has no record, due times before `ms` are skipped. */
+  /** Due times before `ms` are skipped if etcd has no record of the job for this lineage. */
   #since: { readonly ms: number; readonly lineage: number };
 
   constructor(context: JobContext, state: JobState, plan: JobPlan) {
@@ -175,7 +186,9 @@ export class Job {
     }
   }
 
-  /** Takes the revision that etcd shows for the job's orders, and reads them if they have changed. */
+  /**
+   * Reads the job's orders again if etcd shows another revision for them than the one that we hold.
+   */
   async #noteOrders(revision: bigint): Promise<void> {
     if (revision === this.#held.ordersRevision) return;
     this.#isOrdered = true;
@@ -192,7 +205,10 @@ export class Job {
     }
   }
 
-  /** Makes rounds while runs may begin. After that it goes on only while a result is pending. */
+  /**
+   * Repeats the job's loop as long as new runs may begin, and after that only until a pending
+   * result is recorded.
+   */
   async #lead(term: Term, signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#context;
     const { held, open } = term;

@@ -1,6 +1,7 @@
 /**
- * Tells the jobs of an elector when their orders have changed. One read every few seconds covers all jobs, and cannot fall
- * silent as a watch can. No promise rests on it, because a claim fails if the orders have changed (`etcd-job-store.ts`).
+ * Tells the jobs of an elector when their orders have changed. It polls, because one read every few
+ * seconds covers all jobs, and a watch could stop without notice. Safety does not depend on the
+ * polling, because a claim fails if the orders have changed (`etcd-job-store.ts`).
  */
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
@@ -27,7 +28,7 @@ interface Follower {
 export class OrderWatch {
   readonly #options: OrderWatchOptions;
   readonly #followers = new Set<Follower>();
-  /** Aborts when the last follower has left. */
+  /** Aborts when no job follows the orders any more. */
   #idle = new AbortController();
 
   constructor(options: OrderWatchOptions) {
@@ -59,7 +60,7 @@ export class OrderWatch {
         // Sequential, so that many jobs do not cause a burst of calls.
         for (const { key, onRead } of this.#followers) await onRead(revisions.get(key) ?? 0n);
       } catch (error) {
-        // The campaign reports an etcd that does not answer.
+        // Ignore the failure, because the campaign already reports an etcd that does not answer.
         logger.debug({ err: error }, 'orders for jobs were not read');
       }
     }

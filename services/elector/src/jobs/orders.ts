@@ -1,7 +1,8 @@
 /**
- * What operators have ordered for a job, and the manual runs that resulted. This is a key of its
- * own beside the record, because an elector of an earlier build drops unknown fields when it
- * rewrites the record. So an order never moves the last due time either. Pure.
+ * What operators have ordered for a job, and the manual runs that resulted. Orders have their own
+ * key in etcd, because an elector of an earlier build drops unknown fields when it rewrites the
+ * job's record. The separate key also keeps a manual run from changing the last due time. This file
+ * does no I/O.
  */
 import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -14,7 +15,7 @@ import type { Run } from './record.ts';
 export interface Order {
   /** The operator. */
   readonly by: string;
-  /** When it was given, by the clock of the machine that took the order. */
+  /** When the order was given, by the clock of the machine that took it. */
   readonly atMs: number;
 }
 
@@ -36,7 +37,10 @@ export const noOrders: Orders = { lineage: 0, runs: [] };
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const valueFormat = 1;
 
-/** Below the records, so that a permission for those covers it. No election's name begins with a dot. */
+/**
+ * The key has the same prefix as the job records, so an etcd permission for those also covers it.
+ * It cannot be a record's key, because no election's name begins with a dot.
+ */
 export function ordersPrefix(clusterPath: string): string {
   return `${clusterPath}/.jobs/.orders/`;
 }

@@ -27,7 +27,10 @@ export interface Run {
   readonly detail?: string | undefined;
   /** Undefined if it is not known. */
   readonly endedMs?: number | undefined;
-  /** The operator, if it is a manual run. Those are kept with the orders (`orders.ts`). */
+  /**
+   * The operator who ordered the run, if it is a manual run. Manual runs are stored with the job's
+   * orders (`orders.ts`).
+   */
   readonly orderedBy?: string | undefined;
 }
 
@@ -38,7 +41,7 @@ export interface JobRecord {
   readonly lineage: number;
   /** Due times before this are skipped. */
   readonly sinceMs: number;
-  /** The newest last. */
+  /** The runs, from the oldest to the newest. */
   readonly runs: readonly Run[];
 }
 
@@ -49,7 +52,9 @@ export const valueBytesMax = 64 * 1_024;
 
 const results: readonly unknown[] = ['ok', 'failed', 'cut-off'] satisfies RunResult[];
 
-/** Beside the election's candidates, not among them: no election's name begins with a dot. */
+/**
+ * The key cannot be mistaken for a candidate's key, because no election's name begins with a dot.
+ */
 export function jobsPrefix(clusterPath: string): string {
   return `${clusterPath}/.jobs/`;
 }

@@ -1,6 +1,7 @@
 /**
- * Reports what the record of a run has no room for: where an error was thrown, and that the event loop was blocked. Nobody
- * watches a job run, so without a logger this goes to standard error.
+ * Logs the details that a run's record in etcd does not hold: the stack of an error, and whether
+ * the event loop was blocked. Jobs run unattended, so without a logger these details go to standard
+ * error.
  */
 import { inspect } from 'node:util';
 import { isInstance, messageOf, tryRead, visibleLines, visibleText } from '@herald/core';

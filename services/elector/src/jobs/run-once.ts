@@ -1,7 +1,7 @@
 /**
- * One run of a job by a short-lived process, such as one that cron starts. Its job has a single due
- * time, the latest at its start, or a single manual run. `job.ts` drives it like any other, and
- * this file only decides when the process is done.
+ * One run of a job by a short-lived process, such as one that cron starts. The process handles
+ * either the latest due time before its start, or one manual run. `job.ts` does the work as for any
+ * schedule, and this file only decides when the process is done.
  */
 import type { ElectionName } from '@herald/core';
 import { pace } from '../options/config.ts';
@@ -20,7 +20,7 @@ export interface OnceOptions {
   readonly schedule: Schedule;
   /** When the process was started, or the due time that it has waited for. */
   readonly startedMs: number;
-  /** The manual run that it does instead of a due time. */
+  /** A manual run, which the process carries out instead of a scheduled one. */
   readonly order?: Order | undefined;
   readonly work: (run: DueRun) => Promise<unknown>;
   /** Called for each run that has ended, also for earlier ones that were not reported. */
@@ -29,7 +29,10 @@ export interface OnceOptions {
   readonly onSkip: (last: Run | undefined, hold: Order | undefined) => void;
   /** See `ScheduleOptions`. */
   readonly finishTimeoutMs?: number | undefined;
-  /** How long to wait for its turn, and then for its result to be recorded. */
+  /**
+   * How long the process waits to become the leader, and then how long it waits for its result to
+   * be recorded.
+   */
   readonly waitMs: number;
   readonly signal: AbortSignal;
 }
@@ -63,7 +66,7 @@ export async function runOnce(
 ): Promise<void> {
   const { onEnd, onSkip, order, schedule, signal, startedMs, waitMs, work } = options;
   const { clock, election, logger } = context;
-  /** Leaderships of this process. */
+  /** The leaderships that this process has had. */
   const own = new Set<bigint>();
   let untilMs = clock.nowMs() + waitMs;
 

@@ -13,7 +13,7 @@ import type { CronOptions } from 'croner';
 const defaultTimezone = 'UTC';
 
 export interface DueTimes {
-  /** With one space between its fields. */
+  /** The crontab line, with one space between fields. */
   readonly text: string;
   readonly timezone: string;
   /** The last due time at or before `nowMs`; -Infinity if there is none. */
@@ -132,10 +132,12 @@ function needsBothDays([, , day = '', , weekday = '']: readonly string[]): boole
   return day.startsWith('*') || weekday.startsWith('*');
 }
 
-/** Two readings of the day fields that agree on this many days in a row are the same. */
+/**
+ * If two interpretations of the day fields agree on this many days in a row, they count as equal.
+ */
 const daysCompared = 62;
 
-/** Herald 0.2 let either field match, unless one was a star alone. */
+/** In Herald 0.2 a job was due if either day field matched, unless one of them was a plain `*`. */
 function describeStarredDays(fields: readonly string[]): string | undefined {
   const [minute = '', hour = '', day = '', month = '', weekday = ''] = fields;
   if (!needsBothDays(fields) || day === '*' || weekday === '*') return undefined;

@@ -13,7 +13,10 @@ import { Changes } from '../time/wait.ts';
 
 type KeyValue = Pick<EtcdKey, 'key' | 'value'> & { readonly leaseId?: bigint };
 
-/** Keys with revisions. It has one writer, so it checks no conditions. */
+/**
+ * An in-memory store of keys with revisions. Its writes are unconditional, because it has only one
+ * writer.
+ */
 export class MemoryKeys {
   readonly changes = new Changes();
   readonly #keys = new Map<string, EtcdKey>();
@@ -27,7 +30,7 @@ export class MemoryKeys {
     return this.#keys.get(key);
   }
 
-  /** The oldest first. */
+  /** The keys, from the oldest to the newest. */
   below(prefix: string): readonly EtcdKey[] {
     return [...this.#keys.values()].filter(({ key }) => key.startsWith(prefix));
   }
@@ -81,7 +84,10 @@ export const intactHistory: Needs['history'] = {
   remember: () => undefined,
 };
 
-/** Stands for the calls that only operators cause. They cannot reach an elector without a port. */
+/**
+ * A placeholder for etcd calls that only operators cause. These calls never happen, because an
+ * in-memory elector has no port.
+ */
 export function refuseOperator(): Promise<never> {
   return Promise.reject(new ElectorError('ETCD_REFUSED', 'an elector in memory has no etcd'));
 }

@@ -25,7 +25,8 @@ export class StillClock extends Clock {
 
   /** Sets the time of day, and ends all delays so that jobs notice the new time. */
   setDay(dayMs: number): void {
-    // Due times are whole minutes. Avoid them, or a new schedule would be due at once.
+    // Start between two whole minutes. Jobs are due at whole minutes, so a new schedule would
+    // otherwise be due at once.
     this.#dayMs = dayMs % 60_000 === 0 ? dayMs + 1 : dayMs;
     for (const wake of [...this.#sleepers]) wake();
   }

@@ -68,7 +68,7 @@ export class TestElection {
     const { candidacy } = this;
     this.#pass();
     if (candidacy.state === 'waiting') {
-      // The candidates ahead of it leave, and come back as standbys.
+      // The candidates ahead of this elector leave, and come back as standbys.
       const before = this.#line.slice(0, candidacy.place - 1);
       for (const { key } of before) this.#options.keys.remove(key);
       this.campaign.lead();

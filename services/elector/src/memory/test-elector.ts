@@ -116,7 +116,8 @@ export class TestElector implements AsyncDisposable {
     const runtime = new ElectorRuntime(loop, candidacies, options, undefined);
     this.#elections = new Map(all.map((each) => [each.candidacy.election, each]));
     this.elector = new Elector(member, runtime, { stop: () => undefined });
-    // No caller has to hear of a successor, so `close` need not linger.
+    // `close` need not wait for callers to learn of a successor, because a test has no remote
+    // callers.
     this.elector.hurry();
   }
 

@@ -20,7 +20,10 @@ export interface ApplicationOptions {
   readonly retry: boolean;
   /** How long a run takes. */
   readonly runMs: () => number;
-  /** How long a piece of work takes in its loops. Default: no loops. */
+  /**
+   * How long a piece of work takes in the program's leadership loops. Default: the program has no
+   * loops.
+   */
   readonly pieceMs?: (() => number) | undefined;
   /** The stop timeout of its elector. */
   readonly stopTimeoutMs?: number;
@@ -69,12 +72,18 @@ export class Application {
     this.machine.call((runtime) => runtime.orderJob({ election, order }, 'operator'), delayMs);
   }
 
-  /** Makes a call that gives a leadership up with that patience. */
+  /**
+   * Makes a call that gives up a leadership. `patience` tells the checks how long the call should
+   * wait for work in progress.
+   */
   giveUp(patience: Patience, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
     this.machine.call((runtime) => this.#checks?.during(patience, () => act(runtime)), delayMs);
   }
 
-  /** Ends its schedule, and sets it again after `gapMs`. With 0 that happens in the same turn. */
+  /**
+   * Ends the job's schedule, and sets it again after `gapMs`. With 0, both happen in the same turn
+   * of the event loop.
+   */
   reschedule(gapMs: number): void {
     this.machine.call((runtime) => {
       const ended = this.#schedule;

@@ -14,7 +14,10 @@ import type { Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 
-/** P6.1. At rest an elector makes ten calls in that time, and a few dozen during heavy faults. */
+/**
+ * P6.1: the limit on an elector's calls to etcd within one window. At rest it makes ten, and a few
+ * dozen during heavy faults.
+ */
 export const callBound = { windowMs: 5_000, callsMax: 250 } as const;
 /** How far the rate of a clock may be from 1. */
 export const driftMax = 0.03;
@@ -40,7 +43,7 @@ export class Checks {
   afterStep(machines: readonly Machine[]): void {
     for (const machine of machines) {
       const { runtime } = machine;
-      // Querying a paused process would wake it.
+      // Skip a paused process, because querying it would wake it.
       if (runtime === undefined || !machine.life.process.isRunning) continue;
       const { refusedLineage } = runtime.history;
       if (refusedLineage !== undefined && refusedLineage >= this.#lines.leastLineage) {
@@ -72,7 +75,8 @@ export class Checks {
     }
     const endMs = process.virtualMs(process.nowMs() + validityMs);
     const overMs = endMs - this.#around.etcd.leaseEndMs(leaseId);
-    // A record has no margin, so a slow clock stretches it.
+    // A record's validity has no safety margin, so allow for a slow clock that makes it last
+    // longer.
     if (overMs <= 1.5 * driftMax * Math.max(this.#ttlMs, validityMs) + roundingMs) return;
     this.#break(
       'P4',
@@ -115,7 +119,8 @@ export class Checks {
       fail('P1', 'with another deadline than its guardian');
     const endMs = process.virtualMs(untilMs);
     if (takenAtMs !== undefined) {
-      // P1.11: an elector cannot detect that its own read is stale, if that shows everything it knew before.
+      // P1.11: an elector cannot detect a stale read if the answer contains everything that the
+      // elector knew before.
       const shownAtMs = Math.max(takenAtMs, network.staleReadAtMs);
       if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
       return;

@@ -1,7 +1,7 @@
 /**
- * A machine with the job in its crontab. Each start is a process that does what `herald once` does
- * after its first look at etcd. That look only spares most processes the election, so the
- * simulation leaves it out.
+ * A machine with the job in its crontab. Each due time starts a process that behaves like
+ * `herald once`. The simulation leaves out that command's first read of etcd, which only lets most
+ * processes exit without joining the election.
  */
 import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -35,7 +35,7 @@ export class Crontab {
   readonly machine: Machine;
   /** All runs that were begun on this machine. */
   readonly runs: DueRun[] = [];
-  /** The ends of all processes that have reached etcd, and were not killed. */
+  /** How each process ended, except those that were killed or never reached etcd. */
   readonly exits: Exit[] = [];
   readonly #world: World;
   readonly #options: CrontabOptions;
@@ -97,7 +97,7 @@ export class Crontab {
       if (seen.exit !== 'stopped') fail('began a second run in one process');
       seen.exit = 'begun';
       const checked = jobChecks.began(this.machine, run, 1);
-      // It does not wait for ever to record its result.
+      // The process waits only a limited time for its result to be recorded.
       let endedAtMs = Infinity;
       const hasEnded = () => checked.isSettled() || life.process.nowMs() >= endedAtMs + waitMs;
       checks.note({ signal: run.signal, what: 'a run', isOfJob: true, hasEnded });

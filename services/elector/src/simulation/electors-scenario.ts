@@ -18,13 +18,13 @@ const strikeCount = 24;
 /** How long a fault lasts at most, in leases. */
 const faultLeasesMax = 2.5;
 const operatorIntervalMs = 2_000;
-/** Some runs and pieces of work take longer. */
+/** The stop timeout of the electors. Some runs and pieces of work deliberately take longer. */
 const stopTimeoutMs = 3_000;
 /** Every third seed also has the job in two crontabs. */
 const crontabSeeds = 3;
-/** `--wait` of `herald once`. Some runs take longer. */
+/** The `--wait` time of `herald once`. Some runs deliberately take longer. */
 const onceWaitMs = 5_000;
-/** Keeps the settings apart from what else the seed decides. */
+/** Makes the random settings independent of the run's other random choices. */
 const settingsSalt = 0x5e771265;
 
 export const electorsScenario: GuestScenario = {
@@ -197,7 +197,10 @@ class Run {
     crontabFaults[name]({ forMs, machine, world }, crontab);
   }
 
-  /** Without `Status` only a new cluster token makes sure that a restore is noticed (`docs/ETCD.md`). */
+  /**
+   * If etcd refuses the `Status` call, a restore is certain to be noticed only if it uses a new
+   * cluster token (`docs/ETCD.md`).
+   */
   #makeBackup(): void {
     const hasNewToken = this.#isStatusForRoot || this.world.random() < 0.5;
     this.#backup = {

@@ -1,4 +1,7 @@
-/** The model of etcd with what can happen to a cluster of it: it stops, loses its quorum, is restored, or answers with old data. */
+/**
+ * Adds the faults of a cluster to the model of etcd: it can stop, lose its quorum, be restored, or
+ * answer with old data.
+ */
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Method, RequestOf, ResponseOf } from '../etcd/channel.ts';
 import { EtcdModel } from './etcd-model/index.ts';
@@ -23,7 +26,7 @@ export class EtcdCluster {
   staleRevisions = 0;
   readonly #time: VirtualTime;
   readonly #streams = new Set<(error: Error) => void>();
-  /** When leases that are gone would have ended. */
+  /** For each lease that no longer exists, the time at which it would have expired. */
   readonly #formerEnds = new Map<bigint, number>();
   #state: 'up' | 'down' | 'no-quorum' = 'up';
 
@@ -99,7 +102,10 @@ export class EtcdCluster {
     for (const end of this.#streams) end(connectionDropped());
   }
 
-  /** Stops all members, and starts them again. `meanwhile` is what an operator does just before that. */
+  /**
+   * Stops all members of etcd, and restarts them after `forMs`. `meanwhile` is called just before
+   * the restart, to simulate an operator's action.
+   */
   stop(forMs: number, meanwhile = (): void => undefined): void {
     if (!this.isUp) return;
     this.#state = 'down';

@@ -26,7 +26,7 @@ interface MachineStrike {
 export interface Strike extends MachineStrike {
   readonly application: Application;
   readonly election: ElectionName;
-  /** Hands out the backup once; undefined: there is none. */
+  /** Returns the backup of etcd, which can be taken only once. Undefined if there is none. */
   readonly takeBackup: () =>
     { readonly snapshot: EtcdSnapshot; readonly clusterId: string | undefined } | undefined;
 }
@@ -154,7 +154,7 @@ const ofApplications = {
   },
   hold: ({ application, forMs, world }) => {
     application.order('hold');
-    // The longest one outlasts a due time.
+    // The longest hold lasts beyond the job's next due time.
     application.order('release', pick(world, [1, forMs, 13_000]));
   },
   pause: ({ application, forMs, machine, world }) => {
@@ -186,7 +186,9 @@ export type FaultName = keyof typeof faults;
 const { crash, stall } = ofProcesses;
 const { cutOff, late, lossy } = ofNetwork;
 
-/** What can hit a process of `herald once`, which is the strike's `machine`. */
+/**
+ * The faults that can hit a process of `herald once`. That process runs on the strike's `machine`.
+ */
 export const crontabFaults = {
   ...{ crash, stall, cutOff, late, lossy },
   runNow: (_, crontab) => crontab.start({ now: true }),

@@ -12,7 +12,7 @@ import type { Clock } from '../time/clock.ts';
 const onPurpose: readonly (Ending | undefined)[] = ['stepped-down', 'paused', 'closing'];
 const roundingMs = 2;
 
-/** Work under the leadership with that signal. */
+/** A piece of work, identified by the abort signal of its leadership. */
 interface Noted {
   readonly signal: AbortSignal;
   readonly what: string;
@@ -55,7 +55,10 @@ export class HandOverChecks {
     }
   }
 
-  /** Called when step 2 has begun, or the ticket has ended without it. */
+  /**
+   * Called when the leadership stops accepting new work, either in a planned change or because it
+   * has ended.
+   */
   #told(term: Term): void {
     const { held, ticket } = term;
     const toldAtMs = this.#clock.nowMs();

@@ -10,7 +10,10 @@ import type { Surroundings } from './surroundings.ts';
 
 export interface CheckedRun {
   readonly returned: () => void;
-  /** Whether it has returned, and its result is in etcd, unless it was told to stop or a restore has lost its claim. */
+  /**
+   * Whether the run has returned and its result is in etcd. The result is not required if the run
+   * was told to stop, or if a restore has lost its claim.
+   */
   readonly isSettled: () => boolean;
 }
 
@@ -30,7 +33,7 @@ export class JobChecks {
   /** Due times of the runs of `herald once --now`, whose orders are not stored. */
   readonly #orderedHere = new Set<number>();
   readonly #holds = new Set<number>();
-  /** For each raised lineage, the time of day of its raise by the slowest clock. */
+  /** For each lineage, the time of day at which it was raised, by the slowest clock. */
   readonly #raisedAtMs = new Map<number, number>();
   #manualCount = 0;
 
@@ -92,7 +95,7 @@ export class JobChecks {
 
   /**
    * The exception of P11.7: a process of `herald once` that first reaches etcd after a raise, and
-   * finds no record of that lineage, cannot know when it was raised.
+   * finds no record of that lineage, cannot know when the lineage was raised.
    */
   onceStarted(lineage: number): void {
     if ((this.#read().record?.lineage ?? -1) < lineage) this.#raisedAtMs.set(lineage, -Infinity);

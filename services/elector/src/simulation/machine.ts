@@ -47,7 +47,7 @@ export class Machine {
   readonly disk = new VirtualDisk();
   /** What its health check answers, if it has one. */
   isHealthy = true;
-  /** Until then no record reaches it, or leaves it. */
+  /** Until this time the machine neither receives nor sends leader records. */
   isolatedUntilMs = 0;
   /** The program's own code, run at each start. */
   onStart = (_runtime: ElectorRuntime, _life: Life): void => undefined;

@@ -84,7 +84,7 @@ export class Network {
         });
       };
       if (process.isDead || requestMs === Infinity) return;
-      // It arrives even if its caller has given up, or is dead by then.
+      // A request reaches etcd even if its caller has given up or died meanwhile.
       time.after(requestMs, () => {
         try {
           const answer = isInMinority
@@ -103,7 +103,9 @@ export class Network {
     });
   }
 
-  /** Such a member answers what needs no quorum. All else waits. */
+  /**
+   * An etcd member without a quorum answers only the calls that need none. All other calls wait.
+   */
   #answerInMinority({ method, request }: Call, token: string): ResponseOf<Method> | undefined {
     const { model } = this.#options.etcd;
     if (method === 'leaseKeepAlive') {
@@ -130,7 +132,7 @@ export class Network {
     let lastAtMs = 0;
     const send = (item: IWatchResponse | Error): void => {
       const { isInMinority, replyMs } = this.#fateOf(call);
-      // A stream loses nothing unnoticed: it falls silent until its keep-alive ends it.
+      // A stream never skips a message. After a loss it stays silent until its keep-alive ends it.
       const isLost = isInMinority || replyMs === Infinity;
       lastAtMs = Math.max(lastAtMs + 0.001, time.nowMs + (isLost ? keepAliveMs : replyMs));
       process.receive(lastAtMs - time.nowMs, () => {

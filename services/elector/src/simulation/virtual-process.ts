@@ -18,7 +18,10 @@ export interface ClockErrors {
 /** The time of day runs fast, so that a job of each minute is due every twelve seconds. */
 export const daySpeed = 5;
 const firstDayMs = Date.UTC(2030, 0, 1);
-/** A pass over three elections reads the clock some hundred times. */
+/**
+ * This many readings of the clock without yielding count as an endless loop. A normal pass over
+ * three elections needs a few hundred.
+ */
 const readingsPerStepMax = 20_000;
 
 export class VirtualProcess extends Clock {
@@ -76,7 +79,10 @@ export class VirtualProcess extends Clock {
     return (readingMs - this.#errors.originMs) / this.#errors.rate;
   }
 
-  /** @param areTimersLate Whether it handles what has arrived meanwhile before its timers, or after them. */
+  /**
+   * @param areTimersLate If true, the process handles the input that arrived during the pause
+   *   before its timers.
+   */
   pause(forMs: number, areTimersLate = false): void {
     this.#wakesAtMs = Math.max(this.#wakesAtMs, this.#time.nowMs + forMs);
     this.#areTimersLate = areTimersLate;

@@ -9,7 +9,10 @@ interface Event {
   run: (() => void) | undefined;
 }
 
-/** Called from a promise's callback, a tick comes after all other such callbacks. It is cheaper than a turn of the event loop. */
+/**
+ * Resolves after all pending promise callbacks. `nextTick` does that if it is called from such a
+ * callback, and is cheaper than a turn of the event loop.
+ */
 function afterPromises(resolve: (value?: unknown) => void): void {
   process.nextTick(resolve);
 }
