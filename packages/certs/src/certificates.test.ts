@@ -231,7 +231,7 @@ describe('the keys of a cluster', () => {
     t.after(() => Object.defineProperty(process, 'platform', { value: platform }));
     Object.defineProperty(process, 'platform', { value: 'darwin' });
     for (const name of ['Node', 'Authority', 'Elector-1'])
-      await assert.rejects(write(0, { etcd: [name] }), { message: /is the name of two/ });
+      await assert.rejects(write(0, { etcd: [name] }), { message: /is already taken/ });
     assert.deepEqual(await readdir(folder), []);
   });
 
@@ -328,7 +328,7 @@ describe('herald certs', () => {
   it('refuses names that cannot be folders, before it writes anything', async () => {
     const refused = await run('--cluster', 'demo', '--elector', 'node', '--etcd', 'b');
     assert.equal(refused.exit, 2);
-    assert.match(refused.stderr, /node is the name of two/);
+    assert.match(refused.stderr, /the name node is already taken/);
     assert.equal((await run('--cluster', 'demo', '--etcd', '../etcd')).exit, 2);
     assert.deepEqual(await readdir(folder), []);
   });

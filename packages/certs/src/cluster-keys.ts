@@ -360,12 +360,15 @@ function parseCertificate(pem: string): X509Certificate | undefined {
 
 /** Names must be unique, because each becomes a folder beside those of the roles. */
 function checkNames(names: readonly string[]): void {
-  const taken = new Set<string>([...sharedRoles, authorityFolder]);
+  const reserved = [...sharedRoles, authorityFolder];
+  const taken = new Set<string>(reserved);
   for (const name of names) {
     // The file systems of macOS ignore case, so "Node" would put a signing key into the nodes' folder.
     const folder = process.platform === 'darwin' ? name.toLowerCase() : name;
-    if (taken.has(folder))
-      throw refusal(`${name} is the name of two, or of a role; choose another`);
+    if (taken.has(folder)) {
+      const rule = `each name needs its own folder, and ${reserved.join(', ')} are reserved`;
+      throw refusal(`the name ${name} is already taken: ${rule}. Choose another name`);
+    }
     taken.add(folder);
   }
 }
