@@ -26,7 +26,7 @@ export interface CallPlan {
 
 /** The progress of the work of `withLeader`. `work.ts` updates it. */
 export interface WorkProgress {
-  /** How often the work was started. */
+  /** How many times the work was started. */
   runs: number;
   /** The work may have run, wholly or in part. Only `runAt` sets this, and the call's error reports it. */
   mayHaveRun: boolean;

@@ -23,10 +23,7 @@ import { duration, share } from './wording.ts';
 /** Members 0 to 2 are electors. */
 export const electors: readonly number[] = [0, 1, 2];
 
-/**
- * The longest time that a repair takes. Jitter can lengthen a round by a fifth, and the repair then
- * has to cross a few links.
- */
+/** The longest time that a repair takes: one round, and a margin for crossing a few links. */
 export const withinOneRoundMs = defaultTuning.roundMs * 1.2 + 100;
 
 /**

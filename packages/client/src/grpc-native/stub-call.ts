@@ -42,8 +42,8 @@ export interface StubCallSettings {
 type State = 'new' | 'running' | 'accepted' | 'refused' | 'ended';
 
 /**
- * Whether the client has seen this epoch. A server could invent a higher one, and the client would
- * then ask the nodes for a leader that does not exist.
+ * Whether the client has seen this epoch. Without this check, a server could invent an epoch, and
+ * make the client ask the nodes for a leader that does not exist.
  */
 function isKnown({ leader }: Election, { epoch, lineage }: Version): boolean {
   return leader?.epoch === epoch && leader.version.lineage === lineage;

@@ -187,7 +187,7 @@ export interface World extends AsyncDisposable {
   readonly network: MemoryNetwork;
   /** The one node learns that `address` leads. */
   elect(epoch: number, address: string, validityMs?: number): void;
-  /** The one node learns that nobody leads since `epoch`. */
+  /** Tells the fixture's only node that the leader with this epoch has stepped down. */
   resign(epoch: number): void;
 }
 

@@ -122,6 +122,12 @@ describe('rounds', () => {
     assert.equal(nextPhaseMs(), before);
   });
 
+  it('go on with a period of 0', () => {
+    const bench = new Bench({ tuning: { fanout: 0, roundMs: 0 } });
+    bench.neighbour(contact('peer'));
+    assert.ok(sent(bench.live(100), 'round').length > 0);
+  });
+
   it('measure a link again even if it is never idle', () => {
     const { bench, link } = linked(8);
     const from = bench.log.length;

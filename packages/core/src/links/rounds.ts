@@ -193,6 +193,6 @@ export class Rounds {
   /** Rounds carry the heartbeats, so they are at least as frequent. */
   get #periodMs(): number {
     const { beatMs, roundMs } = this.#context.tuning;
-    return Math.min(roundMs, beatMs);
+    return Math.max(1, Math.min(roundMs, beatMs));
   }
 }

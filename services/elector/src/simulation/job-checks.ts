@@ -12,7 +12,7 @@ export interface CheckedRun {
   readonly returned: () => void;
   /**
    * Whether the run has returned and its result is in etcd. The result is not required if the run
-   * was told to stop, or if a restore has lost its claim.
+   * was told to stop, or if the run's claim was lost in a restore of etcd.
    */
   readonly isSettled: () => boolean;
 }

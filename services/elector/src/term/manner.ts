@@ -12,7 +12,10 @@ export type Patience = 'all' | 'work' | 'none';
 
 export interface Manner {
   readonly patience: Patience;
-  /** If `patience` is `none`: how long to wait for etcd to store the result of a job's run. */
+  /**
+   * How long to wait for etcd to store the result of a job's run. It applies only with the patience
+   * `none`, which does not wait for the run itself.
+   */
   readonly resultMs?: number | undefined;
   /**
    * Whether the program itself asks, possibly from within the work that the hand-over waits for.
