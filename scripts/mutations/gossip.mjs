@@ -229,7 +229,13 @@ export const gossip = [
     ['packages/core/src/links/rounds', 'packages/core/src/leader/repair'],
     [
       ['P3.3', 'a round repairs no difference', 'frame.changes !== leaders.records.hash', 'false'],
-      ['P6.2', 'a round goes to every link', 'links.slice(0, count)', 'links'],
+      ['P6.2', 'a round goes to every link', '.slice(0, count)', '.slice(0, count * 99)'],
+      [
+        'P14.1',
+        'a heartbeat waits for the round after it is due',
+        'tuning.beatMs < this.#nextRoundMs',
+        'tuning.beatMs < nowMs',
+      ],
     ],
   ),
   editsOf(
