@@ -53,8 +53,8 @@ async function serveGrpc(server: Server): Promise<void> {
 async function speedUpJobs(): Promise<void> {
   const inside = (file: string): Promise<unknown> =>
     import(new URL(file, import.meta.resolve('@herald/elector')).href);
-  const { processClock } = (await inside('clock.js')) as { processClock: { dayMs: () => number } };
-  const { pace } = (await inside('config.js')) as { pace: { dayClockStepMs: number } };
+  const { processClock } = (await inside('time/clock.js')) as { processClock: { dayMs: () => number } };
+  const { pace } = (await inside('options/config.js')) as { pace: { dayClockStepMs: number } };
   pace.dayClockStepMs = 50;
   processClock.dayMs = () => Math.floor(monotonicNowMs() * 60);
 }
