@@ -53,7 +53,9 @@ async function serveGrpc(server: Server): Promise<void> {
 async function speedUpJobs(): Promise<void> {
   const inside = (file: string): Promise<unknown> =>
     import(new URL(file, import.meta.resolve('@herald/elector')).href);
-  const { processClock } = (await inside('time/clock.js')) as { processClock: { dayMs: () => number } };
+  const { processClock } = (await inside('time/clock.js')) as {
+    processClock: { dayMs: () => number };
+  };
   const { pace } = (await inside('options/config.js')) as { pace: { dayClockStepMs: number } };
   pace.dayClockStepMs = 50;
   processClock.dayMs = () => Math.floor(monotonicNowMs() * 60);
