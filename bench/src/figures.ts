@@ -97,3 +97,7 @@ export function withUnit(value: number | undefined, digits: number, unit: string
 export function percent(share: number | undefined): string {
   return withUnit(share === undefined ? share : share * 100, 1, '%');
 }
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}

@@ -16,7 +16,7 @@ import {
 import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
-import { percent, tableOf, unknown, withUnit } from '../figures.ts';
+import { percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, Fleet, ttlSeconds, warmUp } from './fleet.ts';
 
@@ -167,8 +167,4 @@ async function requestsOf(etcd: EtcdServer): Promise<number> {
   const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
   const received = metrics.matchAll(/^grpc_server_msg_received_total\{.*\} (\S+)$/gm);
   return sum([...received].map(([, count]) => Number(count)));
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

@@ -6,7 +6,7 @@ import { eventually, startEtcd, temporaryFolder, TestbedError } from '@herald/te
 import type { Worker } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
-import { grouped, percent, withUnit } from '../figures.ts';
+import { grouped, percent, sum, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import type { ElectorWorker } from './elector-worker.ts';
 import { costsAtRest, electionNames, Fleet, warmUp } from './fleet.ts';
@@ -68,7 +68,7 @@ async function measure(
   const [node] = await costsAtRest([fleet.nodes.map(({ pid }) => pid)], signal);
   // A node that receives no renewals would look cheap.
   const led = await Promise.all(workers.map((worker) => worker.call('leading')));
-  if (led.reduce((sum, count) => sum + count, 0) !== all.flat().length) {
+  if (sum(led) !== all.flat().length) {
     throw new TestbedError('failed', 'some elections have no leader at rest');
   }
   return node;
