@@ -30,7 +30,8 @@ test('P9: HAProxy learns host and port of each leader from DNS', async (t) => {
   assert.ok(lines !== undefined);
   const path = join(folder.path, 'haproxy.cfg');
   const configuration = [
-    'defaults\n  mode http\n  timeout connect 5s\n  timeout client 5s\n  timeout server 5s',
+    'defaults\n  mode http\n  option http-server-close',
+    '  timeout connect 5s\n  timeout client 5s\n  timeout server 5s',
     `frontend callers\n  bind 127.0.0.1:${front}\n  default_backend leader`,
     lines.replace(':5300', `:${dns}`),
   ];
