@@ -77,6 +77,14 @@ export const gossip = [
     [['P14.3', 'a late copy prunes no link', 'this.#plane.isEager(parent)', 'false']],
   ),
   editsOf(
+    'packages/core/src/leader/pilot.ts',
+    ['packages/core/src/leader/pilot'],
+    [
+      ['P14.4', 'every election shapes the tree', 'election === this.#election', 'true'],
+      ['P14.4', 'a pilot that is no longer renewed stays', '!isRenewed ||', '!held ||'],
+    ],
+  ),
+  editsOf(
     'packages/core/src/links/rounds.ts',
     ['packages/core/src/links/rounds'],
     [
@@ -101,6 +109,18 @@ export const gossip = [
         'P3.5',
         'a member that is several renewals behind waits for the tree',
         'version.renewal === before.renewal + 1',
+        'true',
+      ],
+      [
+        'P14.5',
+        'a member that is far behind asks all links',
+        'ownLatenessMs > treeGraceMs',
+        'false',
+      ],
+      [
+        'P14.5',
+        'each digest brings the same renewal again',
+        '!isSameChange(version, their)',
         'true',
       ],
     ],

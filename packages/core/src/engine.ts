@@ -244,7 +244,7 @@ export class Engine {
     const missed = this.#leaders.records.wake(nowMs);
     this.#tree.wake(nowMs);
     if (this.#context.own.status === 'left') return;
-    this.#repair.askAll(missed);
+    this.#repair.askAll(missed, this.#context.lateness.ms(nowMs));
     this.#overlay.wake(nowMs);
     this.#detector.wake(nowMs);
     this.#passOnEvents(nowMs); // a suspicion goes out at once

@@ -69,7 +69,7 @@ export const limits = {
   censusMsMax: 10_000,
   /** Addresses that a member remembers in addition to those of known members. */
   addressesMax: 1024,
-  /** Extra links between electors. The limit applies to outbound and inbound links separately. */
+  /** Extra links that an elector accepts from other electors. Earlier builds dial this many. */
   electorLinksMax: 16,
   /**
    * Inbound streams that have not sent a greeting yet. This leaves room for a whole fleet that

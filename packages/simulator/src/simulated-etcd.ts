@@ -92,15 +92,15 @@ export class SimulatedEtcd {
     step();
   }
 
-  /** From now on this elector leads the election of another service, and renews it for as long as it lives. */
+  /** From now on this elector leads the election of another service, and renews it whenever it reaches etcd. */
   runService(election: ElectionName, elector: number): void {
     const issuer = `elector-${elector}`;
     const renew = (renewal: number): void => {
+      this.#simulation.later(renewEveryMs, () => renew(renewal + 1));
       if (!this.#seesEtcd(elector)) return;
       const sealed = simulatedRecord(1, { election, issuer, renewal });
       this.#sealed.set(keyOf(sealed.record), sealed);
       this.#simulation.publish(elector, sealed);
-      this.#simulation.later(renewEveryMs, () => renew(renewal + 1));
     };
     renew(0);
   }

@@ -78,8 +78,8 @@ describe('repair by digests', () => {
   });
 
   it('waits for the tree to deliver a renewal, but repairs a change at once', () => {
-    const bench = benchWith([[payments, version(1, 5)]]);
     const pushesTo = (theirs: Version, nowMs: number): number => {
+      const bench = benchWith([[payments, version(1, 5)]]);
       bench.repair.receiveDigest(link1, digestOf({ election: payments, version: theirs }), nowMs);
       return sent(bench.take(), 'push').length;
     };
@@ -87,6 +87,16 @@ describe('repair by digests', () => {
     assert.equal(pushesTo(version(1, 3), treeGraceMs - 1), 1, 'one was missed');
     assert.equal(pushesTo(version(0), treeGraceMs - 1), 1);
     assert.equal(pushesTo(version(1, 4), treeGraceMs), 1);
+  });
+
+  it('P14.5: answers repeated digests with a change each time, but with a renewal only once', () => {
+    const pushesTo = (theirs: Version): number => {
+      const bench = benchWith([[payments, version(1, 5)]]);
+      const digest = digestOf({ election: payments, version: theirs });
+      for (let count = 0; count < 3; count++) bench.repair.receiveDigest(link1, digest, longAfter);
+      return sent(bench.take(), 'push').length;
+    };
+    assert.deepEqual([pushesTo(version(0)), pushesTo(version(1, 3))], [3, 1]);
   });
 
   it('does not ask for the next renewal while ours is not overdue', () => {
@@ -119,6 +129,14 @@ describe('repair by digests', () => {
       links.map(() => digest),
     );
     assert.deepEqual(sent(bench.live(10_000), 'digest'), []);
+  });
+
+  it('P14.5: a member that is far behind asks only one link per round for a missed renewal', () => {
+    const bench = new Bench({ tuning: { fanout: 0 } });
+    for (const peer of contacts(6)) bench.neighbour(peer);
+    bench.input({ kind: 'publish', sealed: sealed({ version: version(1) }), ageMs: 0 });
+    bench.nowMs += 2500;
+    assert.equal(sent(bench.input({ kind: 'wake' }), 'digest').length, 1);
   });
 
   it('P3: sends a renewal once to a lazy link that requested it too early', () => {

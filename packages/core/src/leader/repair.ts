@@ -27,9 +27,12 @@ export class LeaderRepair {
    * Asks every link once for the renewals that these records have missed. A neighbour that also
    * lacks a renewal forwards it as soon as it arrives. So the renewal arrives in time over any
    * working path, even if some links are dead without our knowing.
+   *
+   * P14.5: a member that is far behind with its own inputs does not ask. Its renewals are probably
+   * waiting in its sockets, and every link would add another copy. Its rounds still repair a loss.
    */
-  askAll(missed: readonly ElectionName[]): void {
-    if (missed.length === 0) return;
+  askAll(missed: readonly ElectionName[], ownLatenessMs: number): void {
+    if (missed.length === 0 || ownLatenessMs > treeGraceMs) return;
     const names = this.#plane.records.elections().sort();
     const isMissed = new Set(missed);
     const first = names.findIndex((name) => isMissed.has(name));
@@ -79,7 +82,9 @@ export class LeaderRepair {
         continue;
       }
       if (isNextRenewal(version, their) && ageMs(held, nowMs) < treeGraceMs) continue;
-      peer.known.delete(election); // our earlier push was lost
+      // P14.5: a change is sent again, in case our earlier push was lost. A renewal is not, because
+      // the digest has more likely crossed that push, and the next renewal makes up for a loss.
+      if (their === undefined || !isSameChange(version, their)) peer.known.delete(election);
       this.#plane.push([peer], election, 'repair', nowMs);
     }
     const wanted: ElectionName[] = [];

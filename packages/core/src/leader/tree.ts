@@ -4,11 +4,12 @@
  *
  * The eager links settle into a spanning tree as in Plumtree (Leitão, Pereira, Rodrigues, "Epidemic
  * Broadcast Trees", 2007): a duplicate makes its link lazy, a lazy push that was news makes it
- * eager. Three things differ, because a record is tiny, is published by several electors at once,
+ * eager. Four things differ, because a record is tiny, is published by several electors at once,
  * and is refreshed by renewals:
  *  - a lazy link pushes the record itself, not an announcement: one message instead of three;
  *  - copies issued by *different* electors do not indicate a cycle, so no link is pruned;
- *  - renewals, which nobody waits for, go along the tree only; `repair.ts` makes up for losses.
+ *  - renewals, which nobody waits for, go along the tree only; `repair.ts` makes up for losses;
+ *  - all elections share the tree, and only one of them shapes it (`pilot.ts`).
  */
 import type { MemberContext } from '../context.ts';
 import type { PushFrame, PushMode } from '../frames.ts';
@@ -17,6 +18,7 @@ import { limits } from '../limits.ts';
 import { compareVersions, isNewer, isSameChange } from '../version.ts';
 import { LazyPushes } from './lazy-pushes.ts';
 import type { LeaderPeer, LeaderPlane } from './leader-plane.ts';
+import { Pilot } from './pilot.ts';
 import type { HeldRecord, SealedRecord } from './record.ts';
 
 /**
@@ -42,8 +44,7 @@ const hopsWorthAChange = 2;
 
 /**
  * The minimum time before this member repeats a request to make a link lazy (prune) or eager
- * (graft). The records of a thousand elections can arrive at once, and each would otherwise cause a
- * request.
+ * (graft). A thousand new elections can arrive at once, and each may be the pilot for a moment.
  */
 const repeatAfterMs = 100;
 
@@ -53,12 +54,14 @@ const turns = ['outbound', 'inbound'] as const;
 export class BroadcastTree {
   readonly #context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>;
   readonly #plane: LeaderPlane;
+  readonly #pilot: Pilot;
   /** Changes that have yet to go to the lazy links that we dialled, and to those that we accepted. */
   readonly #lazy = { outbound: new LazyPushes(), inbound: new LazyPushes() };
 
   constructor(context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>, plane: LeaderPlane) {
     this.#context = context;
     this.#plane = plane;
+    this.#pilot = new Pilot(plane.records);
   }
 
   get nextWakeMs(): number {
@@ -68,9 +71,9 @@ export class BroadcastTree {
   /** Takes a record from our own elector. */
   publish(sealed: SealedRecord, issuedAgoMs: number, nowMs: number): void {
     const held: HeldRecord = { sealed, appliedAtMs: nowMs, ageAtApplyMs: issuedAgoMs, hops: 0 };
-    if (this.#plane.records.apply(held, undefined)) {
-      this.#spread(sealed.record.election, undefined, 'eager', nowMs);
-    }
+    if (!this.#plane.records.apply(held, undefined)) return;
+    this.#pilot.consider(sealed.record, nowMs);
+    this.#spread(sealed.record.election, undefined, 'eager', nowMs);
   }
 
   receivePush(id: LinkId, frame: PushFrame, nowMs: number): void {
@@ -138,9 +141,10 @@ export class BroadcastTree {
    */
   #receivedNews(peer: LeaderPeer, { mode }: PushFrame, held: HeldRecord, nowMs: number): void {
     this.#plane.counters.news++;
-    const hasOvertaken = mode === 'repair' && held.ageAtApplyMs < treeGraceMs;
-    if (!hasOvertaken) this.#graft(peer, mode, nowMs);
     const { election } = held.sealed.record;
+    this.#pilot.consider(held.sealed.record, nowMs);
+    const hasOvertaken = mode === 'repair' && held.ageAtApplyMs < treeGraceMs;
+    if (!hasOvertaken && this.#pilot.is(election)) this.#graft(peer, mode, nowMs);
     this.#spread(election, peer.link.id, hasOvertaken ? 'repair' : 'eager', nowMs);
   }
 
@@ -157,7 +161,7 @@ export class BroadcastTree {
     this.#plane.counters.duplicates++;
     const { election, issuer } = sealed.record;
     const slot = this.#plane.records.require(election);
-    if (mode === 'repair' || slot.parent === peer.link.id) return;
+    if (!this.#pilot.is(election) || mode === 'repair' || slot.parent === peer.link.id) return;
     const parent = slot.parent === undefined ? undefined : this.#plane.peers.get(slot.parent);
     if (parent !== undefined && hops + 1 + hopsWorthAChange <= held.hops) {
       slot.parent = peer.link.id;
@@ -184,6 +188,7 @@ export class BroadcastTree {
    * eager.
    */
   #receivedOvertaken(peer: LeaderPeer, { mode, sealed }: PushFrame, nowMs: number): void {
+    if (!this.#pilot.is(sealed.record.election)) return;
     const { held, parent } = this.#plane.records.require(sealed.record.election);
     if (mode !== 'eager' || parent === undefined || parent === peer.link.id) return;
     if (sealed.record.issuer !== held.sealed.record.issuer) return;

@@ -15,8 +15,8 @@ import type { BenchOptions } from '../test-support/fixtures.ts';
 import type { Contact } from '../contact.ts';
 import type { RefuseReason } from '../frames.ts';
 import type { LinkId } from '../ids.ts';
-import { limits } from '../limits.ts';
 import { defaultTuning } from '../tuning.ts';
+import { electorsDialled } from './dialling.ts';
 
 const { fanout, probeTimeoutMs, redialMsMax, rotationMs } = defaultTuning;
 const calm = { rotationMs: 0 };
@@ -247,18 +247,18 @@ describe('dialling: seeds', () => {
 describe('dialling: electors', () => {
   it('electors link to each other in addition to the fan-out, up to a separate limit', () => {
     const self = contact('self', { role: 'elector' });
-    const electors = contacts(limits.electorLinksMax + 10, 'elector', 'elector');
+    const electors = contacts(electorsDialled + 10, 'elector', 'elector');
     const nodes = contacts(20);
     const others = [...electors, ...nodes];
     const bench = new Bench({ self, members: others.map((of) => member(of)), tuning: calm });
     bench.live(20_000, others);
     const countOf = (role: string): number =>
       bench.engine.links().filter(({ peer }) => peer.role === role).length;
-    assert.ok(countOf('elector') >= limits.electorLinksMax);
-    assert.ok(countOf('elector') + countOf('node') <= limits.electorLinksMax + fanout);
+    assert.ok(countOf('elector') >= electorsDialled);
+    assert.ok(countOf('elector') + countOf('node') <= electorsDialled + fanout);
     for (const { id } of bench.engine.links().slice(0, 10)) bench.closed(id, 'ended');
     bench.live(20_000, others);
-    assert.ok(countOf('elector') >= limits.electorLinksMax, 'lost ones are replaced');
+    assert.ok(countOf('elector') >= electorsDialled, 'lost ones are replaced');
   });
 });
 

@@ -1,7 +1,7 @@
 /**
  * Decides which members to dial and when. A member dials:
  * - random live members, until it has reached the fan-out;
- * - all other electors as well, if it is an elector itself;
+ * - a few other electors as well, if it is an elector itself;
  * - now and then a member to replace an existing link, so that the graph stays random;
  * - an unreachable member every few seconds, so that partitions heal.
  *
@@ -11,7 +11,6 @@
 import type { Contact, Role } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
 import type { Address } from '../ids.ts';
-import { limits } from '../limits.ts';
 import type { AbsenceKind, Absentee } from '../members/absences.ts';
 import type { MemberRecord } from '../members/state.ts';
 import { jittered, pickOne, pickSome } from '../random.ts';
@@ -32,6 +31,12 @@ const firstDials = 2;
  */
 const replaceWithinMs = 8000;
 const enoughLinks = 3;
+
+/**
+ * How many other electors an elector dials. Up to five electors are then all linked to each other.
+ * Where each service brings its own electors, more links would only multiply heartbeats and repairs.
+ */
+export const electorsDialled = 4;
 
 /** The delay before another member is tried after a failed dial. It doubles with each failure. */
 const retryOtherMs = 50;
@@ -223,11 +228,10 @@ export class Dialling {
     return pickOne(balancers, random);
   }
 
-  /** Every elector links to every other elector that it knows, up to a limit. */
   #chooseElectors(taken: ReadonlySet<string>, nowMs: number): DialTarget[] {
     const { links, own } = this.#context;
     if (own.contact.role !== 'elector') return [];
-    const room = limits.electorLinksMax - this.#electorPairs(links.outbound());
+    const room = electorsDialled - this.#electorPairs(links.outbound());
     return this.#chooseLive(room, taken, nowMs, 'elector');
   }
 
@@ -359,7 +363,7 @@ export class Dialling {
    */
   #electorPairs(outbound: readonly Link[]): number {
     const pairs = outbound.filter((link) => this.#isElectorPair(link)).length;
-    return Math.min(pairs, limits.electorLinksMax);
+    return Math.min(pairs, electorsDialled);
   }
 
   #isElectorPair({ address, peer, target }: Link): boolean {

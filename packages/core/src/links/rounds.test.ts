@@ -70,12 +70,13 @@ describe('rounds', () => {
     assert.equal(hashAfter(1), hashAfter(2));
   });
 
-  it('P3: go to more links and include a digest while renewals are overdue or their link is gone', () => {
+  it('P3: include one digest per period while renewals are overdue or their link is gone', () => {
     const { bench, link } = linked(5);
     const digests = (ms: number): number => sent(bench.live(ms), 'digest').length;
     bench.frame(link, push(sealed({ version: version(1), validityMs: 3000 })));
     assert.equal(digests(1400), 0);
-    assert.ok(digests(5 * roundMs) >= 3 * 3);
+    bench.live(roundMs);
+    assert.equal(digests(5 * roundMs), 5);
     assert.ok(digests(30 * roundMs) > 0);
     assert.equal(digests(5 * roundMs), 0, 'there is no leader any more');
     bench.frame(link, push(sealed({ version: version(2), validityMs: 60_000 })));
@@ -113,7 +114,8 @@ describe('rounds', () => {
   it('P14: keep their phase after a stall, so that a fleet does not fall in step', () => {
     const { bench } = linked(1);
     const nextPhaseMs = (): number => {
-      while (sent(bench.live(10), 'round').length === 0);
+      const untilMs = bench.nowMs + 2 * roundMs;
+      while (sent(bench.live(10), 'round').length === 0) assert.ok(bench.nowMs < untilMs);
       return bench.nowMs % roundMs;
     };
     const before = nextPhaseMs();

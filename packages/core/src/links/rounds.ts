@@ -39,11 +39,8 @@ const firstSamples = 2;
 const slowRoundTripMs = 400;
 const measureSlowAgainMs = 900;
 
-/**
- * How many peers are asked immediately when a leader's renewals are overdue, or when a client knows
- * a newer version.
- */
-const linksWhenOverdue = 3;
+/** How many peers are asked immediately when a client knows a newer version. */
+const linksOfPull = 3;
 
 /** Requests from clients cause at most one comparison in this time. */
 const pullEveryMs = 100;
@@ -84,7 +81,7 @@ export class Rounds {
     const periodMs = this.#periodMs;
     this.#nextRoundMs += periodMs * (1 + Math.floor((nowMs - this.#nextRoundMs) / periodMs));
     const isOverdue = this.#compared.leaders.isOverdue(nowMs);
-    if (isOverdue) this.#askForRenewals(nowMs);
+    if (isOverdue) this.#askForRenewals(1, nowMs);
     const isDue = ({ measureAtMs, sentAtMs }: Link): boolean =>
       sentAtMs + tuning.beatMs < this.#nextRoundMs || measureAtMs <= nowMs;
     const due = links.up().filter(isDue);
@@ -97,7 +94,7 @@ export class Rounds {
   pull(nowMs: number): void {
     if (nowMs < this.#nextPullMs) return;
     this.#nextPullMs = nowMs + pullEveryMs;
-    this.#askForRenewals(nowMs);
+    this.#askForRenewals(linksOfPull, nowMs);
   }
 
   /** Continues a comparison on this link, because the differences did not fit into one page. */
@@ -177,8 +174,8 @@ export class Rounds {
   }
 
   /** The hashes do not cover renewals, so this also sends a digest, which lists our versions. */
-  #askForRenewals(nowMs: number): void {
-    for (const link of this.#longestAgo(linksWhenOverdue)) {
+  #askForRenewals(linkCount: number, nowMs: number): void {
+    for (const link of this.#longestAgo(linkCount)) {
       this.begin(link, nowMs);
       this.#compared.repair.sendDigest(link.id);
     }

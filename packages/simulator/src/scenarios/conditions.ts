@@ -1,5 +1,6 @@
 /** Scenarios in which members are mostly healthy, or only pause for a while. */
 import { counted, parseElectionName } from '@herald/core';
+import type { ElectionName } from '@herald/core';
 import type { Scenario } from './scenario.ts';
 import { electors, withinOneRoundMs } from '../stage.ts';
 import type { Stage } from '../stage.ts';
@@ -43,26 +44,32 @@ const servicesStartOverMs = 1000;
 export const services: Scenario = {
   summary: `${serviceCount} more services, each with one election and ${electorsOfService} electors of its own`,
   play: (stage) => {
-    const { etcd, simulation } = stage;
-    const elections = Array.from({ length: serviceCount }, (_, index) =>
-      parseElectionName(`service-${index}`),
-    );
-    const leaders = elections.map(() => {
-      const [leader = 0] = Array.from({ length: electorsOfService }, () =>
-        simulation.join('elector'),
-      );
-      return leader;
-    });
-    stage.recover(20_000);
-    for (const [index, election] of elections.entries()) {
-      simulation.later(servicesStartOverMs * stage.random(), () => {
-        etcd.runService(election, leaders[index] ?? 0);
-      });
-    }
+    const elections = addServices(stage, serviceCount);
     stage.measureIdle();
     stage.expectCurrent(elections);
   },
 };
+
+/** Lets services join, each with electors of its own, and returns their elections. */
+export function addServices(stage: Stage, count: number): ElectionName[] {
+  const { etcd, simulation } = stage;
+  const elections = Array.from({ length: count }, (_, index) =>
+    parseElectionName(`service-${index}`),
+  );
+  const leaders = elections.map(() => {
+    const [leader = 0] = Array.from({ length: electorsOfService }, () =>
+      simulation.join('elector'),
+    );
+    return leader;
+  });
+  stage.recover(20_000);
+  for (const [index, election] of elections.entries()) {
+    simulation.later(servicesStartOverMs * stage.random(), () => {
+      etcd.runService(election, leaders[index] ?? 0);
+    });
+  }
+  return elections;
+}
 
 /**
  * A short pause, such as one from garbage collection or a busy machine. It must not cause any

@@ -4,7 +4,7 @@ import { calm, pauses, services } from './conditions.ts';
 import { crashThird, crowdedCrash, powerLossThird } from './deaths.ts';
 import { liars } from './liars.ts';
 import { random } from './mixture.ts';
-import { overload } from './overload.ts';
+import { overload, overloadServices } from './overload.ts';
 import { partition, zones } from './partitions.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -18,6 +18,7 @@ export const scenarios = {
   'power-loss-third': powerLossThird,
   'crowded-crash': crowdedCrash,
   overload,
+  'overload-services': overloadServices,
   liars,
   churn,
   random,

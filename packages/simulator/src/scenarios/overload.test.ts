@@ -9,6 +9,11 @@ test('P14: a fleet at half of its capacity returns to its resting load after eac
   assert.ok(outcome.broken === undefined, verdictOf(outcome));
 });
 
+test('P14: so does a fleet in which many electors renew records at once', () => {
+  const outcome = play({ ...run, scenario: 'overload-services', nodes: 4 });
+  assert.ok(outcome.broken === undefined, verdictOf(outcome));
+});
+
 test('P14: the scenario notices members that give up on a slow neighbour too soon', () => {
   assert.match(verdictOf(play(run, { tuning: { silenceMs: 5000 } })), /^broken .* P14: /);
 });

@@ -5,6 +5,7 @@ import { Processors } from '../processors.ts';
 import type { Work } from '../processors.ts';
 import type { Stage } from '../stage.ts';
 import { duration, share } from '../wording.ts';
+import { addServices } from './conditions.ts';
 import type { Scenario } from './scenario.ts';
 
 const processorCount = 4;
@@ -47,11 +48,7 @@ export const overload: Scenario = {
   play: (stage) => {
     const { simulation } = stage;
     const nodes = stage.someNodes(Infinity);
-    stage.wait(20_000);
-    const processors = new Processors(simulation, nodes, processorCount);
-    stage.wait(30_000);
-    processors.slowTo(restingLoad);
-    stage.wait(windowMs * stage.random());
+    const processors = shareProcessors(stage, nodes);
     const endure = (what: string, forMs: number, allowance: Allowance): void => {
       stage.log(what);
       processors.read();
@@ -78,6 +75,39 @@ export const overload: Scenario = {
     stage.wait(windowMs);
   },
 };
+
+const serviceCount = 15;
+/**
+ * Renewals pile up during a stall, and working them off takes half as long again. A member is
+ * silent for both times together, which must stay below the limit of P14.1.
+ */
+const servicesStallMs = 5000;
+
+export const overloadServices: Scenario = {
+  summary: `nodes and the electors of ${serviceCount} services share four processors that are half busy; one stalls`,
+  play: (stage) => {
+    const elections = addServices(stage, serviceCount);
+    const processors = shareProcessors(stage, stage.someNodes(Infinity));
+    stage.log(`a processor stalls for ${duration(servicesStallMs)}`);
+    processors.stall(servicesStallMs);
+    processors.read();
+    stage.wait(servicesStallMs);
+    expectRest(stage, processors, allowances.slowness);
+    processors.remove();
+    stage.wait(windowMs);
+    stage.expectCurrent(elections);
+  },
+};
+
+/** Moves the members to processors that their work at rest keeps half busy. */
+function shareProcessors(stage: Stage, members: readonly number[]): Processors {
+  stage.wait(20_000);
+  const processors = new Processors(stage.simulation, members, processorCount);
+  stage.wait(30_000);
+  processors.slowTo(restingLoad);
+  stage.wait(windowMs * stage.random());
+  return processors;
+}
 
 function starve(stage: Stage, member: number): void {
   const { simulation } = stage;

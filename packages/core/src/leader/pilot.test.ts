@@ -1,0 +1,58 @@
+/** Which election's records prune and graft links. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+
+import { parseElectionName } from '../ids.ts';
+import { link1, link2, push, sealed, sent, version } from '../test-support/fixtures.ts';
+import { PlaneBench } from '../test-support/plane-bench.ts';
+
+function recordOf(name: string, renewal: number, validityMs = 3000) {
+  return sealed({ election: parseElectionName(name), version: version(1, renewal), validityMs });
+}
+
+/** Whether a second copy of the record makes its link lazy. */
+function prunes(bench: PlaneBench, record: ReturnType<typeof sealed>, nowMs: number): boolean {
+  bench.tree.receiveGraft(link2);
+  for (const link of [link1, link2]) bench.receive(link, push(record), nowMs);
+  return !bench.plane.isEager(link2);
+}
+
+describe('the pilot', () => {
+  it('P14.4: is the first by name among the elections with the shortest validity, in any order of arrival', () => {
+    const validities: Record<string, number> = { a: 10_000, b: 3000, c: 3000 };
+    for (const order of ['abc', 'acb', 'bac', 'bca', 'cab', 'cba']) {
+      const bench = new PlaneBench();
+      const pruning = (renewal: number): string[] =>
+        [...order].filter((name) => prunes(bench, recordOf(name, renewal, validities[name]), 0));
+      pruning(0);
+      assert.deepEqual(pruning(1), ['b'], order);
+    }
+  });
+
+  it('P14.4: is the only election whose late copies prune, and whose news grafts', () => {
+    const bench = new PlaneBench();
+    for (const name of ['a', 'b']) bench.receive(link1, push(recordOf(name, 2)), 0);
+    bench.receive(link2, push(recordOf('b', 1)), 1);
+    assert.ok(bench.plane.isEager(link2));
+
+    bench.tree.receivePrune(link2);
+    const grafts = (name: string): number => {
+      bench.receive(link2, push(recordOf(name, 3), { mode: 'lazy' }), 2);
+      return sent(bench.take(), 'graft').length;
+    };
+    assert.deepEqual([grafts('b'), grafts('a')], [0, 1]);
+  });
+
+  it('P14.4: may be an election that this member publishes', () => {
+    const bench = new PlaneBench();
+    bench.tree.publish(recordOf('a', 0), 0, 0);
+    assert.ok(!prunes(bench, recordOf('b', 0), 0));
+  });
+
+  it('P14.4: is replaced when it has not been renewed for its validity', () => {
+    const bench = new PlaneBench();
+    bench.receive(link1, push(recordOf('a', 0)), 0);
+    assert.ok(!prunes(bench, recordOf('b', 0), 2999));
+    assert.ok(prunes(bench, recordOf('b', 1), 3000));
+  });
+});
