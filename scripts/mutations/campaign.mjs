@@ -269,6 +269,7 @@ export const campaign = [
         "if (reading.status === 'rejected') throw reading.reason;",
         "if (reading.status === 'rejected') { if (renewal.value) this.#keeper.extend(lease, renewal.value); throw reading.reason; }",
       ],
+      ['P13.8', 'a takeover delays the renewal', 'clock.nowMs() < untilMs', 'true'],
       [
         'P1.4',
         'an election that cannot be read keeps its leader',

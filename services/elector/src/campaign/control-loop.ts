@@ -255,7 +255,7 @@ export class ControlLoop implements LoopHandle {
       lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
 
     const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeader()) : [];
-    await clock.inSlices(due, (reconciler) => {
+    await clock.inSlices(this.#withinOnePass(due), (reconciler) => {
       reconciler.act();
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
@@ -266,6 +266,20 @@ export class ControlLoop implements LoopHandle {
     });
     if (isRenewed) for (const campaign of this.#all) campaign.repairProfile();
     if (renewal.status === 'rejected') throw renewal.reason;
+  }
+
+  /**
+   * P13.8: yields elections for a limited time, and leaves the rest to the next pass. A renewal has
+   * to wait for the pass to end, and taking over a thousand elections can outlast a lease.
+   */
+  *#withinOnePass(due: readonly Reconciler[]): Iterable<Reconciler> {
+    const { clock } = this.#options;
+    const { lease } = this.#keeper;
+    const untilMs = lease?.isHeld() ? clock.nowMs() + pace.actMsMax(lease.ttlMs) : Infinity;
+    for (const reconciler of due) {
+      if (clock.nowMs() < untilMs) yield reconciler;
+      else this.wake(reconciler.election);
+    }
   }
 
   /** @returns the read, and the elections that need a decision */

@@ -63,6 +63,9 @@ export const pace = {
    * a pause of T/12 it retries on new connections, long before the deadline at 0.9 T.
    */
   callTimeoutMs: (ttlMs: number): number => clamp(ttlMs / 5, 200, 5_000),
+
+  /** How long one pass of the control loop may act on elections, and so delay a renewal. */
+  actMsMax: (ttlMs: number): number => ttlMs / 6,
   /** The pause after a failed pass or a broken watch. */
   retryBackoff: { baseMs: 50, capMs: 3_000 },
   /** Pause before an election that etcd has refused is tried again. A refused read can cost etcd as much as the largest answer. */

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
+import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import {
   candidacyOf,
@@ -52,6 +53,29 @@ describe('a lease', () => {
     a.call(() => (answer = isLeader()));
     await world.run(6_000);
     assert.deepEqual([answer, world.leaderOf(election)], [false, b]);
+  });
+
+  test('P13.8: a successor renews its lease during a takeover that takes longer than the lease', async () => {
+    const world = new World({ elections: Array.from({ length: 20 }, (_, n) => `shard-${n}`) });
+    const areAll = (machine: Machine, state: string) => (): boolean =>
+      world.elections.every((each) => machine.candidacy(each)?.state === state);
+    const a = world.add('a');
+    await world.until('a leads', areAll(a, 'leading'));
+    const b = world.add('b');
+    await world.until('b is on standby', areAll(b, 'waiting'));
+
+    // Beginning a leadership takes 200 ms, as it would with fifty times as many elections.
+    const { process } = b.life;
+    const led = (): number => world.elections.filter((each) => world.leaderOf(each) === b).length;
+    process.inSlices = async (items, act) => {
+      for (const item of items) {
+        const before = led();
+        act(item);
+        if (led() > before) await process.sleep(200);
+      }
+    };
+    a.call((runtime) => runtime.close());
+    await world.until('b leads everywhere', areAll(b, 'leading'), 10_000);
   });
 
   test('a lease that has expired when its grant is answered is revoked, and a new one is requested', async () => {
