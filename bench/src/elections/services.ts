@@ -3,17 +3,12 @@
  * elections of one leader.
  */
 import { eventually, startEtcd, temporaryFolder, TestbedError } from '@herald/testbed';
-import type { Worker } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
-import { grouped, percent, sum, withUnit } from '../figures.ts';
+import { grouped, percent, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
-import type { ElectorWorker } from './elector-worker.ts';
 import { costsAtRest, electionNames, Fleet, warmUp } from './fleet.ts';
 import type { RestCost } from './fleet.ts';
-
-/** Electors connect to each other, and the handshakes of thirty would overload one event loop. */
-const electorsPerProcess = 3;
 
 export const services = defineBenchmark({
   name: 'services',
@@ -56,10 +51,8 @@ async function measure(
 ): Promise<RestCost | undefined> {
   await using etcd = await startEtcd({ signal });
   await using fleet = new Fleet(etcd.endpoint, keys);
-  const workers: Worker<ElectorWorker>[] = [];
+  const worker = fleet.startWorker('electors');
   for (const [index, elections] of all.entries()) {
-    const group = Math.floor(index / electorsPerProcess);
-    const worker = (workers[group] ??= fleet.startWorker(`electors-${group + 1}`));
     await fleet.startElector(worker, { id: `e${index}`, elections, lastWill: false });
   }
   await fleet.startNodes();
@@ -67,8 +60,7 @@ async function measure(
   await warmUp(signal);
   const [node] = await costsAtRest([fleet.nodes.map(({ pid }) => pid)], signal);
   // A node that receives no renewals would look cheap.
-  const led = await Promise.all(workers.map((worker) => worker.call('leading')));
-  if (sum(led) !== all.flat().length) {
+  if ((await worker.call('leading')) !== all.flat().length) {
     throw new TestbedError('failed', 'some elections have no leader at rest');
   }
   return node;

@@ -3,8 +3,8 @@
  * `dialling.ts` chooses the members to dial, and `handshake.ts` handles the greeting.
  *
  * The overlay is a random graph: each member dials `fanout` random members and accepts a bounded
- * number. Links carry frames in both directions. Electors are also linked to each other, so that
- * one broadcast tree works for any of them that publishes.
+ * number. Links carry frames in both directions. Each elector also dials a few other electors, so
+ * that one broadcast tree works for any of them that publishes.
  */
 import type { Contact, Role, CertifiedIdentity } from '../contact.ts';
 import type { MemberContext } from '../context.ts';
