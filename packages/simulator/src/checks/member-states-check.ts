@@ -8,6 +8,7 @@ import type {
   Effect,
   Frame,
   Input,
+  LinkId,
   MemberRecord,
   MemberState,
   MembersFrame,
@@ -83,11 +84,12 @@ export class MemberStatesCheck implements SimulationObserver {
       }
       held?.set(nodeId, now);
     }
-    this.#recordClaim(member, input.frame);
+    this.#recordClaim(member, input.link, input.frame);
   }
 
   #recordClaim(
     { contact, engine, index }: SimulatedMember,
+    link: LinkId,
     { liveness, states }: MembersFrame,
   ): void {
     const own = engine.member(contact.nodeId);
@@ -98,7 +100,9 @@ export class MemberStatesCheck implements SimulationObserver {
       if (stateHash === state.hash) claims.push({ state, incarnation, suspected });
     }
     const record = claims.find((claim) => compareRecords(claim, own) > 0);
-    if (record !== undefined) this.#claims.set(index, { record, sinceMs: this.#simulation.nowMs });
+    // A member does not read the frames that were still queued when it closed their link.
+    if (record === undefined || !engine.links().some(({ id }) => id === link)) return;
+    this.#claims.set(index, { record, sinceMs: this.#simulation.nowMs });
   }
 
   /**
