@@ -81,7 +81,7 @@ export const gossip = [
     ['packages/core/src/leader/pilot'],
     [
       ['P14.4', 'every election shapes the tree', 'election === this.#election', 'true'],
-      ['P14.4', 'a pilot that is no longer renewed stays', '!isRenewed ||', '!held ||'],
+      ['P14.4', 'a pilot that is no longer renewed stays', ' && !isSilent', ''],
     ],
   ),
   editsOf(

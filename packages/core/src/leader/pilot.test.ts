@@ -18,14 +18,14 @@ function prunes(bench: PlaneBench, record: ReturnType<typeof sealed>, nowMs: num
 }
 
 describe('the pilot', () => {
-  it('P14.4: is the first by name among the elections with the shortest validity, in any order of arrival', () => {
-    const validities: Record<string, number> = { a: 10_000, b: 3000, c: 3000 };
+  it('P14.4: is the first election by name, in any order of arrival', () => {
+    const validities: Record<string, number> = { a: 2995, b: 2990, c: 2999 };
     for (const order of ['abc', 'acb', 'bac', 'bca', 'cab', 'cba']) {
       const bench = new PlaneBench();
       const pruning = (renewal: number): string[] =>
         [...order].filter((name) => prunes(bench, recordOf(name, renewal, validities[name]), 0));
       pruning(0);
-      assert.deepEqual(pruning(1), ['b'], order);
+      assert.deepEqual(pruning(1), ['a'], order);
     }
   });
 
@@ -49,10 +49,11 @@ describe('the pilot', () => {
     assert.ok(!prunes(bench, recordOf('b', 0), 0));
   });
 
-  it('P14.4: is replaced when it has not been renewed for its validity', () => {
+  it('P14.4: is replaced when it has been silent for the validity of another election', () => {
     const bench = new PlaneBench();
-    bench.receive(link1, push(recordOf('a', 0)), 0);
-    assert.ok(!prunes(bench, recordOf('b', 0), 2999));
-    assert.ok(prunes(bench, recordOf('b', 1), 3000));
+    bench.receive(link1, push(recordOf('a', 0, 60_000)), 0);
+    bench.receive(link1, push(recordOf('a', 1, 60_000)), 20_000);
+    assert.ok(!prunes(bench, recordOf('b', 0), 22_999));
+    assert.ok(prunes(bench, recordOf('b', 1), 23_000));
   });
 });

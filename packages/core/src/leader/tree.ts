@@ -54,14 +54,13 @@ const turns = ['outbound', 'inbound'] as const;
 export class BroadcastTree {
   readonly #context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>;
   readonly #plane: LeaderPlane;
-  readonly #pilot: Pilot;
+  readonly #pilot = new Pilot();
   /** Changes that have yet to go to the lazy links that we dialled, and to those that we accepted. */
   readonly #lazy = { outbound: new LazyPushes(), inbound: new LazyPushes() };
 
   constructor(context: Pick<MemberContext, 'outbox' | 'random' | 'tuning'>, plane: LeaderPlane) {
     this.#context = context;
     this.#plane = plane;
-    this.#pilot = new Pilot(plane.records);
   }
 
   get nextWakeMs(): number {
