@@ -23,7 +23,9 @@ describe('the pilot', () => {
     for (const order of ['abc', 'acb', 'bac', 'bca', 'cab', 'cba']) {
       const bench = new PlaneBench();
       const pruning = (renewal: number): string[] =>
-        [...order].filter((name) => prunes(bench, recordOf(name, renewal, validities[name]), 0));
+        order
+          .split('')
+          .filter((name) => prunes(bench, recordOf(name, renewal, validities[name]), 0));
       pruning(0);
       assert.deepEqual(pruning(1), ['a'], order);
     }
