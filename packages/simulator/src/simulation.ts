@@ -68,6 +68,7 @@ export class Simulation implements HostEnvironment {
   readonly observers: SimulationObserver[] = [];
   readonly frameCostMs: number;
   readonly sendCostMs: number;
+  readonly clockSkew: number;
   nowMs = 0;
   /** Garbles frames in transit. By default the network garbles nothing. */
   corruption: ((frame: Frame) => Received) | undefined;
@@ -95,6 +96,7 @@ export class Simulation implements HostEnvironment {
     this.#startOverMs = options.startOverMs ?? 5000;
     this.frameCostMs = options.frameCostMs ?? 0.05;
     this.sendCostMs = options.sendCostMs ?? 0;
+    this.clockSkew = options.clockSkew ?? defaultClockSkew;
     this.#random = seededRandom(options.seed);
     this.network = new Network(options.latency ?? lan, this.#random, {
       arrive: (atMs, end, arrival) => {
@@ -278,7 +280,7 @@ export class Simulation implements HostEnvironment {
 
   /** @param before The process that ran on the same machine before this one. */
   #newHost(contact: Contact, known: readonly MemberRecord[] = [], before?: Host): Host {
-    const clock = new MemberClock(this.#options.clockSkew ?? defaultClockSkew, this.#random);
+    const clock = new MemberClock(this.clockSkew, this.#random);
     const engine = new Engine({
       cluster: simulatedCluster,
       self: contact,

@@ -14,19 +14,24 @@ import { BrokenPromise } from './broken-promise.ts';
 const ageToleranceMs = 20;
 
 /**
- * Clocks may run slow by this share. The drift can go unnoticed for a whole heartbeat interval,
- * until the next frame on a link reveals it.
+ * Two clocks drift apart unnoticed until a prompt frame on their link reveals it. While a member is
+ * paused no frame is prompt, and its links survive a pause of this length.
  */
-const clockSkewMax = 0.01;
-const driftMsPerHop = 2 * clockSkewMax * defaultTuning.beatMs;
+const unnoticedMs = defaultTuning.silenceMs;
+
+interface Clocks {
+  readonly nowMs: number;
+  /** The most by which the rate of a member's clock differs from 1. */
+  readonly clockSkew: number;
+}
 
 export class HeldRecordsCheck implements SimulationObserver {
   /** The newest version that each member has held in its current generation. */
   readonly #newest: (Version | undefined)[] = [];
-  readonly #simulation: { readonly nowMs: number };
+  readonly #simulation: Clocks;
   readonly #etcd: SimulatedEtcd;
 
-  constructor(simulation: { readonly nowMs: number }, etcd: SimulatedEtcd) {
+  constructor(simulation: Clocks, etcd: SimulatedEtcd) {
     this.#simulation = simulation;
     this.#etcd = etcd;
   }
@@ -69,7 +74,7 @@ export class HeldRecordsCheck implements SimulationObserver {
     if (issuedAtMs === undefined) return;
     const trueMs = this.#simulation.nowMs - issuedAtMs;
     const statedMs = ageMs(held, held.appliedAtMs);
-    const drift = clockSkewMax * trueMs + driftMsPerHop * held.hops;
+    const drift = this.#simulation.clockSkew * (trueMs + 2 * unnoticedMs * held.hops);
     if (trueMs - statedMs <= ageToleranceMs + drift) return;
     const about = `a record that is ${Math.round(trueMs)} ms old for one that is ${Math.round(statedMs)} ms old`;
     throw new BrokenPromise('P4', `${nameOf(member)} takes ${about}`);
