@@ -4,13 +4,21 @@ import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
-import { etcdctl, eventually, startEtcd, startProgram, TcpProxy } from '@herald/testbed';
+import {
+  etcdctl,
+  eventually,
+  patienceMs,
+  startEtcd,
+  startProgram,
+  TcpProxy,
+} from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
 import { noMeter } from '../report/meter.ts';
 import { cluster, election, newContestant } from '../testing/contest.ts';
 import type { Contestant, ContestantOptions } from '../testing/contest.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { startRefusingMember } from '../testing/refusing-member.ts';
 import { checkOneLeader } from '../testing/watchful.ts';
 
 let etcd: EtcdServer;
@@ -306,6 +314,37 @@ describe('faults', { concurrency: 4 }, () => {
     await waitForLeader([a]);
     assert.ok(a.candidacy.epoch > epoch, 'a token never comes twice');
     assert.equal((await etcd.keys(`${ground.path}/`)).length, 1);
+  });
+
+  test('P1.7: a closing elector gives its lease back although its member of etcd is gone', async () => {
+    await using ground = newGround();
+    await using proxy = await TcpProxy.start(etcd.endpoint);
+    await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
+    const a = await ground.join('a', {
+      endpoint: proxy.endpoint,
+      moreEndpoints: [refusing.endpoint, etcd.endpoint],
+      random: () => 0,
+    });
+    await waitForLeader([a]);
+    await proxy[Symbol.asyncDispose]();
+    await a.runtime.close(patienceMs);
+    assert.deepEqual(await etcd.keys(`${ground.path}/`), []);
+  });
+
+  test('P1.7: if no member of etcd serves, a closing elector makes one round of them', async () => {
+    await using ground = newGround();
+    await using proxy = await TcpProxy.start(etcd.endpoint);
+    await using refusing = await startRefusingMember(14, 'etcdserver: no leader');
+    const a = await ground.join('a', {
+      endpoint: proxy.endpoint,
+      moreEndpoints: [refusing.endpoint],
+      random: () => 0,
+    });
+    await waitForLeader([a]);
+    await proxy[Symbol.asyncDispose]();
+    await a.runtime.close(patienceMs);
+    const revocations = refusing.refused.filter((path) => path.endsWith('/LeaseRevoke'));
+    assert.ok([1, 2].includes(revocations.length), `${revocations.length} revocations`);
   });
 
   test('closing finishes quickly when etcd is down', async () => {

@@ -167,7 +167,7 @@ export class ControlLoop implements LoopHandle {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.#options;
+    const { clock, etcd, random } = this.#options;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     for (let isLast = false; !isLast;) {
       isLast = this.#closing.signal.aborted;
@@ -192,6 +192,11 @@ export class ControlLoop implements LoopHandle {
       }
       this.#passAtMs = Math.min(this.#passAtMs, nextAtMs);
       if (!isLast) await this.#untilDue(hasFailed);
+    }
+    // P1.7: no pass follows that would repeat a failed release. The lease's connection is mostly
+    // idle, so it may have broken unnoticed. Each attempt dials the next endpoint anew.
+    for (let left = etcd.endpointCount; left > 0 && this.#keeper.isStuck; left--) {
+      await this.#release();
     }
     await Promise.all(this.#background);
   }

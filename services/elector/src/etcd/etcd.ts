@@ -98,12 +98,14 @@ export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
 }
 
 export class Etcd implements Disposable {
+  readonly endpointCount: number;
   readonly #data: EtcdSession;
   readonly #leases: EtcdSession;
 
   constructor({ onCall, ...options }: EtcdClientOptions) {
     const open = (connection: 'data' | 'lease'): EtcdSession =>
       new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) });
+    this.endpointCount = options.endpoints.length;
     this.#data = open('data');
     this.#leases = open('lease');
   }
