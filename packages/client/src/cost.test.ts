@@ -243,6 +243,25 @@ test('P13.3: nodes that stall again and again cost handshakes only the first tim
   atMost(await fleet.informedAfterMs(3_000), 1_400, 'P4.4 holds again, in ms');
 });
 
+for (const { client, settleMs, limitMs } of [
+  { client: 'a client with a spare', settleMs: 10_000, limitMs: 1_500 },
+  { client: 'a new client', settleMs: 1_000, limitMs: 2_000 },
+]) {
+  test(`P4.4: ${client} knows the leader within ${limitMs} ms if two nodes hang`, async () => {
+    for (const seed of seeds) {
+      for (const other of [0, 1, 2, 3]) {
+        await using fleet = new Fleet({ seed, nodes: 5 });
+        await fleet.start(settleMs);
+        const { watched } = fleet;
+        watched.behaviour = 'hangs';
+        fleet.nodes.filter((node) => node !== watched)[other]!.behaviour = 'hangs';
+        fleet.elect(2);
+        atMost(await fleet.informedAfterMs(3_000), limitMs, `seed ${seed}, node ${other}: ms`);
+      }
+    }
+  });
+}
+
 test('P13.2: while no member answers, 20 elections cost little more than one', async () => {
   for (const behaviour of ['refuses', 'busy', 'hangs'] as const) {
     await using fleet = new Fleet({ elections: 20, nodes: 10 });
