@@ -121,16 +121,11 @@ function connect({ endpoints, tls }: EtcdTarget, grpcOptions: object): Etcd3 {
 }
 
 /**
- * While `open` runs, etcd3 connects to the last of its hosts instead of a random one, so that the
+ * While this is on, etcd3 connects to the last of its hosts instead of a random one, so that the
  * benchmark can stop that host.
  */
-export async function atLastHost<T>(open: () => Promise<T>): Promise<T> {
-  ConnectionPool.deterministicOrder = true;
-  try {
-    return await open();
-  } finally {
-    ConnectionPool.deterministicOrder = false;
-  }
+export function pinToLastHost(isPinned: boolean): void {
+  ConnectionPool.deterministicOrder = isPinned;
 }
 
 function ageOrder({ create_revision }: IKeyValue): number {

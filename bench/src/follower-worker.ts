@@ -12,7 +12,7 @@ import { monotonicNowMs } from '@herald/program/clock';
 import { startOperationsServer } from '@herald/program/http';
 import { createLogger } from '@herald/program/log';
 import { dialThrough, eventually, serveWorker } from '@herald/testbed';
-import { atLastHost, observeElection, watchKeys } from './etcd-ways.ts';
+import { observeElection, pinToLastHost, watchKeys } from './etcd-ways.ts';
 import type { EtcdTarget, Tell } from './etcd-ways.ts';
 import { allWays } from './ways.ts';
 import type { Way } from './ways.ts';
@@ -55,6 +55,7 @@ const promptMs = 50;
 const firstAnswerLimits = { timeoutMs: 50_000 };
 
 const followers: { readonly way: Way; readonly statements: Statement[] }[] = [];
+const clients: Client[] = [];
 let ownNodeUrl = '';
 
 const follow: Readonly<Record<Way, (target: FollowedCluster, tell: Tell) => Promise<void>>> = {
@@ -89,7 +90,10 @@ async function begin(way: Way, target: FollowedCluster): Promise<void> {
 function open({ keys, nodes = [] }: FollowedCluster): Client {
   const seeds = pickSome(nodes, seedsOfClient, Math.random);
   // Each client reads its own keys, so that none benefits from another's signature checks.
-  return createClient({ seeds, election, ...(readKeys(keys, 'client') ?? { insecure: true }) });
+  const security = readKeys(keys, 'client') ?? { insecure: true };
+  const client = createClient({ seeds, election, ...security });
+  clients.push(client);
+  return client;
 }
 
 async function keepAsking(tell: Tell, ask: () => Promise<string | undefined>): Promise<never> {
@@ -144,12 +148,25 @@ const functions = {
     const haveAnswers = (): boolean => begun.every(({ statements }) => statements.length > 0);
     await eventually(`${count} new followers to get an answer`, haveAnswers, firstAnswerLimits);
   },
-  /** Follows the leader in every way at once, like a separate machine. */
+  /**
+   * Follows the leader in every way at once, like a separate machine. The watches of etcd go to its
+   * last member until `unpin` is called.
+   */
   observe: async (place: ObserverPlace, target: FollowedCluster) => {
     dialThrough(place.linePort);
     await startNode(place, target);
-    await atLastHost(() => Promise.all(allWays.map((way) => begin(way, target))));
+    pinToLastHost(true);
+    await Promise.all(allWays.map((way) => begin(way, target)));
   },
+  unpin: () => {
+    pinToLastHost(false);
+  },
+  /** Whether every Herald client has had an answer from a second node, its spare. */
+  haveSpares: () =>
+    clients.every((client) => {
+      const { endpoints } = client.stats();
+      return endpoints.filter(({ roundTripMs }) => roundTripMs !== undefined).length >= 2;
+    }),
   /** Since when each follower has named this leader; undefined unless all do. */
   sinceWhen: (leaderId: string) => {
     const last = followers.flatMap(({ statements }) => statements.at(-1) ?? []);

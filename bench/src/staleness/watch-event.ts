@@ -18,6 +18,7 @@ import type { EtcdMember } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
 import { startFollowers } from '../followers.ts';
 import type { ObserverPlace } from '../follower-worker.ts';
+import { allWays } from '../ways.ts';
 import type { StalenessScene, StalenessEvent } from './events.ts';
 import { judge } from './judge.ts';
 import type { StalenessVerdict } from './judge.ts';
@@ -29,6 +30,7 @@ const nodes = 5;
  * itself.
  */
 const patienceMs = 20_000;
+const etcdWays = allWays.filter((way) => !way.startsWith('herald-')).length;
 
 interface EventSetup {
   readonly lab: Lab;
@@ -113,6 +115,12 @@ async function watchEvent(
   const isNext = (): boolean => (lab.electors.leaderships.current()?.epoch ?? 0n) > epoch;
   await eventually('the observer to know the next', async () => isNext() && allName(), { signal });
   await untilInLine(lab, signal);
+  // `Election.observe` opens a new watch after each change, so it stays pinned until it has one.
+  const isWatched = async (): Promise<boolean> => (await watchesAt(watchedMember)) === etcdWays;
+  await eventually('every watch of etcd to be at the watched member', isWatched, { signal });
+  await observer.call('unpin');
+  // The limits are those of a client at rest, which has a spare (P4.4).
+  await eventually('the clients to have spares', () => observer.call('haveSpares'), { signal });
 
   const load = await lab.nodes.load();
   const watched: StalenessScene['watched'] = [
@@ -150,4 +158,9 @@ async function untilInLine(lab: Lab, signal: AbortSignal): Promise<void> {
   const inLine = async (): Promise<boolean> =>
     (await lab.candidates()).length === lab.electors.all.length;
   await eventually('every elector to lead or to be on standby', inLine, { signal });
+}
+
+async function watchesAt({ clientEndpoint }: EtcdMember): Promise<number> {
+  const metrics = await (await fetch(`${clientEndpoint}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_watch_stream_total (\S+)$/m.exec(metrics)?.[1]);
 }
