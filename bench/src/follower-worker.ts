@@ -14,7 +14,7 @@ import { createLogger } from '@herald/program/log';
 import { dialThrough, eventually, serveWorker } from '@herald/testbed';
 import { observeElection, pinToLastHost, watchKeys } from './etcd-ways.ts';
 import type { EtcdTarget, Tell } from './etcd-ways.ts';
-import { allWays, usesHerald } from './ways.ts';
+import { allWays } from './ways.ts';
 import type { Way } from './ways.ts';
 
 /** What a follower reported from this moment until its next statement. */
@@ -84,7 +84,7 @@ async function begin(way: Way, target: FollowedCluster): Promise<void> {
     if (last === undefined || last.leaderId !== leaderId)
       statements.push({ atMs: monotonicNowMs(), leaderId });
   });
-  if (!usesHerald(way)) await following;
+  if (!way.startsWith('herald-')) await following;
 }
 
 function open({ keys, nodes = [] }: FollowedCluster): Client {

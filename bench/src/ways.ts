@@ -11,8 +11,3 @@ export const ways = {
 export type Way = keyof typeof ways;
 
 export const allWays = Object.keys(ways) as readonly Way[];
-
-/** Whether the way goes through Herald. The others ask etcd directly. */
-export function usesHerald(way: Way): boolean {
-  return way.startsWith('herald-');
-}

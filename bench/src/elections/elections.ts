@@ -16,7 +16,6 @@ import {
 import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
-import { readEtcdMetric } from '../etcd-metric.ts';
 import { percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, Fleet, ttlSeconds, warmUp } from './fleet.ts';
@@ -164,6 +163,8 @@ async function measure(
 }
 
 /** The number of messages that etcd has received so far, including those in streams. */
-function requestsOf(etcd: EtcdServer): Promise<number> {
-  return readEtcdMetric(etcd.endpoint, 'grpc_server_msg_received_total');
+async function requestsOf(etcd: EtcdServer): Promise<number> {
+  const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
+  const received = metrics.matchAll(/^grpc_server_msg_received_total\{.*\} (\S+)$/gm);
+  return sum([...received].map(([, count]) => Number(count)));
 }

@@ -1,7 +1,6 @@
 /** Compares what the observers reported with the actual leaderships. */
 import type { ObservedLeadership } from '@herald/lab';
 import type { Statement } from '../follower-worker.ts';
-import { usesHerald } from '../ways.ts';
 import type { Way } from '../ways.ts';
 import type { StalenessEvent } from './events.ts';
 
@@ -48,5 +47,7 @@ export function judge(
 
 /** The cases in which Herald named a former leader for longer than its limit. */
 export function findBreaches(verdicts: readonly StalenessVerdict[]): readonly StalenessVerdict[] {
-  return verdicts.filter(({ event, way, wrongMs }) => usesHerald(way) && wrongMs > event.limitMs);
+  return verdicts.filter(
+    ({ event, way, wrongMs }) => way.startsWith('herald-') && wrongMs > event.limitMs,
+  );
 }

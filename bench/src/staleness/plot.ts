@@ -1,6 +1,6 @@
 /** Plots the figures for the documents, as an SVG for light and dark backgrounds. */
 import { median } from '../figures.ts';
-import { allWays, usesHerald } from '../ways.ts';
+import { allWays } from '../ways.ts';
 import type { StalenessVerdict } from './judge.ts';
 
 const width = 760;
@@ -55,7 +55,7 @@ export function plotStaleness(verdicts: readonly StalenessVerdict[]): string {
       y += rowHeight;
       const wrong = Math.round((wrongMs / longestMs) * barsWidth);
       const unknown = Math.round((unknownMs / longestMs) * barsWidth);
-      text(12, y - 4, way, usesHerald(way) ? 'herald' : '');
+      text(12, y - 4, way, way.startsWith('herald-') ? 'herald' : '');
       bar(barsAt, y - 4, wrong, 'wrong');
       bar(barsAt + wrong, y - 4, unknown, 'unknown');
       text(barsAt + wrong + unknown + 6, y - 4, `${(wrongMs / 1_000).toFixed(2)} s`);

@@ -16,10 +16,9 @@ import {
 } from '@herald/testbed';
 import type { EtcdMember } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
-import { readEtcdMetric } from '../etcd-metric.ts';
 import { startFollowers } from '../followers.ts';
 import type { ObserverPlace } from '../follower-worker.ts';
-import { allWays, usesHerald } from '../ways.ts';
+import { allWays } from '../ways.ts';
 import type { StalenessScene, StalenessEvent } from './events.ts';
 import { judge } from './judge.ts';
 import type { StalenessVerdict } from './judge.ts';
@@ -31,7 +30,7 @@ const nodes = 5;
  * itself.
  */
 const patienceMs = 20_000;
-const etcdWays = allWays.filter((way) => !usesHerald(way)).length;
+const etcdWays = allWays.filter((way) => !way.startsWith('herald-')).length;
 
 interface EventSetup {
   readonly lab: Lab;
@@ -161,6 +160,7 @@ async function untilInLine(lab: Lab, signal: AbortSignal): Promise<void> {
   await eventually('every elector to lead or to be on standby', inLine, { signal });
 }
 
-function watchesAt({ clientEndpoint }: EtcdMember): Promise<number> {
-  return readEtcdMetric(clientEndpoint, 'etcd_debugging_mvcc_watch_stream_total');
+async function watchesAt({ clientEndpoint }: EtcdMember): Promise<number> {
+  const metrics = await (await fetch(`${clientEndpoint}/metrics`)).text();
+  return Number(/^etcd_debugging_mvcc_watch_stream_total (\S+)$/m.exec(metrics)?.[1]);
 }
