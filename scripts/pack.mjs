@@ -18,6 +18,7 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { withOutsideLinks } from '../site/pages.mjs';
+import { buildIfOutdated, packageStep } from './build-step.mjs';
 import { bundleLibrary, bundleProgram } from './bundle.mjs';
 import { withManual } from './manual.mjs';
 
@@ -86,7 +87,10 @@ export async function assemblePackage(source, out = OUT, name = published[source
 }
 
 if (import.meta.filename === process.argv[1] && process.argv.includes('--folder')) {
-  for (const source of Object.keys(published)) await assemblePackage(source, 'dist');
+  for (const source of Object.keys(published)) {
+    const step = packageStep(basename(readManifest(source).name));
+    await buildIfOutdated(step, () => assemblePackage(source, 'dist'));
+  }
 } else if (import.meta.filename === process.argv[1]) {
   rmSync(OUT, { recursive: true, force: true });
   for (const source of Object.keys(published)) {

@@ -10,6 +10,23 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { buildIfOutdated } from './build-step.mjs';
+
+const MESSAGES = {
+  inputs: [
+    'proto',
+    ...['generate.mjs', 'messages-module.mjs', 'package.json'].map(
+      (name) => `packages/wire/${name}`,
+    ),
+  ],
+  output: 'packages/wire/generated',
+  stamp: 'dist/stamps/messages',
+};
+const PAGE = {
+  inputs: ['services/gossip-node/page', 'tsconfig.base.json'],
+  output: 'services/gossip-node/dist/page/static',
+  stamp: 'dist/stamps/page',
+};
 
 const [major, minor] = process.versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
@@ -32,7 +49,16 @@ if (!isInstalled()) {
   const options = ['--ignore-scripts', '--include=dev', '--loglevel=error'];
   await step('installing the dependencies', 'npm', 'ci', '--no-progress', ...options);
 }
-await step('building', 'npm', 'run', '--silent', 'build');
+const inWorkspace = ['npm', 'run', '--silent', '--workspace'];
+await buildIfOutdated(MESSAGES, () =>
+  step('generating the messages', ...inWorkspace, '@herald/wire', 'generate'),
+);
+// The compiler keeps its own record of what has changed.
+const compiler = 'node_modules/typescript-native/bin/tsc';
+await step('building', process.execPath, compiler, '--build', '--noCheck');
+await buildIfOutdated(PAGE, () =>
+  step('building the page', ...inWorkspace, '@herald/page', 'build'),
+);
 const etcd = 'packages/testbed/dist/etcd/ensure-main.js';
 const words = process.argv.slice(2);
 if (!words.includes('--no-etcd')) {

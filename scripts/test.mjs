@@ -11,13 +11,13 @@
  */
 import { spawnSync } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
-import { assemblePackage } from './pack.mjs';
+import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
 
 /**
  * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
@@ -86,9 +86,18 @@ const rounds = [
 // Tests and the samples of the documents start etcd and etcdctl by name.
 await putEtcdOnPath();
 
-// Tests start `herald` as it is published. A test of packing writes to `dist-packages`.
-const herald = await assemblePackage('packages/cli', 'dist');
-process.env.HERALD_TEST_PROGRAM = join(herald, 'bin/herald.js');
+// Tests start `herald` as it is published. Bundling takes longer than a few fast tests, so those start it from its modules.
+const herald = packageStep('herald');
+if (!isFast || filters.length === 0 || files.some((path) => path.startsWith('scripts/'))) {
+  await buildIfOutdated(herald, async () => {
+    const { assemblePackage } = await import('./pack.mjs');
+    await assemblePackage('packages/cli', 'dist');
+  });
+  process.env.HERALD_TEST_PROGRAM = resolve(herald.output, 'bin/herald.js');
+} else if (existsSync(herald.output) && !isUpToDate(herald)) {
+  rmSync(herald.output, { recursive: true });
+  console.error(`test: removed the outdated ${herald.output}; "npm run prepare" builds it again`);
+}
 
 /** Ends the running tests and their child processes when this runner is interrupted. */
 const interruption = new AbortController();
