@@ -21,9 +21,6 @@ export function programOf({ folder }: Build): string {
   return join(folder, 'packages/cli/bin/herald.js');
 }
 
-/** The released build that this one must work with. Update it with each release. */
-export const previousCommit = 'ccbb35d';
-
 const timeout = 15 * 60_000;
 const run = promisify(execFile);
 

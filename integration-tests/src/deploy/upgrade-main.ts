@@ -3,12 +3,13 @@
  * load. Exits with 1 if a call failed or a caller got a wrong leader.
  */
 import { readFlags, temporaryFolder } from '@herald/testbed';
-import { buildCommit, previousCommit, ownBuild } from './earlier-build.ts';
+import { buildCommit, ownBuild } from './earlier-build.ts';
+import { newestRelease } from './releases.ts';
 import { upgradeWhileCalled } from './rolling-upgrade.ts';
 
 const usage = 'npm run upgrade -- [--from COMMIT]';
 const { values } = readFlags(usage, {
-  options: { from: { type: 'string', default: previousCommit } },
+  options: { from: { type: 'string', default: newestRelease.commit } },
 });
 await using folder = await temporaryFolder('herald-build');
 console.log(`building ${values.from}, which takes minutes`);

@@ -1,43 +1,4 @@
-/** Fleets of this build and the released one. One fleet is upgraded and rolled back, and one stays mixed. */
-import assert from 'node:assert/strict';
-import { after, before, describe, it } from 'node:test';
-import type { TestContext } from 'node:test';
-import { temporaryFolder } from '@herald/testbed';
-import type { TemporaryFolder } from '@herald/testbed';
-import { buildCommit, hasCommit, previousCommit, ownBuild } from './earlier-build.ts';
-import type { Build } from './earlier-build.ts';
-import { rollMixedFleet } from './mixed-fleet.ts';
-import { upgradeWhileCalled } from './rolling-upgrade.ts';
+import { newestRelease } from './releases.ts';
+import { describeUpgradeFrom } from './upgrade-suite.ts';
 
-const skip = !(await hasCommit(previousCommit)) && `NOT RUN, without commit ${previousCommit}`;
-
-describe('two builds', { skip }, () => {
-  let folder: TemporaryFolder;
-  let previous: Build;
-
-  before(async () => {
-    folder = await temporaryFolder('herald-build');
-    previous = await buildCommit(previousCommit, folder.path);
-  });
-
-  after(async () => {
-    await folder[Symbol.asyncDispose]();
-  });
-
-  const sayTo =
-    (t: TestContext) =>
-    (line: string): void => {
-      t.diagnostic(line);
-    };
-
-  it('P1, P2, P5: no call fails during a rolling upgrade, and no caller gets a wrong leader', async (t) => {
-    const { broken } = await upgradeWhileCalled(previous, ownBuild, sayTo(t));
-    assert.deepEqual(broken, []);
-  });
-
-  it('P1, P2: a mixed fleet has one leader at a time, even with keys that have no lease', async (t) => {
-    const { broken, leaderships } = await rollMixedFleet(previous, ownBuild, sayTo(t));
-    assert.deepEqual(broken, []);
-    assert.ok(leaderships > 0);
-  });
-});
+await describeUpgradeFrom(newestRelease);

@@ -1,4 +1,4 @@
-/** `herald once` works beside electors of the released build, which do not know candidates that are not members. */
+/** `herald once` works beside electors of the first release, which do not know candidates that are not members. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,8 +6,9 @@ import { test } from 'node:test';
 import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import { buildCommit, hasCommit, programOf } from '../deploy/earlier-build.ts';
+import { commitOf } from '../deploy/releases.ts';
 
-const commit = 'ccbb35d';
+const commit = commitOf('0.1.0');
 
 test(`"herald once" leads before and after electors of ${commit}, and disturbs nobody`, async (t) => {
   if (!(await hasCommit(commit))) {

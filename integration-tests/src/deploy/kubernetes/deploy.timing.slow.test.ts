@@ -10,14 +10,15 @@ import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { eventually, temporaryFolder } from '@herald/testbed';
 import { hasCommit } from '../earlier-build.ts';
+import { commitOf } from '../releases.ts';
 import { givenCluster, rolloutLimits, succeed } from './cluster.ts';
 import type { Cluster, Pod } from './cluster.ts';
 import { Page } from './page.ts';
 import { Release } from './release.ts';
 import type { Outcome } from './release.ts';
 
-const earlierChart = '6b7fa89';
 const earlierVersion = '0.2.0';
+const earlierChart = commitOf(earlierVersion);
 const upgrade = 'helm upgrade herald deploy/helm/herald --values values.yaml';
 const rollElectors = 'kubectl rollout restart statefulset/herald-elector';
 /** Calls that are made while a machine is cut off. They end before Kubernetes notices the loss, so it cannot help. */

@@ -4,11 +4,12 @@ import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { heraldProgram } from '@herald/testbed';
 import { ownBuild } from '../earlier-build.ts';
+import { commitOf } from '../releases.ts';
 import { deployFolder, runTool } from '../tools.ts';
 
-/** The last commit whose page has one folder of keys for both roles. */
-export const earlierCommit = '6b7fa89';
+/** The last release whose page has one folder of keys for both roles. */
 export const earlierVersion = '0.2.0';
+export const earlierCommit = commitOf(earlierVersion);
 
 export interface Section {
   /** The first block of code that contains these words. */

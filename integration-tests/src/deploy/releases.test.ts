@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { heraldVersion } from '@herald/program';
+import { ownBuild } from './earlier-build.ts';
+import { releases } from './releases.ts';
+
+const read = (path: string): string => readFileSync(join(ownBuild.folder, path), 'utf8');
+const released = new Set<string>(releases.map(({ version }) => version));
+
+test('this build reports a version that no release has', () => {
+  assert.ok(!released.has(heraldVersion), `${heraldVersion} is released: move to the next version`);
+});
+
+test('the changelog has a section for this version, and one for each listed release', () => {
+  assert.deepEqual(read('CHANGELOG.md').match(/(?<=^## )\S+/gm), [heraldVersion, ...released]);
+});
+
+test('the published packages and the chart have the version that the program reports', () => {
+  for (const folder of ['.', 'packages/cli', 'packages/client']) {
+    const { version } = JSON.parse(read(`${folder}/package.json`)) as { version: string };
+    assert.equal(version, heraldVersion, folder);
+  }
+  const ofChart = read('deploy/helm/herald/Chart.yaml').match(/(?<=^(version|appVersion): ).+/gm);
+  assert.deepEqual(ofChart, [heraldVersion, heraldVersion]);
+});

@@ -1,0 +1,24 @@
+/** The releases that this build must work with. Add each new one here (docs/RELEASING.md). */
+
+export interface ReleasedBuild {
+  /** As in CHANGELOG.md. The build of 0.2.0 itself reports 0.1.0. */
+  readonly version: string;
+  readonly commit: string;
+}
+
+/** The newest is first. */
+export const releases = [
+  { version: '0.3.0', commit: 'ebf47594' },
+  { version: '0.3.0', commit: 'd89f032c' },
+  { version: '0.2.0', commit: '6b7fa89' },
+  { version: '0.1.0', commit: 'ccbb35d' },
+] as const satisfies readonly ReleasedBuild[];
+
+export const [newestRelease, ...olderReleases] = releases;
+
+/** The commit of the last release with this version. */
+export function commitOf(version: (typeof releases)[number]['version']): string {
+  const release = releases.find((each) => each.version === version);
+  if (release === undefined) throw new RangeError(`${version} was not released`);
+  return release.commit;
+}
