@@ -1,6 +1,7 @@
 /** Edits that break the rules of the client. */
 import { editsOf } from './edits-of.mjs';
 
+const deployment = ['packages/client/src/deployment'];
 const cost = ['packages/client/src/cost'];
 
 export const client = [
@@ -65,16 +66,33 @@ export const client = [
       'false',
     ],
   ]),
-  editsOf(
-    'packages/client/src/member-lists.ts',
-    ['packages/client/src/targets'],
+  editsOf('packages/client/src/member-lists.ts', deployment, [
     [
-      [
-        'P13.4',
-        'the member that named an address confirms it',
-        'new Set([namedBy, ...askedLately])',
-        'new Set(askedLately)',
-      ],
+      'P13.4',
+      'any member confirms an address that it named',
+      'new Set([namedBy, ...this.#deniedBy])',
+      'new Set(this.#deniedBy)',
+    ],
+    [
+      'P13.4',
+      'a seed waits for departed witnesses',
+      'witnessesMax && namer?.isSeed !== true',
+      'witnessesMax',
+    ],
+    ['P13.4', 'a node overrules its witnesses', 'denier ?? ', ''],
+  ]),
+  editsOf('packages/client/src/search.ts', deployment, [
+    ['P13.2', 'a seed that is back is not asked', 'if (seed !== undefined)', 'if (false)'],
+  ]),
+  editsOf('packages/client/src/call.ts', deployment, [
+    ['P5.2', 'a wait outlasts its call', 'resolve(undefined);', ''],
+  ]),
+  editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/http/last-answer'],
+    [
+      ['P5.8', 'a hand-over aborts a POST', 'if (wasValid && ', 'if (false && '],
+      ['P5.8', 'a POST waits for a silent leader', 'if (wasValid && ', 'if ('],
     ],
   ),
   editsOf(
@@ -301,8 +319,8 @@ export const client = [
       [
         'P12.3',
         'the news of a successor aborts a call that is being answered',
-        'if (idempotent) abort();',
-        'if (true) abort();',
+        'if (idempotent) this.#abort',
+        'if (true) this.#abort',
       ],
     ],
   ),

@@ -102,6 +102,16 @@ export class PendingCall implements Disposable {
     };
   }
 
+  /** P5.2: waits for something that the call cannot cancel. Resolves to `undefined` if the call ends first. */
+  waitFor<T>(promise: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const stopWaiting = this.onEnd(() => {
+        resolve(undefined);
+      });
+      void promise.then(resolve, reject).finally(stopWaiting);
+    });
+  }
+
   /**
    * Remembers the leader that the call used, so that the call's observer can be told at the end.
    */

@@ -34,7 +34,9 @@ export async function confirm(
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeader(known, call);
   const facts = { endpoint: elector, what: 'confirm' } as const;
-  if (!(await lists.mayAsk(elector, known.source.endpoint))) {
+  const isListed = await call.waitFor(lists.mayAsk(elector, known.source.endpoint));
+  if (isListed === undefined) return retry;
+  if (!isListed) {
     call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed' });
     return retry;
   }

@@ -51,6 +51,7 @@ export class EndpointPool {
    * endpoints that were already asked.
    */
   #lastTurn = 1;
+  #seedRetryAtMs = 0;
   /** Times an endpoint was ejected. */
   ejections = 0;
 
@@ -79,7 +80,7 @@ export class EndpointPool {
    * @param exclude Members that are never picked.
    * @param unanswered The number of requests without an answer so far. If it is at least 1, seeds
    *   come before other nodes, because the user chose them as reachable. If it is at least
-   *   `electorsAfter`, electors also come before other nodes.
+   *   `electorsAfter`, electors also come before other nodes. Among electors, seeds come first.
    * @returns `undefined` if all members are excluded or have sent a push-back.
    */
   pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
@@ -92,8 +93,9 @@ export class EndpointPool {
       // The spare keeps its rank after one failure, because it may only have been paused, and then
       // its connection is still open.
       if (endpoint === this.#spare && endpoint.failures < 2) return 1;
-      if (isElector) return unanswered >= tuning.electorsAfter ? 3 : 5;
-      return isSeed && unanswered > 0 ? 2 : 4;
+      const isPreferred = isSeed && unanswered > 0;
+      if (!isElector) return isPreferred ? 2 : 4;
+      return (unanswered >= tuning.electorsAfter ? 3 : 5) + (isPreferred ? 0 : 0.5);
     });
   }
 
@@ -105,6 +107,19 @@ export class EndpointPool {
       const isNew = endpoint !== this.#home && endpoint !== this.#spare;
       const hasRole = endpoint.isElector === (role === 'elector');
       return isNew && hasRole && endpoint.ejectedUntilMs <= nowMs ? 0 : undefined;
+    });
+  }
+
+  /**
+   * Picks a seed to ask again: one that answers, or one that has failed, even if it is still ejected.
+   * All elections together retry at most two failed seeds in `seedAgainMs`.
+   */
+  pickSeedAgain(nowMs: number, exclude: ReadonlySet<string>): Address | undefined {
+    const isDue = nowMs >= this.#seedRetryAtMs;
+    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs / 2;
+    return this.#best(nowMs, ({ address, failures, isSeed }) => {
+      const isWorthAsking = this.isConnected(address) || (failures > 0 && isDue);
+      return isSeed && isWorthAsking && !exclude.has(address) ? 0 : undefined;
     });
   }
 

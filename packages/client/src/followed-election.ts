@@ -35,7 +35,7 @@ import type { TransportCall } from './transport.ts';
 import { clientLimits, countTuning, defaults } from './tuning.ts';
 import { reportTrouble, warnOfSilence } from './watch-trouble.ts';
 import { observeRefusal, runAt } from './work.ts';
-import type { HeardRecord, Work } from './work.ts';
+import type { HeardRecord, OwnWork, Work } from './work.ts';
 import { checkNames } from './option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
@@ -217,7 +217,7 @@ export class FollowedElection implements Election {
   }
 
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
-  #work<T>(work: Work<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+  #work<T>(work: OwnWork<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
     const idempotent = parseYesNo(options.idempotent, 'idempotent');
     return this.#lead(
       'withLeader',

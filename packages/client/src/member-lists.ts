@@ -30,10 +30,10 @@ export interface ListParts {
 }
 
 /**
- * How many members are asked in turn to confirm an address. One is not enough, because it may not
- * have heard of the address.
+ * How many other members are tried before the member that named an address may confirm it. After a
+ * deployment, it can be the only member of the sample that still exists.
  */
-const checkersMax = 3;
+const witnessesMax = 2;
 
 export class MemberLists {
   readonly #parts: ListParts;
@@ -41,15 +41,14 @@ export class MemberLists {
   #sampled = { from: '', atMs: -Infinity, lastsMs: 0 };
   #checking: Promise<void> | undefined;
   #checkAllowedAtMs = -Infinity;
-  /**
-   * The log of the requests that have failed to confirm an address, since the last one that
-   * succeeded.
-   */
-  #failedChecks: AttemptLog;
+  /** The last members that did not list an address. They may be cut off, so others are asked first. */
+  #deniedBy: readonly Address[] = [];
+  /** The last request of each check since one was answered. Its time-outs give the next one more time. */
+  #unanswered: AttemptLog;
 
   constructor(parts: ListParts) {
     this.#parts = parts;
-    this.#failedChecks = new AttemptLog(parts.hooks.onAttempt);
+    this.#unanswered = new AttemptLog(parts.hooks.onAttempt);
   }
 
   /**
@@ -70,8 +69,7 @@ export class MemberLists {
 
   /**
    * Whether the client may contact `address`, which it got from `namedBy`. If the address is not in
-   * the sample, a second member must confirm that the address belongs to a member. `namedBy` itself
-   * is asked only if no other member is available.
+   * the sample, a member must confirm it. All calls share that check, so it can outlast any of them.
    */
   async mayAsk(address: Address, namedBy: string): Promise<boolean> {
     const { clock, closing, targets } = this.#parts;
@@ -111,21 +109,52 @@ export class MemberLists {
   }
 
   async #check(address: Address, namedBy: string): Promise<void> {
-    const { clock, endpoints, hooks, pace, targets } = this.#parts;
-    const log = this.#failedChecks;
-    const askedLately = log.attempts.slice(1 - checkersMax).map(({ endpoint }) => endpoint);
-    const endpoint =
-      endpoints.pick(clock.nowMs(), new Set([namedBy, ...askedLately])) ??
-      endpoints.pick(clock.nowMs(), undefined, namedBy);
-    const sample = { sampleSize: 1, addresses: [address] };
-    const members =
-      endpoint && (await this.#ask(endpoint, sample, log, pace.attemptTimeoutMs(log)));
-    if (members?.some(({ contact }) => contact.address === address) === true) {
-      targets.addMember(address);
-      this.#failedChecks = new AttemptLog(hooks.onAttempt);
-    } else if (members !== undefined || !endpoint || log.attempts.length >= checkersMax) {
-      this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
+    const { clock, targets } = this.#parts;
+    if (await this.#isMember(address, namedBy)) targets.addMember(address);
+    else this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
+  }
+
+  /**
+   * P13.4: the first answer decides. A seed may confirm an address that it named, because the user
+   * chose it. Any other member may do so only if no witness answers.
+   */
+  async #isMember(address: Address, namedBy: string): Promise<boolean> {
+    const { clock, delays, endpoints, hooks, pace } = this.#parts;
+    const namer = endpoints
+      .list(clock.nowMs())
+      .find((each) => each.address === namedBy && !each.ejected);
+    const excluded = new Set([namedBy, ...this.#deniedBy]);
+    for (let tried = 0; tried < witnessesMax && namer?.isSeed !== true; tried++) {
+      const witness = endpoints.pick(clock.nowMs(), excluded, undefined, tried);
+      if (witness === undefined) break;
+      excluded.add(witness);
+      const log = new AttemptLog(hooks.onAttempt);
+      const isListed = await this.#lists(witness, address, log, delays.attemptTimeoutMs);
+      if (isListed !== undefined) return isListed;
     }
+    // A witness that has denied the address is not overruled, as long as it answers.
+    const denier = this.#deniedBy.find(
+      (each) => namer?.isSeed !== true && endpoints.isConnected(each),
+    );
+    const last = denier ?? namer?.address ?? endpoints.pick(clock.nowMs());
+    const log = this.#unanswered;
+    return (last && (await this.#lists(last, address, log, pace.attemptTimeoutMs(log)))) === true;
+  }
+
+  /** Whether `endpoint` lists `address` as a member, or `undefined` if it did not answer. */
+  async #lists(
+    endpoint: Address,
+    address: Address,
+    log: AttemptLog,
+    timeoutMs: number,
+  ): Promise<boolean | undefined> {
+    const sample = { sampleSize: 1, addresses: [address] };
+    const members = await this.#ask(endpoint, sample, log, timeoutMs);
+    if (members === undefined) return undefined;
+    const isListed = members.some(({ contact }) => contact.address === address);
+    this.#deniedBy = isListed ? [] : [...this.#deniedBy, endpoint].slice(-witnessesMax);
+    this.#unanswered = new AttemptLog(this.#parts.hooks.onAttempt);
+    return isListed;
   }
 
   /** @returns `undefined` if `endpoint` did not answer. */

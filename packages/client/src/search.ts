@@ -16,7 +16,7 @@ import type { CancelTimer } from './clock.ts';
 import { HeraldClientError } from './errors.ts';
 import { abort, onAbort } from './on-abort.ts';
 import type { ClientParts } from './parts.ts';
-import { clientLimits, paceTuning } from './tuning.ts';
+import { clientLimits, endpointTuning, paceTuning } from './tuning.ts';
 
 export interface SearchPlan {
   readonly election: ElectionName;
@@ -48,6 +48,8 @@ export interface SearchPlan {
 export interface Stream {
   readonly endpoint: Address;
   readonly controller: AbortController;
+  /** The request retries a seed. The search does not wait for it, and its failure starts no other. */
+  readonly isRetry: boolean;
   answers?: AsyncIterator<LeaderAnswer>;
 }
 
@@ -83,6 +85,7 @@ export class Search {
   #behind: Found | undefined;
   #isCheckingHint = false;
   #cancelHedge: CancelTimer = () => undefined;
+  #cancelRetry: CancelTimer = () => undefined;
   #resolve: ((found: Found | undefined) => void) | undefined;
 
   constructor(parts: ClientParts, belief: Belief, plan: SearchPlan) {
@@ -98,6 +101,7 @@ export class Search {
     this.#parts.counters.lookups++;
     return new Promise((resolve) => {
       this.#resolve = resolve;
+      if (this.#plan.hedgesMax === Infinity) this.#retrySeeds();
       const first = this.#plan.first ?? this.#pick();
       if (first === undefined) this.#finish(undefined);
       else this.#ask(first);
@@ -115,13 +119,31 @@ export class Search {
     return endpoints.pick(clock.nowMs(), new Set(exclude), this.#plan.avoid, unanswered);
   }
 
+  /**
+   * Retries the seeds in turn while the search waits for other members. The client may have no route
+   * to those, or they may have been replaced, whereas a seed that failed usually comes back.
+   */
+  #retrySeeds(): void {
+    const { clock, endpoints } = this.#parts;
+    this.#cancelRetry = clock.startTimer(endpointTuning.seedAgainMs, () => {
+      this.#retrySeeds();
+      const open = new Set(Array.from(this.#open, ({ endpoint }) => endpoint));
+      const seed = endpoints.pickSeedAgain(clock.nowMs(), open);
+      if (seed !== undefined) this.#send(seed, true);
+    });
+  }
+
   #ask(endpoint: Address): void {
-    const { clock, counters, pace } = this.#parts;
-    const stream: Stream = { endpoint, controller: new AbortController() };
-    counters.asks++;
     this.#asked.push(endpoint);
-    this.#open.add(stream);
+    this.#send(endpoint, false);
     this.#armHedge(endpoint);
+  }
+
+  #send(endpoint: Address, isRetry: boolean): void {
+    const { clock, counters, pace } = this.#parts;
+    const stream: Stream = { endpoint, isRetry, controller: new AbortController() };
+    counters.asks++;
+    this.#open.add(stream);
     void ask({
       clock,
       endpoint,
@@ -179,7 +201,8 @@ export class Search {
     this.#open.delete(stream);
     if (end.kind === 'failed') {
       endStream(stream);
-      this.#afterFailure(endpoint, end.error.retryAfterMs);
+      endpoints.failed(endpoint, receivedAtMs, end.error.retryAfterMs);
+      if (!stream.isRetry) this.#afterFailure(end.error.retryAfterMs);
       return;
     }
     const { answer, roundTripMs } = end;
@@ -207,9 +230,7 @@ export class Search {
     }
   }
 
-  #afterFailure(endpoint: Address, retryAfterMs: number): void {
-    const { clock, endpoints } = this.#parts;
-    endpoints.failed(endpoint, clock.nowMs(), retryAfterMs);
+  #afterFailure(retryAfterMs: number): void {
     if (retryAfterMs === 0) {
       this.#goOn(true);
     } else if (this.#asked.length === 1) {
@@ -263,8 +284,9 @@ export class Search {
   #goOn(mayAskAnother: boolean): void {
     const { clock, endpoints } = this.#parts;
     const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
+    const isWaiting = this.#isCheckingHint || [...this.#open].some(({ isRetry }) => !isRetry);
     if (next !== undefined && !endpoints.isEjected(next, clock.nowMs())) this.#askExtra(next);
-    else if (this.#open.size === 0 && !this.#isCheckingHint) this.#finish(this.#behind);
+    else if (!isWaiting) this.#finish(this.#behind);
   }
 
   /**
@@ -301,6 +323,7 @@ export class Search {
 
   #finish(found: Found | undefined): void {
     this.#cancelHedge();
+    this.#cancelRetry();
     for (const stream of this.#open) endStream(stream);
     this.#open.clear();
     if (this.#behind !== undefined && this.#behind !== found) endStream(this.#behind);

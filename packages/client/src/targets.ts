@@ -32,7 +32,7 @@ export class Targets {
     this.#members = new Set(members);
   }
 
-  /** Adds a member that was missing from the sample, after another member has confirmed it. */
+  /** Adds a member that was missing from the sample, after a member has confirmed it. */
   addMember(address: Address): void {
     this.#members?.add(address);
   }

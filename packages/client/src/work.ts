@@ -9,7 +9,8 @@
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
  */
-import { messageOf, parseEpoch, tryRead } from '@herald/core';
+import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
+import type { Version } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from './retry-policy.ts';
 import type { TryEnd } from './retry-policy.ts';
@@ -48,6 +49,14 @@ export interface WorkContext {
 
 export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
 
+/** The work of `client.fetch`, which knows more about its request than a user's work can tell. */
+export type OwnWork<T> = (leader: LeaderResult, context: OwnWorkContext) => Promise<T> | T;
+
+export interface OwnWorkContext extends WorkContext {
+  /** Set by the work: whether its request may have reached the leader, so that an abort would fail the call. */
+  awaitsAnswer?: () => boolean;
+}
+
 type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
   | { readonly kind: 'threw'; readonly error: unknown }
@@ -58,7 +67,7 @@ type WorkEnd<T> =
 export async function runAt<T>(
   followed: Followed,
   call: PendingCall,
-  work: Work<T>,
+  work: OwnWork<T>,
   idempotent: boolean,
   leader: LeaderResult,
   known: KnownRecord,
@@ -124,17 +133,9 @@ function provesNothingRan(
   call: PendingCall,
   { kind, peers }: Reading,
   { address }: LeaderResult,
-): boolean | Promise<boolean> {
+): boolean | Promise<boolean | undefined> {
   if (kind !== 'not-sent' && kind !== 'not-leader') return false;
-  if (peers === undefined) return true;
-  return new Promise((resolve) => {
-    // Stop waiting when the call ends, because the DNS lookup may take longer than the call has
-    // left.
-    const stopWaiting = call.onEnd(() => {
-      resolve(false);
-    });
-    void areAllAt(peers, address).then(resolve).finally(stopWaiting);
-  });
+  return peers === undefined || call.waitFor(areAllAt(peers, address));
 }
 
 const outcomes = {
@@ -148,9 +149,9 @@ const outcomes = {
 /** Runs the work, and resolves when it or the call ends. Never rejects. */
 function run<T>(
   call: PendingCall,
-  work: Work<T>,
+  work: OwnWork<T>,
   leader: LeaderResult,
-  context: WorkContext,
+  context: OwnWorkContext,
 ): Promise<WorkEnd<T>> {
   // The async wrapper turns a synchronous throw of the work into a rejection.
   const start = async (): Promise<T> => work(leader, context);
@@ -193,17 +194,29 @@ export function observeRefusal(
 
 /** Whether the client may send work to this leader: its elector is a member, or the user allows its address. */
 async function isListed(
-  { parts }: Followed,
+  { belief, parts }: Followed,
   call: PendingCall,
-  { address, electorAddress, source }: LeaderResult,
+  { address, electorAddress, source, version }: LeaderResult,
 ): Promise<boolean> {
   const { lists, targets } = parts;
   // A leader from outside Herald has no elector whose membership could be checked.
   if (electorAddress === undefined || targets.mayAsk(electorAddress)) return true;
-  if (targets.allows(address) || (await lists.mayAsk(electorAddress, source.endpoint))) return true;
+  if (targets.allows(address)) return true;
+  const isMember = await call.waitFor(lists.mayAsk(electorAddress, source.endpoint));
+  // The leader may have been replaced meanwhile, and the work would never hear of that.
+  if (isMember !== false) return isMember === true && isSameLeadership(belief.known, version);
   const detail = `its elector ${electorAddress} is not among the members`;
   call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
   return false;
+}
+
+function isSameLeadership(known: KnownRecord | undefined, { epoch, lineage }: Version): boolean {
+  const record = known?.sealed.record;
+  return (
+    record?.kind === 'leader' &&
+    record.version.epoch === epoch &&
+    record.version.lineage === lineage
+  );
 }
 
 /** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
@@ -272,7 +285,8 @@ function notRepeated(
  * resigned, and when the call ends. A run at a replaced leader is still awaited, because work that the leader has
  * acknowledged is done.
  */
-class Term implements WorkContext, Disposable {
+class Term implements OwnWorkContext, Disposable {
+  declare awaitsAnswer?: () => boolean;
   readonly attempt: number;
   /** The client has learnt of a newer epoch, or that the leader resigned. */
   isOver = false;
@@ -284,23 +298,28 @@ class Term implements WorkContext, Disposable {
 
   constructor(followed: Followed, call: PendingCall, known: KnownRecord, idempotent: boolean) {
     const { belief, name, parts } = followed;
-    const { epoch, lineage } = known.sealed.record.version;
+    const { version } = known.sealed.record;
+    let renewed = known;
     this.attempt = ++call.work.runs;
     this.#followed = followed;
     this.#known = known;
     this.#cleanups = [
       belief.onChange(() => {
-        const newest = belief.known?.sealed.record;
-        if (newest === undefined || this.isOver) return;
-        const isSame = newest.version.epoch === epoch && newest.version.lineage === lineage;
+        if (belief.known === undefined || this.isOver) return;
+        const nowMs = parts.clock.nowMs();
         // If only the leader's address has changed, work at the old address continues.
-        if (isSame && newest.kind === 'leader') return;
+        if (isSameLeadership(belief.known, version)) {
+          // A leader that steps down withdraws its record, which does not show that it fell silent.
+          if (validForMs(belief.known, nowMs) > 0) renewed = belief.known;
+          return;
+        }
         this.isOver = true;
-        const newer = `was overtaken by epoch ${String(newest.version.epoch)}`;
-        const message = `the leader of ${name} ${isSame ? 'has resigned' : newer}`;
-        const abort = (): void => this.#abort(new HeraldClientError('ABORTED', message));
-        if (idempotent) abort();
-        else this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));
+        const { epoch, lineage } = belief.known.sealed.record.version;
+        const hasResigned = epoch === version.epoch && lineage === version.lineage;
+        const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
+        const reason = new HeraldClientError('ABORTED', `the leader of ${name} ${what}`);
+        if (idempotent) this.#abort(reason);
+        else this.#abortSoon(reason, validForMs(renewed, nowMs) > 0);
       }),
       call.onEnd(() => {
         const { callerSignal, endReason } = call;
@@ -339,6 +358,19 @@ class Term implements WorkContext, Disposable {
 
   [Symbol.dispose](): void {
     for (const cleanUp of this.#cleanups) cleanUp();
+  }
+
+  /**
+   * P5.8: a leader that was replaced while its record was valid has handed over, or its last will has. It will
+   * answer or close the connection, so a request that it has received is left to the call's limit.
+   */
+  #abortSoon(reason: unknown, wasValid: boolean): void {
+    const { parts } = this.#followed;
+    const abort = (): void => {
+      if (wasValid && this.awaitsAnswer?.() === true) this.#abortSoon(reason, wasValid);
+      else this.#abort(reason);
+    };
+    this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));
   }
 
   #abort(reason: unknown): void {

@@ -10,7 +10,7 @@ import type { ClientParts } from '../parts.ts';
 import { TimeLimit } from '../time-limit.ts';
 import { NotLeaderError, readSocketFailure } from '../work-failure.ts';
 import type { Reader, Reading } from '../work-failure.ts';
-import type { Work, WorkContext } from '../work.ts';
+import type { OwnWork, OwnWorkContext, WorkContext } from '../work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
 import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
@@ -29,7 +29,7 @@ const mistakes: ReadonlySet<unknown> = new Set(['UND_ERR_INVALID_ARG', 'UND_ERR_
  * `withLeader` with an explicit time limit, so that a request and its redirects share one limit.
  */
 type WithLeader = (
-  work: Work<Response>,
+  work: OwnWork<Response>,
   options: WithLeaderOptions,
   limit: TimeLimit,
 ) => Promise<Response>;
@@ -92,7 +92,7 @@ function sendToLeader(
   limit: TimeLimit,
 ): Promise<Response> {
   const { body, idempotent, signal } = request;
-  const work: Work<Response> = async ({ address }, context) => {
+  const work: OwnWork<Response> = async ({ address }, context) => {
     try {
       return await tryAt(address, request, context);
     } catch (error) {
@@ -105,7 +105,7 @@ function sendToLeader(
 async function tryAt(
   address: string,
   request: LeaderRequest,
-  context: WorkContext,
+  context: OwnWorkContext,
 ): Promise<Response> {
   const url = urlAt(address, request);
   if (url === undefined) {
@@ -113,6 +113,7 @@ async function tryAt(
     throw new RequestFailure({ ...notSent, final: new HeraldClientError('REJECTED', message) });
   }
   const watch = watchOf(request);
+  context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   let response: Response;
   try {
     response = await send(request, url, context, watch);

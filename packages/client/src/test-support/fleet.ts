@@ -17,6 +17,7 @@ export interface FleetOptions extends Partial<Omit<ClientOverOptions, 'seeds'>> 
   readonly elections?: number;
   /** The members that the client gets as seeds. Default: nodes. */
   readonly seeds?: 'nodes' | 'electors';
+  readonly seedCount?: number;
   /** A new connection costs three more round trips. */
   readonly roundTripMs?: number;
 }
@@ -34,7 +35,8 @@ export class Fleet implements AsyncDisposable {
   readonly network = new MemoryNetwork(this.time);
   readonly client: Client;
   readonly elections: readonly ElectionName[];
-  readonly electors: readonly MemoryEndpoint[];
+  /** The last one leads. In a fleet without electors, the last node stands in for it. */
+  electors: readonly MemoryEndpoint[];
   readonly connections = new Set<Address>();
   /** Members that hear nothing from the leader. */
   readonly cutOff = new Set<MemoryEndpoint>();
@@ -53,13 +55,13 @@ export class Fleet implements AsyncDisposable {
 
   constructor(options: FleetOptions = {}) {
     const { seed = 1, nodes = 40, electors = 0, elections = 1, ...rest } = options;
-    const { seeds = 'nodes', roundTripMs = 2, ...clientOptions } = rest;
+    const { seeds = 'nodes', seedCount = 3, roundTripMs = 2, ...clientOptions } = rest;
     this.#roundTripMs = roundTripMs;
     this.elections = Array.from({ length: elections }, (_, at) => parseElectionName(`e${at}`));
     this.electors = Array.from({ length: electors }, () => this.#newMember('elector'));
     this.nodes = Array.from({ length: nodes }, () => this.#newMember('node'));
     this.client = createClientOver({
-      seeds: this[seeds].slice(0, 3).map(({ address }) => address),
+      seeds: this[seeds].slice(0, seedCount).map(({ address }) => address),
       election: 'e0',
       clock: this.#pausableClock(),
       random: seededRandom(seed),
@@ -132,9 +134,15 @@ export class Fleet implements AsyncDisposable {
     this.#publish();
   }
 
-  stop(member: MemoryEndpoint): void {
+  addElector(): void {
+    this.electors = [...this.electors, this.#newMember('elector')];
+  }
+
+  /** @param behaviour What its address does afterwards. */
+  stop(member: MemoryEndpoint, behaviour: 'refuses' | 'hangs' = 'refuses'): void {
+    this.electors = this.electors.filter((each) => each !== member);
     this.nodes = this.nodes.filter((each) => each !== member);
-    member.behaviour = 'refuses';
+    member.behaviour = behaviour;
     member.dropWatches();
     this.connections.delete(member.address);
   }
@@ -161,6 +169,7 @@ export class Fleet implements AsyncDisposable {
   #newMember(role: 'node' | 'elector'): MemoryEndpoint {
     const member = this.network.at(`${role}-${this.#names++}:1`);
     const { cluster, members } = member.list();
+    if (role === 'elector') this.network.electors = [...this.network.electors, member.address];
     member.latencyMs = this.#roundTripMs;
     member.list = () => ({
       cluster,
@@ -184,7 +193,8 @@ export class Fleet implements AsyncDisposable {
 
   #publish(): void {
     if (this.epoch === undefined) return;
-    const record = claim(this.epoch, { renewal: this.#renewal++, electorAddress: undefined });
+    const electorAddress = (this.electors.at(-1) ?? this.nodes.at(-1))?.address;
+    const record = claim(this.epoch, { renewal: this.#renewal++, electorAddress });
     for (const election of this.elections) {
       for (const member of this.#linked) member.hold({ ...record, election });
     }
