@@ -12,7 +12,7 @@
  *   ```lua file        is there for other blocks
  *   ```ts excerpt      stands word for word in examples/payments, whose own tests run it
  *   ```ts check a.ts   any of them may be saved under a name, for other blocks to import or run (as `node a.js`)
- *   ```sh run needs=x,y  is not run where one of these programs is missing, and the test says so; root installs some (`packages`)
+ *   ```sh run needs=x,y  is not run where one of these programs is missing, and the test says so (see .ci/install-tools)
  *
  * Blocks of a page run in their order, in one folder, with this repository as `$CLONE`.
  * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
@@ -43,13 +43,6 @@ export const execute = promisify(execFile);
 const PATIENCE_MS = 30_000;
 /** The time limit of an install, with room for a slow network. */
 const INSTALL_MS = 10 * 60_000;
-
-/** Debian's packages of programs that pages need. Each has a service of the same name. */
-const packages = {
-  dig: 'bind9-dnsutils',
-  pg_virtualenv: 'postgresql',
-  'redis-server': 'redis-server',
-};
 
 const folders = [
   '.',
@@ -161,7 +154,7 @@ export async function runPage(t, home, document) {
     for (const program of started.reverse()) await stop(program);
   });
   for (const { file, language, needs, text, use } of document.blocks) {
-    const missing = await firstMissing(needs);
+    const missing = needs.find((program) => spawnSync('which', [program]).status !== 0);
     if (missing !== undefined) {
       await t.test(file, { skip: `NOT RUN, since there is no ${missing}` });
       continue;
@@ -195,25 +188,6 @@ function programOf(language, file, text) {
   // The crontab's PATH is dropped, because `herald` is installed elsewhere here. A test of the elector runs the
   // unmodified crontab under real cron.
   return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
-}
-
-async function firstMissing(programs) {
-  for (const program of programs) if (!(await has(program))) return program;
-  return undefined;
-}
-
-/** Whether there is such a program. As root, one that is missing is installed. */
-async function has(program) {
-  const isThere = () => spawnSync('which', [program]).status === 0;
-  const name = packages[program];
-  if (isThere() || name === undefined || process.getuid?.() !== 0) return isThere();
-  // The package starts a service, which is stopped because only the program is needed.
-  const script = `
-    apt-get update --quiet && apt-get install --yes --quiet --no-install-recommends ${name} || exit 1
-    if [ -d /run/systemd/system ]; then systemctl disable --now ${name}; else service ${name} stop; fi`;
-  const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-  await execute('sh', ['-c', script], { env, timeout: INSTALL_MS }).catch(() => undefined);
-  return isThere();
 }
 
 async function succeed(program, options) {

@@ -8,16 +8,20 @@
  *
  * Tests in a folder `containers` need a Docker engine. If none answers, the summary says so, as it does of each test
  * that was skipped because something cannot be had here.
+ *
+ * `--ci SCRIPT` selects the files of that script in `.ci/`, and fails on each skip that `test-skips.mjs` does not list.
  */
 import { spawnSync } from 'node:child_process';
 import { setMaxListeners } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
 import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
+import { ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
+import { TestSummary } from './test-summary.mjs';
 
 /**
  * How many files run at a time. Most files are idle half of the time or more. Slow ones start whole clusters and
@@ -50,24 +54,26 @@ const TIMEOUT_MS = { fast: 15 * 60_000, slow: 30 * 60_000 };
 const options = {
   all: { type: 'boolean' },
   slow: { type: 'boolean' },
+  ci: { type: 'string' },
   except: { type: 'string', multiple: true, default: [] },
 };
-const usage = 'npm test -- [--slow | --all] [--except FILTER] [FILTER …]';
+const usage = 'npm test -- [--slow | --all] [--ci SCRIPT] [--except FILTER] [FILTER …]';
 const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
 
 const isFast = !values.all && !values.slow;
 // The fast tests download nothing, and each of their processes would parse these certificates at its start.
 if (isFast) delete process.env.NODE_EXTRA_CA_CERTS;
 
-// Slow tests start in this order, so those with real processes go first.
-const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
-const folders = new Set(['integration-tests', 'services/elector', ...workspaces.toReversed()]);
-const files = [...Array.from(folders, (folder) => join(folder, 'src')), 'scripts']
-  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-  .filter((path) => /\.test\.(ts|mjs)$/.test(path))
+if (values.ci !== undefined && !ciScripts.includes(values.ci)) {
+  console.error(`test: --ci must be one of ${ciScripts.join(', ')}`);
+  process.exit(2);
+}
+
+const files = testFiles()
   .filter((path) => values.all || path.includes('.slow.') === (values.slow ?? false))
-  .filter((path) => filters.length === 0 || filters.some((filter) => path.includes(filter)))
-  .filter((path) => !values.except.some((filter) => path.includes(filter)));
+  .filter((path) => values.ci === undefined || ciScriptOf(path) === values.ci)
+  .filter((path) => filters.length === 0 || hasAny(path, filters))
+  .filter((path) => !hasAny(path, values.except));
 
 if (files.length === 0) {
   console.error(`test: no test file matches ${filters.join(' or ') || 'the names above'}`);
@@ -104,6 +110,8 @@ const interruption = new AbortController();
 setMaxListeners(0, interruption.signal); // each file that runs has one
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interruption.abort());
 
+// A run that does not reach its summary has failed.
+process.exitCode = 1;
 Readable.from(results()).compose(new spec()).pipe(process.stdout);
 
 function built(path) {
@@ -141,29 +149,18 @@ function writeEntry(paths) {
 
 /** Yields the events of all rounds, and one summary at the end. */
 async function* results() {
-  const totals = new Map();
-  const skipped = [];
+  const summary = new TestSummary({ isCi: values.ci !== undefined });
   for (const { entries, concurrency } of rounds) {
     if (entries.length === 0) continue;
     const { signal } = interruption;
     const timeout = isFast ? TIMEOUT_MS.fast : TIMEOUT_MS.slow;
-    for await (const event of run({ files: entries, concurrency, timeout, signal })) {
-      if (event.type === 'test:fail') process.exitCode = 1;
-      const { name, skip } = event.data;
-      if (event.type === 'test:pass' && skip) {
-        skipped.push(`${skip === true ? 'NOT RUN, and no reason is given' : skip}: ${name}`);
-      }
-      // A round's totals are the diagnostics that belong to no file.
-      if (event.type === 'test:diagnostic' && event.data.file === undefined) {
-        const [name, count] = event.data.message.split(' ');
-        totals.set(name, (totals.get(name) ?? 0) + Number(count));
-      } else {
-        yield event;
-      }
-    }
+    yield* summary.record(run({ files: entries, concurrency, timeout, signal }));
   }
-  const notes = hasEngine ? [] : inContainers.map((path) => `NOT RUN, no Docker engine: ${path}`);
-  for (const message of [...notes, ...skipped, ...[...totals].map((total) => total.join(' '))]) {
+  for (const file of hasEngine ? [] : inContainers) {
+    summary.skip({ file, name: file, reason: 'NOT RUN, since no Docker engine answers' });
+  }
+  process.exitCode = summary.hasFailed ? 1 : 0;
+  for (const message of summary.lines()) {
     yield { type: 'test:diagnostic', data: { nesting: 0, message } };
   }
 }

@@ -10,8 +10,12 @@ permissions:
 
 jobs:
   ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        script: [run, release]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
@@ -23,7 +27,21 @@ jobs:
       # As root, because the tests install etcd and other tools, and create network namespaces.
       - run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" .ci/run
+          sudo env "PATH=$PATH" .ci/${{ matrix.script }}
+
+  # A job of its own, because a new advisory fails it without any change here. Development dependencies count too,
+  # because the page bundles some of them.
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm audit
 
   # The README's two commands, on a machine that has only Node.
   macos:
@@ -37,5 +55,5 @@ jobs:
         with:
           node-version: 20
       - run: npm start -- --once
-      - run: npm test
+      - run: npm test -- --ci run
         if: ${{ !cancelled() }}

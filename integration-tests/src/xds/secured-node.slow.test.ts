@@ -6,17 +6,20 @@ import { createElector } from '@herald/elector';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import { writeClusterKeys } from '@herald/certs';
 import { eventually, patienceMs, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
+import { whyMissing } from '../deploy/tools.ts';
 import { Replica } from './replica.ts';
 import { python, startClient } from './stock-clients.ts';
 
 const soon = { timeoutMs: patienceMs };
+const missing = await whyMissing(...python.tools);
 
 test('P10: a client follows with its certificate, or in plain text on the same machine', async (t) => {
+  if (missing !== undefined) {
+    t.skip(missing);
+    return;
+  }
   await using folder = await temporaryFolder('herald-xds');
-  const command = await python.install(folder.path).catch((error: unknown) => {
-    t.skip(`NOT RUN, since it cannot be installed (${String(error).split('\n', 1)[0]})`);
-  });
-  if (command === undefined) return;
+  const command = await python.install(folder.path);
   const keys = join(folder.path, 'keys');
   await writeClusterKeys({
     folder: keys,

@@ -7,6 +7,7 @@ import { createGossipNode } from '@herald/gossip-node';
 import type { GossipNode } from '@herald/gossip-node';
 import { spreadOf } from '@herald/lab';
 import { eventually, patienceMs, temporaryFolder } from '@herald/testbed';
+import { whyMissing } from '../deploy/tools.ts';
 import { Replica } from './replica.ts';
 import { startClient, stockClients } from './stock-clients.ts';
 
@@ -48,14 +49,13 @@ type DistributiveOmit<Union, Key extends PropertyKey> = Union extends unknown
   ? Omit<Union, Key>
   : never;
 
-for (const { install, language } of stockClients) {
-  describe(`a gRPC client in ${language}`, () => {
+const missing = await Promise.all(stockClients.map(({ tools }) => whyMissing(...tools)));
+
+for (const [index, { install, language }] of stockClients.entries()) {
+  describe(`a gRPC client in ${language}`, { skip: missing[index] ?? false }, () => {
     it('follows the leader without a failed call, and calls nobody while nobody leads', async (t) => {
       await using folder = await temporaryFolder('herald-xds');
-      const command = await install(folder.path).catch((error: unknown) => {
-        t.skip(`NOT RUN, since it cannot be installed (${String(error).split('\n', 1)[0]})`);
-      });
-      if (command === undefined) return;
+      const command = await install(folder.path);
       await using node = await createGossipNode({
         cluster,
         nodeId: parseNodeId('node'),

@@ -1,0 +1,31 @@
+# shellcheck shell=bash
+# Shared by `run` and `release`: runs steps, and prints their times when the script ends, also after a failure.
+exec </dev/null
+work=$(mktemp -d)
+times=()
+
+minutes() { printf '%3d:%02d' $(($1 / 60)) $(($1 % 60)); }
+
+step() {
+  local began=$SECONDS code=0
+  printf '\n=== %s\n' "$*"
+  "$@" || code=$?
+  times+=("$(minutes $((SECONDS - began)))  $*")
+  ((code == 0)) || times[-1]+="  FAILED with $code"
+  printf '=== %s\n' "${times[-1]}"
+  return "$code"
+}
+
+finish() {
+  local code=$? verdict=passed
+  ((code == 0)) || verdict=FAILED
+  # An installation in the background is not left half done.
+  wait
+  rm -rf "$work"
+  printf '\n=== minutes of each step\n'
+  printf '%s\n' "${times[@]}" "$(minutes $SECONDS)  in all: $verdict"
+}
+trap finish EXIT
+# Without these, an interrupted script would report the code of its last finished step.
+trap 'exit 130' INT
+trap 'exit 143' TERM

@@ -1,0 +1,34 @@
+/** The only tests that CI may skip. Each entry has a part of the file's path, and the reason that the test gives. */
+import { existsSync } from 'node:fs';
+
+const { env, platform } = process;
+const isOnGitHub = env.GITHUB_ACTIONS === 'true';
+
+const ALLOWED = [
+  // GitHub has an engine, and `.ci/run` sets ETCD_IMAGE if it has started one. Other machines may be unable to run one.
+  {
+    file: '/containers/',
+    reason: 'no Docker engine answers',
+    applies: !isOnGitHub && !env.ETCD_IMAGE,
+  },
+  // These need a spare cluster of three machines.
+  { file: '/kubernetes/', reason: 'HERALD_TEST_KUBECONFIG names no Kubernetes cluster' },
+  // Under cgroup v2, even root cannot limit a child of a cgroup that has processes.
+  {
+    file: '/cpu-limit.test.',
+    reason: 'may not create a cgroup with a CPU quota',
+    applies: !existsSync('/sys/fs/cgroup/cpu'),
+  },
+  // A package has no manual of its own once the site is hosted.
+  { file: '/documents.test.', reason: 'the links lead to the homepage' },
+  // The jobs on Linux run these.
+  { file: '', reason: 'it needs Linux', applies: platform === 'darwin' },
+];
+
+/** @param {{ file: string, reason: string }} skipped */
+export function isAllowedSkip(skipped) {
+  return ALLOWED.some(
+    ({ file, reason, applies = true }) =>
+      applies && skipped.file.includes(file) && skipped.reason.includes(reason),
+  );
+}

@@ -1,0 +1,62 @@
+/** The summary of a test run: its slowest files, the tests that were skipped, and its totals. */
+import { relative } from 'node:path';
+import { isAllowedSkip } from './test-skips.mjs';
+
+const SLOWEST_FILES = 25;
+
+export class TestSummary {
+  hasFailed = false;
+  #isCi;
+  #totals = new Map();
+  #skipped = [];
+  #secondsByFile = new Map();
+
+  /** @param {{ isCi: boolean }} options In CI, a skipped test is a failure unless `test-skips.mjs` lists it. */
+  constructor({ isCi }) {
+    this.#isCi = isCi;
+  }
+
+  /** Passes on the events of one `run` of `node:test`, except its totals. */
+  async *record(events) {
+    for await (const event of events) {
+      const { details, file, message, name, skip, todo } = event.data;
+      if (event.type === 'test:fail') this.hasFailed = true;
+      if (event.type === 'test:pass' && (skip ?? todo ?? false) !== false) {
+        const reason =
+          [skip, todo].find((each) => each?.length > 0) ?? 'NOT RUN, and no reason is given';
+        this.skip({ file: file ?? '', name, reason });
+      }
+      // A process is named after its file, and so is each suite of a group.
+      if (event.type === 'test:complete' && /^\S+\.test\.(ts|m?js)$/.test(name)) {
+        this.#secondsByFile.set(relative('.', name), details.duration_ms / 1000);
+      }
+      // The totals are the diagnostics that belong to no file.
+      if (event.type === 'test:diagnostic' && file === undefined) {
+        const [total, count] = message.split(' ');
+        this.#totals.set(total, (this.#totals.get(total) ?? 0) + Number(count));
+      } else {
+        yield event;
+      }
+    }
+  }
+
+  /** @param {{ file: string, name: string, reason: string }} test */
+  skip(test) {
+    const isFailure = this.#isCi && !isAllowedSkip(test);
+    this.hasFailed ||= isFailure;
+    const verdict = isFailure ? 'FAILED, scripts/test-skips.mjs does not allow this: ' : '';
+    this.#skipped.push(`${verdict}${test.reason}: ${test.name}`);
+  }
+
+  lines() {
+    const slowest = [...this.#secondsByFile]
+      .sort(([, a], [, b]) => b - a)
+      .slice(0, SLOWEST_FILES)
+      .map(([file, seconds]) => `${seconds.toFixed(1).padStart(7)} s  ${file}`);
+    return [
+      ...(slowest.length > 1 ? ['the slowest files:', ...slowest] : []),
+      ...this.#skipped,
+      ...Array.from(this.#totals, (total) => total.join(' ')),
+    ];
+  }
+}

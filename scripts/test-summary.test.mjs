@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { runProgram } from '@herald/testbed';
+
+/** Runs test files with these names and contents under Node's real runner. */
+async function summaryOf(t, options, sources) {
+  const cwd = mkdtempSync(join(tmpdir(), 'herald-summary-'));
+  t.after(() => rmSync(cwd, { recursive: true }));
+  for (const [name, source] of Object.entries(sources)) {
+    writeFileSync(join(cwd, name), `import { describe, it } from 'node:test';\n${source}`);
+  }
+  const runner = `
+    import { run } from 'node:test';
+    import { TestSummary } from ${JSON.stringify(import.meta.resolve('./test-summary.mjs'))};
+    const summary = new TestSummary(${JSON.stringify(options)});
+    for await (const _ of summary.record(run({ files: ${JSON.stringify(Object.keys(sources))} })));
+    console.log(JSON.stringify({ hasFailed: summary.hasFailed, text: summary.lines().join('\\n') }));`;
+  writeFileSync(join(cwd, 'runner.mjs'), runner);
+  const { stdout } = await runProgram([process.execPath, 'runner.mjs'], { cwd, env: {} });
+  return JSON.parse(stdout);
+}
+
+const allowed = `it('listed', { skip: 'NOT RUN, since the links lead to the homepage' });`;
+
+it('in CI, each kind of skip fails the run unless the list has both its file and its reason', async (t) => {
+  const { hasFailed, text } = await summaryOf(
+    t,
+    { isCi: true },
+    {
+      'documents.test.mjs': `
+      it('option', { skip: 'no tool' });
+      it('call', (t) => t.skip());
+      it('outer', (t) => t.test('inner', { skip: true }));
+      it.todo('todo');
+      describe('suite', { skip: 'no tool' }, () => it('hidden'));`,
+      'other.test.mjs': allowed,
+    },
+  );
+  assert.equal(hasFailed, true);
+  assert.deepEqual(text.match(/(?<=^FAILED.*: )\w+$/gm), [
+    'option',
+    'call',
+    'inner',
+    'todo',
+    'suite',
+    'listed',
+  ]);
+});
+
+it("a listed skip passes in CI, and the summary names it and each file's time", async (t) => {
+  const sources = {
+    'documents.test.mjs': allowed,
+    'other.test.mjs': `it('runs', { skip: false }, () => {});`,
+  };
+  const { hasFailed, text } = await summaryOf(t, { isCi: true }, sources);
+  assert.equal(hasFailed, false);
+  assert.match(text, /^NOT RUN.*: listed$/m);
+  assert.deepEqual(text.match(/(?<=\d s {2}).*/g).sort(), Object.keys(sources));
+});
+
+it('outside CI, a skip passes and a failure does not', async (t) => {
+  const fails = async (source) =>
+    (await summaryOf(t, { isCi: false }, { 'a.test.mjs': source })).hasFailed;
+  assert.equal(await fails(`it.skip('a');`), false);
+  assert.equal(await fails(`it('a', () => { throw new Error(); });`), true);
+});
