@@ -3,7 +3,7 @@ import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { CertificateAuthority, CertificateRequest } from '@herald/certs';
 import { parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
-import type { ClusterName, Role } from '@herald/core';
+import type { ClusterName, LeaderRecord, Role } from '@herald/core';
 import { createMember, nodeServiceHandlers } from '@herald/member';
 import type { Member, MemberLogger, MemberOptions } from '@herald/member';
 import {
@@ -70,6 +70,19 @@ export function startMember(
     },
     ...options,
   });
+}
+
+/** A record for such a member to publish. It needs no renewal during a test. */
+export function leaderRecord(election: string, electorId: string): LeaderRecord {
+  const id = parseNodeId(electorId);
+  return {
+    kind: 'leader',
+    election: parseElectionName(election),
+    version: { lineage: 0, epoch: 1n, sequence: 1n, renewal: 0 },
+    issuer: id,
+    validityMs: 300_000,
+    leader: { id, address: '127.0.0.1:80', metadata: {} },
+  };
 }
 
 /** An elector's service that answers every caller that passes the checks of certificate and role. */
