@@ -14,7 +14,12 @@ export const wiring = [
     ],
   ]),
   editsOf('packages/client/src/search.ts', client, [
-    ['P13.5', 'wiring: the client ignores push-back', 'end.error.retryAfterMs', '0'],
+    [
+      'P13.5',
+      'wiring: the client ignores push-back',
+      'receivedAtMs, end.error.retryAfterMs)',
+      'receivedAtMs, 0)',
+    ],
   ]),
   editsOf('packages/client/src/grpc/grpc-transport.ts', client, [
     ['P13.2', 'wiring: the real transport ignores keepOnly', 'nodes.keepOnly(endpoints);', ''],

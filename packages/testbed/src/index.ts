@@ -49,4 +49,5 @@ export { ownNetwork } from './network/own-network.ts';
 export type { OwnNetwork } from './network/own-network.ts';
 export type { NetworkCondition } from './network/proxied-connection.ts';
 export { Switchboard } from './network/switchboard.ts';
+export { TcpBalancer } from './network/tcp-balancer.ts';
 export { TcpProxy } from './network/tcp-proxy.ts';

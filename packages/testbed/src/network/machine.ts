@@ -27,6 +27,16 @@ export class Machine {
     this.#address = address;
   }
 
+  /**
+   * Silently drops the packets that this machine sends, like a firewall. Needs `nft`.
+   *
+   * @param match In the syntax of nftables, such as `tcp dport 7400`. Default: all packets.
+   */
+  async dropOutgoing(match = ''): Promise<void> {
+    const chain = `chain leaving { type filter hook output priority filter; ${match} drop; }`;
+    await this.run('nft', `table inet firewall { ${chain}; }`);
+  }
+
   /** Runs a program on this machine, and resolves with its output. */
   run(...words: readonly string[]): Promise<string> {
     const [command = '', ...args] = [...this.enter, ...words];

@@ -1,0 +1,67 @@
+/** `npm run day`: installs the packed packages, and runs ordinary days with them. Exits with 1 if a day fails. */
+import { spawnSync } from 'node:child_process';
+import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
+import { hasCommit } from '../deploy/earlier-build.ts';
+import { describeSetting, drawDay } from './plan.ts';
+import { installProject, runDay } from './project.ts';
+
+const usage = `npm run day -- [--seed N] [--seeds COUNT] [--parallel COUNT] [--build COMMIT]
+
+  --seed      the first seed, which draws a setting and a series of events; default: 1
+  --seeds     how many days to run, with consecutive seeds; default: 1
+  --parallel  how many days run side by side; default: 1
+  --build     a commit to build and use instead of this clone`;
+const one = { type: 'string', default: '1' } as const;
+const { values } = readFlags(usage, {
+  options: { seed: one, seeds: one, parallel: one, build: { type: 'string' } },
+});
+
+function refuse(problem: string): never {
+  console.error(`day: ${problem}`);
+  process.exit(1);
+}
+
+function wholeNumber(flag: 'seed' | 'seeds' | 'parallel', min: number): number {
+  const text = values[flag];
+  if (/^\d{1,9}$/.test(text) && Number(text) >= min) return Number(text);
+  refuse(`--${flag} must be a whole number from ${min} to 999999999, not "${text}"`);
+}
+
+const [firstSeed, count] = [wholeNumber('seed', 0), wholeNumber('seeds', 1)];
+const parallel = Math.min(count, wholeNumber('parallel', 1));
+const { build } = values;
+if (build !== undefined && !(await hasCommit(build))) refuse(`this clone has no commit "${build}"`);
+for (const tool of ['unshare', 'ip', 'nft']) {
+  if (spawnSync(tool, ['-V']).error)
+    refuse(`a day needs Linux with "${tool}" on the PATH; see .ci/install-tools`);
+}
+
+console.log(`Packing and installing ${build ?? 'this build'}`);
+await putEtcdOnPath();
+await using project = await temporaryFolder('herald-day');
+await installProject(project.path, build);
+
+const failed: number[] = [];
+let nextSeed = firstSeed;
+
+async function runRemainingDays(): Promise<void> {
+  while (nextSeed < firstSeed + count) {
+    const seed = nextSeed++;
+    const plan = drawDay(seed);
+    // Days that run side by side are printed when they end, so that their lines do not mix.
+    const held: string[] = [];
+    const say = parallel === 1 ? console.log : (line: string) => held.push(line);
+    say(`\nSeed ${seed}: ${describeSetting(plan.setting)}`);
+    if (!(await runDay(project.path, plan, say))) failed.push(seed);
+    for (const line of held) console.log(line);
+  }
+}
+
+await Promise.all(Array.from({ length: parallel }, runRemainingDays));
+console.log(`\n${count - failed.length} of ${count} ${count === 1 ? 'day' : 'days'} passed.`);
+for (const seed of failed.toSorted((a, b) => a - b)) {
+  console.log(
+    `Failed: npm run day -- --seed ${seed}${build === undefined ? '' : ` --build ${build}`}`,
+  );
+  process.exitCode = 1;
+}

@@ -1,0 +1,234 @@
+/** All processes of a day, and the events that happen to them. */
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { eventually, startEtcd, startProgram, TcpBalancer } from '@herald/testbed';
+import type { EtcdServer, Machine, OwnNetwork, Program } from '@herald/testbed';
+import { isOk } from '../deploy/service.ts';
+import { toSpans } from './checks.ts';
+import type { Span, StopRequest } from './checks.ts';
+import { Keys } from './keys.ts';
+import type { DayEvent, Setting } from './plan.ts';
+import type { CallersOptions, Habit } from './programs/callers.ts';
+import type { CopyOptions } from './programs/copy.ts';
+import { election, nowMs } from './programs/journal.ts';
+import type { Entry } from './programs/journal.ts';
+import { Replicas } from './replicas.ts';
+
+const ports = { elector: 7400, node: 7410, http: 9400 } as const;
+const heraldScript = 'node_modules/.bin/herald';
+const balancerAwayMs = 2_000;
+/** Longer than the default lease, so that calls cannot get through on a record from before the event. */
+const restMs = 4_000;
+
+const clients: readonly Habit[] = [
+  { name: 'busy-1', pauseMs: 20, workMs: 30 },
+  { name: 'busy-2', pauseMs: 100, workMs: 30 },
+  { name: 'steady-1', pauseMs: 300, workMs: 30 },
+  { name: 'steady-2', pauseMs: 500, workMs: 30 },
+  { name: 'slow', pauseMs: 300, workMs: 700 },
+  { name: 'rare', pauseMs: 3_000, workMs: 30 },
+];
+
+export class Fleet implements AsyncDisposable {
+  readonly #network: OwnNetwork;
+  readonly #project: string;
+  readonly #setting: Setting;
+  readonly #keys: Keys;
+  readonly #copies: Replicas;
+  readonly #nodes: Replicas;
+  readonly #balancer: TcpBalancer;
+  readonly #entries: Entry[] = [];
+  readonly #stepDowns: StopRequest[] = [];
+  #etcd: EtcdServer | undefined;
+  #callers: Program | undefined;
+
+  /** @param folder An empty folder for the keys. */
+  constructor(network: OwnNetwork, project: string, folder: string, setting: Setting) {
+    this.#network = network;
+    this.#project = project;
+    this.#setting = setting;
+    this.#keys = new Keys(folder, network.address, (...words) => this.#herald(...words));
+    this.#copies = new Replicas(network, {
+      name: 'copy',
+      port: ports.elector,
+      keepsFirstAddress: setting.seeds === 'list' && !setting.hasNodes,
+      start: (machine) => this.#startCopy(machine),
+      untilReady: (program) => program.logged('ready'),
+    });
+    this.#nodes = new Replicas(network, {
+      name: 'node',
+      port: ports.node,
+      keepsFirstAddress: setting.seeds === 'list',
+      start: (machine) => this.#startNode(machine),
+      untilReady: (program, { name, address }) =>
+        eventually(
+          `${name} to be ready`,
+          () => {
+            if (!program.isRunning) throw new Error(program.describeEnd());
+            return isOk(`http://${address}:${ports.http}/readyz`);
+          },
+          { pollMs: 200 },
+        ),
+    });
+    const place = { host: network.address, port: ports.elector };
+    this.#balancer = new TcpBalancer(place, () => this.#seedMembers.places);
+  }
+
+  get spans(): readonly Span[] {
+    return toSpans(this.#entries);
+  }
+
+  get stopRequests(): readonly StopRequest[] {
+    return [...this.#copies.stops, ...this.#stepDowns];
+  }
+
+  get #seedMembers(): Replicas {
+    return this.#setting.hasNodes ? this.#nodes : this.#copies;
+  }
+
+  async start(): Promise<void> {
+    await this.#keys.issue();
+    this.#etcd = await startEtcd({
+      members: 3,
+      host: this.#network.address,
+      tls: this.#keys.etcdTls,
+    });
+    await this.#copies.start();
+    if (this.#setting.hasNodes) await this.#nodes.start();
+    await this.#balancer.start();
+    this.#callers = await this.#startCallers();
+  }
+
+  cause(event: DayEvent): Promise<void> {
+    switch (event.kind) {
+      case 'rolling deployment':
+        return this.#copies.replaceInTurn(event.oldAddress);
+      case 'blue/green deployment':
+        return this.#copies.replaceAtOnce(event.oldAddress);
+      case 'nodes replaced':
+        return this.#nodes.replaceInTurn(event.oldAddress);
+      case 'balancer away':
+        return this.#restartBalancer();
+      case 'rolling restart of etcd':
+        return this.#restartEtcd();
+      case 'certificates renewed':
+        return this.#renewCertificates();
+      case 'step-down':
+        return this.#stepDown();
+    }
+  }
+
+  /** Keeps events apart: pauses, and waits until each client has ended a call that it began in or after that pause. */
+  async rest(): Promise<void> {
+    const sinceMs = nowMs();
+    await pause(restMs);
+    const untilMs = nowMs();
+    const haveAllCalled = (): boolean => {
+      if (this.#callers?.isRunning === false) throw new Error(this.#callers.describeEnd());
+      const calls = this.spans.filter(({ kind, startMs }) => kind === 'call' && startMs > sinceMs);
+      const ended = calls.filter(({ endMs }) => endMs !== undefined);
+      const isWaiting = calls.some(
+        ({ startMs, endMs }) => startMs < untilMs && endMs === undefined,
+      );
+      return !isWaiting && clients.every(({ name }) => ended.some(({ by }) => by === name));
+    };
+    await eventually('a call of each client to end', haveAllCalled, { pollMs: 250 });
+  }
+
+  /** Lets calls and work end, so that the records are complete. */
+  async stop(): Promise<void> {
+    await this.#callers?.stop();
+    await Promise.all([this.#copies.stop(), this.#nodes.stop()]);
+    if (this.#callers && this.#callers.exit !== 0) throw new Error(this.#callers.describeEnd());
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const parts = [this.#callers, this.#balancer, this.#nodes, this.#copies, this.#etcd];
+    for (const part of parts) await part?.[Symbol.asyncDispose]();
+  }
+
+  async #restartBalancer(): Promise<void> {
+    await this.#balancer.stop();
+    await pause(balancerAwayMs);
+    await this.#balancer.start();
+  }
+
+  async #restartEtcd(): Promise<void> {
+    for (const member of this.#etcd!.members) {
+      await member.stop();
+      await member.start({ pollMs: 250 });
+    }
+  }
+
+  async #renewCertificates(): Promise<void> {
+    await this.#keys.renew();
+    for (const place of this.#copies.places) await this.#keys.untilPresented('elector', place);
+    for (const place of this.#nodes.places) await this.#keys.untilPresented('node', place);
+  }
+
+  async #stepDown(): Promise<void> {
+    const leader = await eventually('a leader', () =>
+      this.spans.findLast(({ kind, endMs }) => kind === 'leadership' && endMs === undefined),
+    );
+    const startMs = nowMs();
+    const access = ['--keys', this.#keys.of('operator'), '--join', this.#balancer.address];
+    await this.#herald('step-down', '--election', election, ...access).finally(() => {
+      this.#stepDowns.push({ copy: leader.by, startMs, endMs: nowMs() });
+    });
+  }
+
+  #startCopy(machine: Machine): Program {
+    const options: CopyOptions = {
+      id: machine.name,
+      host: machine.address,
+      electorPort: ports.elector,
+      etcd: this.#etcd!.endpoints,
+      keys: this.#keys.of('elector'),
+      turnMs: this.#setting.turnMs,
+      ttlSeconds: this.#setting.ttlSeconds,
+    };
+    return this.#startScript('copy.js', [JSON.stringify(options)], machine);
+  }
+
+  #startNode(machine: Machine): Program {
+    const { name, address } = machine;
+    const words = [
+      ...['node', '--id', name, '--keys', this.#keys.of('node'), '--join', `copy:${ports.elector}`],
+      ...['--listen', `${address}:${ports.node}`, '--http-listen', `${address}:${ports.http}`],
+    ];
+    return this.#startScript(heraldScript, words, machine);
+  }
+
+  async #startCallers(): Promise<Program> {
+    const listed = this.#seedMembers.places.map(({ host, port }) => `${host}:${port}`);
+    const seeds = this.#setting.seeds === 'list' ? listed : [this.#balancer.address];
+    const machine = await this.#network.machine('callers');
+    if (this.#setting.reach === 'seeds') {
+      const hosts = seeds.map((seed) => seed.split(':')[0]).join(', ');
+      await machine.dropOutgoing(
+        `tcp dport { ${ports.elector}, ${ports.node} } ip daddr != { ${hosts} }`,
+      );
+    }
+    const options: CallersOptions = { seeds, keys: this.#keys.of('client'), clients };
+    return this.#startScript('callers.js', [JSON.stringify(options)], machine);
+  }
+
+  async #herald(...words: readonly string[]): Promise<void> {
+    await using command = this.#startScript(heraldScript, words);
+    if ((await command.ended()) !== 0) throw new Error(command.describeEnd());
+  }
+
+  #startScript(script: string, words: readonly string[], on?: Machine): Program {
+    return startProgram([process.execPath, join(this.#project, script), ...words], {
+      name: on?.name ?? `herald ${words[0]}`,
+      on,
+      cwd: this.#project,
+      // The developer's own settings for Herald and Node must not reach the fleet.
+      env: { PATH: process.env['PATH'], XDG_CONFIG_HOME: this.#project },
+      onLog: (line) => {
+        if (line.msg === 'began' || line.msg === 'ended')
+          this.#entries.push(line as unknown as Entry);
+      },
+    });
+  }
+}

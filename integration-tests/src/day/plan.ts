@@ -1,0 +1,72 @@
+/** What happens on a day. A seed fixes the setting and the events, but not the timing of the processes. */
+import { pickSome, seededRandom } from '@herald/core';
+
+export interface Setting {
+  /** The callers' seeds are nodes if there are any, and otherwise the service's own electors. */
+  readonly hasNodes: boolean;
+  /** In a list, the first seed keeps its address when it is replaced. */
+  readonly seeds: 'balanced' | 'list';
+  /** The members that callers can reach. They always reach the service. */
+  readonly reach: 'all' | 'seeds';
+  /** How long each turn of the service's event loop blocks. 0 for an idle service. */
+  readonly turnMs: number;
+  /** Default: that of Herald. */
+  readonly ttlSeconds?: number;
+}
+
+/** What a connection to the address of a replaced process meets. */
+export type OldAddress = 'refuses' | 'is silent';
+
+export type DayEvent =
+  | {
+      readonly kind: 'rolling deployment' | 'blue/green deployment' | 'nodes replaced';
+      readonly oldAddress: OldAddress;
+    }
+  | {
+      readonly kind:
+        'balancer away' | 'rolling restart of etcd' | 'certificates renewed' | 'step-down';
+    };
+
+export interface DayPlan {
+  readonly setting: Setting;
+  readonly events: readonly DayEvent[];
+}
+
+/** A day has each event that its setting allows, and this many of them twice. */
+const repeatedEvents = 2;
+
+export function drawDay(seed: number): DayPlan {
+  const random = seededRandom(seed);
+  const either = <const T>(one: T, other: T): T => (random() < 0.5 ? one : other);
+  const setting: Setting = {
+    hasNodes: either(true, false),
+    seeds: either('balanced', 'list'),
+    reach: either('all', 'seeds'),
+    turnMs: either(0, 100),
+  };
+  const oldAddress = (): OldAddress => either('refuses', 'is silent');
+  const possible = (): DayEvent[] => [
+    { kind: 'rolling deployment', oldAddress: oldAddress() },
+    { kind: 'blue/green deployment', oldAddress: oldAddress() },
+    ...(setting.hasNodes ? [{ kind: 'nodes replaced', oldAddress: oldAddress() } as const] : []),
+    ...(setting.seeds === 'balanced' ? [{ kind: 'balancer away' } as const] : []),
+    { kind: 'rolling restart of etcd' },
+    { kind: 'certificates renewed' },
+    { kind: 'step-down' },
+  ];
+  const events = [...possible(), ...pickSome(possible(), repeatedEvents, random)];
+  return { setting, events: pickSome(events, events.length, random) };
+}
+
+export function describeSetting({ hasNodes, seeds, reach, turnMs }: Setting): string {
+  return [
+    hasNodes ? 'with nodes' : 'without nodes',
+    seeds === 'balanced' ? 'one balanced seed' : 'a list of seeds',
+    reach === 'all' ? 'callers reach every member' : 'callers reach only seeds and service',
+    turnMs === 0 ? 'an idle service' : `turns of ${turnMs} ms`,
+  ].join(', ');
+}
+
+export function describeEvent(event: DayEvent): string {
+  return 'oldAddress' in event ? `${event.kind}, each old address ${event.oldAddress}` : event.kind;
+}

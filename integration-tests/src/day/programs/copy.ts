@@ -1,0 +1,87 @@
+/** One copy of the service, written as docs/PRODUCTION.md and docs/HANDOVER.md advise. */
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { setTimeout as pause } from 'node:timers/promises';
+import { createElector, leaderGuard } from 'herald';
+import { begin, election } from './journal.ts';
+
+export interface CopyOptions {
+  readonly id: string;
+  readonly host: string;
+  readonly electorPort: number;
+  readonly etcd: readonly string[];
+  readonly keys: string;
+  readonly turnMs: number;
+  readonly ttlSeconds?: number | undefined;
+}
+
+/** The body of a POST. */
+export interface Order {
+  readonly id: string;
+  readonly workMs: number;
+}
+
+const servicePort = 8080;
+const loopWorkMs = 200;
+
+const { id, host, electorPort, etcd, keys, turnMs, ttlSeconds } = JSON.parse(
+  process.argv[2]!,
+) as CopyOptions;
+
+let route: RequestListener = (_request, response) => response.writeHead(421).end();
+const server = createServer((request, response) => route(request, response));
+await once(server.listen(servicePort, host), 'listening');
+
+const elector = await createElector({
+  id,
+  elections: { [election]: `${host}:${servicePort}` },
+  listen: `${host}:${electorPort}`,
+  etcd: [...etcd],
+  keys,
+  ...(ttlSeconds !== undefined && { ttlSeconds }),
+});
+const guard = leaderGuard(elector, election);
+const guarded = guard.middleware();
+route = (request, response) => guarded(request, response, () => void serve(request, response));
+
+async function work(order: Order): Promise<void> {
+  const held = guard.leadership();
+  const end = begin({ kind: 'work', id: order.id, by: id, epoch: String(held?.epoch) });
+  await pause(order.workMs);
+  end(held?.isLeader() === true ? undefined : 'its leadership ended first');
+}
+
+async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  // If the body does not arrive, the caller has given up, and records that itself.
+  const order = (await json(request).catch(() => undefined)) as Order | undefined;
+  if (order !== undefined) await work(order);
+  response.end(order?.id);
+}
+
+async function lead(): Promise<void> {
+  for await (const { isLeader, signal, epoch } of elector.election(election).leadership()) {
+    const end = begin({ kind: 'leadership', id: `epoch ${epoch}`, by: id });
+    const aborted = signal.aborted ? Promise.resolve() : once(signal, 'abort');
+    void aborted.then(() => end((signal.reason as Error).message));
+    while (isLeader()) await work({ id: `loop/${randomUUID()}`, workMs: loopWorkMs });
+  }
+}
+
+/** Blocks each turn of the event loop as computing would, but leaves the CPU to other processes. */
+function blockTurns(): void {
+  const cell = new Int32Array(new SharedArrayBuffer(4));
+  setInterval(() => Atomics.wait(cell, 0, 0, turnMs), 1).unref();
+}
+
+const leading = lead();
+const stopped = once(process, 'SIGTERM');
+if (turnMs > 0) blockTurns();
+console.log('ready');
+
+await stopped;
+await elector.close({ graceful: true });
+setTimeout(() => server.closeAllConnections(), 2_000).unref();
+await Promise.all([leading, once(server.close(), 'close')]);
