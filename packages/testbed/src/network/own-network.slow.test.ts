@@ -6,6 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { test } from 'node:test';
 import { startProgram } from '../program/program.ts';
 import type { Program } from '../program/program.ts';
+import { ip } from './machine.ts';
 import type { Machine } from './machine.ts';
 import { ownNetwork } from './own-network.ts';
 
@@ -102,4 +103,14 @@ test('a balancer forgets existing connections without notifying either end', asy
   tellAll('news');
   await fresh.logged('news');
   assert.equal(old.stdout, hello);
+});
+
+test('a new machine does not interrupt the connections of others to the test', async () => {
+  const bridgeAddress = async (): Promise<string | undefined> =>
+    /link\/ether (\S+)/.exec(await ip('link', 'show', 'testbed'))?.[1];
+  const before = await bridgeAddress();
+  const { port: lowest } = await network.machine('lowest');
+  await ip('link', 'set', lowest, 'address', '02:00:00:00:00:00');
+  assert.ok(before);
+  assert.equal(await bridgeAddress(), before);
 });

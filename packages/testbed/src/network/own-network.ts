@@ -27,6 +27,9 @@ const hostsFileBytes = 4_096;
  * Sets up an empty network, then executes the given program. Names are looked up in our own hosts
  * file, and then in a DNS that does not answer. The mounts are private, and end with the last
  * process inside.
+ *
+ * The bridge gets a fixed MAC address. Otherwise it takes the lowest one of its ports, so a new
+ * machine can cut the others off from the test until their ARP entries expire.
  */
 const enterScript = `
 set -e
@@ -43,6 +46,7 @@ for name in ${bridge} ${farBridge}; do
   ip link add $name type bridge
   ip link set $name up
 done
+ip link set ${bridge} address 02:77:00:00:00:01
 ip addr add ${networks[4]}1/24 dev ${bridge}
 ip addr add ${networks[6]}1/64 dev ${bridge} nodad
 exec setpriv --pdeathsig TERM "$@"`;
