@@ -2,7 +2,7 @@
  * Two electors that share several elections and one etcd, and change their builds in turn, so that each build hands
  * over to the other. Among the candidates are stray keys without a lease, as a backup by get and put leaves them.
  *
- * A build that does not know strays takes the lowest key for the leader, and leads only when that key is gone. So the
+ * Herald 0.1 takes the lowest key for the leader even if it is a stray, and leads only when that key is gone. So the
  * election is stuck until an elector of this build deletes the stray. This build must not lead while the stray exists,
  * because the other build would take that for a lost history.
  */
@@ -11,6 +11,7 @@ import { eventually, startEtcd, startHerald, takeFreePorts } from '@herald/testb
 import type { EtcdServer, Program } from '@herald/testbed';
 import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
+import { commitOf } from './releases.ts';
 
 const elections = ['payments', 'mail', 'nightly'] as const;
 type SharedElection = (typeof elections)[number];
@@ -49,11 +50,15 @@ export async function rollMixedFleet(
   await fleet.putStray('nightly');
   await fleet.replace(one, before);
   await fleet.untilLed(['payments', 'mail'], [one]);
-  await fleet.untilNamed('nightly', strayId);
-  say(`${before.name} alone takes the key without a lease for the leader of nightly`);
+  if (before.name === commitOf('0.1.0')) {
+    await fleet.untilNamed('nightly', strayId);
+    say(`${before.name} alone takes the key without a lease for the leader of nightly`);
+  } else {
+    await fleet.untilLed(['nightly'], [one]);
+  }
   await fleet.replace(other, after);
   await fleet.untilLed(elections, [one, other]);
-  say(`with ${after.name} beside it, that election is led, too`);
+  say(`with ${after.name} beside it, all elections are led`);
 
   const steps = [
     ...([
