@@ -1,14 +1,14 @@
 /**
  * The common frame of all benchmarks. Each measures one table, prints it, and writes it to a file
- * with `--json`.
+ * with `--json`. It then ends with 1 if it has found a broken promise.
  */
 import { setMaxListeners } from 'node:events';
 import { accessSync, constants } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { startLab, Terminal } from '@herald/lab';
-import type { Lab, LabOptions } from '@herald/lab';
-import { defineCommand, parsedBy, wholeNumber } from '@herald/program';
+import type { Lab, LabOptions, Leaderships } from '@herald/lab';
+import { defineCommand, parsedBy, ProcessError, wholeNumber } from '@herald/program';
 import type { Command, ListedCommand, OptionTable, ParsedOptions } from '@herald/program';
 import { findEtcd } from '@herald/testbed';
 import { circumstancesOf, markdownTable, tableOf } from './figures.ts';
@@ -26,6 +26,13 @@ export interface BenchReport {
   /** When and on what it was measured. */
   readonly caption: string;
   readonly table: Table;
+  /** The promises that Herald broke meanwhile. */
+  readonly broken?: readonly string[];
+}
+
+/** @throws ProcessError `FAILED` if the report has a broken promise. */
+export function requirePromisesKept({ broken = [] }: BenchReport): void {
+  if (broken.length > 0) throw new ProcessError('FAILED', `BROKEN PROMISE: ${broken.join('; ')}`);
 }
 
 /** The options and tools that a benchmark gets. */
@@ -35,6 +42,8 @@ export class BenchContext<Options = unknown> {
   /** The limits for every wait. */
   readonly limits: { readonly timeoutMs: number; readonly signal: AbortSignal };
   readonly #terminal = new Terminal(process.stdout);
+  readonly #broken: string[] = [];
+  readonly #leadershipsOfLabs: Leaderships[] = [];
 
   constructor(name: string, options: Options, signal: AbortSignal) {
     this.options = options;
@@ -48,11 +57,19 @@ export class BenchContext<Options = unknown> {
     this.#terminal.row('', line);
   };
 
-  startLab(options: LabOptions): Promise<Lab> {
+  /** Notes broken promises. The benchmark goes on, so that its figures are not lost. */
+  noteBroken(sentences: readonly string[], where?: string): void {
+    for (const each of sentences)
+      this.#broken.push(where === undefined ? each : `${where}: ${each}`);
+  }
+
+  async startLab(options: LabOptions): Promise<Lab> {
     const progress: LabOptions['progress'] = (part, state, isDone) => {
       this.#terminal.progress(part, state, isDone);
     };
-    return startLab({ signal: this.signal, progress, ...options });
+    const lab = await startLab({ signal: this.signal, progress, ...options });
+    this.#leadershipsOfLabs.push(lab.electors.leaderships);
+    return lab;
   }
 
   /** Measures the sides one after the other, so that they do not disturb each other. */
@@ -68,13 +85,20 @@ export class BenchContext<Options = unknown> {
     return tableOf(measured, figures);
   }
 
-  async report(table: Table, file: string | undefined): Promise<void> {
+  async report(table: Table, file: string | undefined): Promise<BenchReport> {
+    const overlaps = this.#leadershipsOfLabs.flatMap((each) => each.overlaps());
+    this.noteBroken(overlaps.map(([a, b]) => `${a.electorId} and ${b.electorId} led at once (P1)`));
     const etcd = await findEtcd();
     const version = etcd.kind === 'docker' ? `of ${etcd.image}` : etcd.version;
     const { date, machine } = circumstancesOf(version);
-    const report: BenchReport = { caption: `Measured on ${date}: ${machine}.`, table };
+    const report: BenchReport = {
+      caption: `Measured on ${date}: ${machine}.`,
+      table,
+      broken: this.#broken,
+    };
     this.#terminal.line(`\n${markdownTable(table)}\n\n${report.caption}\n`);
     if (file !== undefined) await writeFile(file, JSON.stringify(report, undefined, 2));
+    return report;
   }
 }
 
@@ -96,7 +120,7 @@ export function defineBenchmark<const Options extends OptionTable>({
       // Every process has a listener on the signal.
       setMaxListeners(0, signal);
       const bench = new BenchContext(name, own, signal);
-      await bench.report(await run(bench), own.json);
+      requirePromisesKept(await bench.report(await run(bench), own.json));
     },
   });
   return { name, summary, load: () => Promise.resolve(benchmark) };

@@ -27,6 +27,7 @@ export const crashes = defineBenchmark({
       await elector.kill();
       const { publishedMs, spread } = await lab.awaitChange(epoch, limits);
       const afterMs = publishedMs - killedMs;
+      if (spread === undefined) bench.noteBroken(['a change of leader reached no node (P3)']);
       leadsMs.push(afterMs);
       allKnowMs.push(afterMs + (spread?.maxMs ?? Infinity));
       bench.log(`the next one leads after ${formatMs(afterMs)}`);

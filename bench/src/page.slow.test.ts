@@ -22,20 +22,20 @@ test('the benchmarks that a page names are run, and their figures are written in
   assert.match(written, /Measured on \d{4}-\d\d-\d\d: .*, etcd 3\./);
 });
 
-const briefly = '--rest-seconds 1 --after-seconds 5';
-/** A busy machine may not recover in time, which is also a valid result. */
-const time = String.raw`([\d.]+ m?s|not within 5 s)`;
+/** The time afterwards is long enough for a busy machine. It costs little, because the members are then idle. */
+const phases = '--rest-seconds 5 --after-seconds 20';
+const time = String.raw`[\d.]+ m?s`;
 
-test('the overload benchmark reports an outage of etcd', async () => {
+test('P13: in the overload benchmark, all clients recover from an outage of etcd', async () => {
   const sizes = '--clients 10 --nodes 1 --outage-seconds 4';
-  const written = await measured(`overload --part outage-with-nodes ${sizes} ${briefly}`);
+  const written = await measured(`overload --part outage-with-nodes ${sizes} ${phases}`);
   assert.match(written, new RegExp(String.raw`all clients know the leader after +\| ${time}`));
   assert.match(written, /questions for each client +\| \d+\.\d/);
   assert.match(written, /CPU limited by +\| (cgroup v[12]|stopping in turns)/);
 });
 
-test('the overload benchmark reports a stall', async () => {
-  const written = await measured(`overload --part stall --members 8 --stall-seconds 2 ${briefly}`);
+test('P14: in the overload benchmark, the fleet recovers from a stall', async () => {
+  const written = await measured(`overload --part stall --members 8 --stall-seconds 2 ${phases}`);
   assert.match(written, new RegExp(String.raw`back at the resting load after +\| ${time}`));
-  assert.match(written, /wrongly declared dead +\| \d+\.\d/);
+  assert.match(written, /wrongly declared dead +\| 0\.0/);
 });

@@ -29,6 +29,7 @@ const reports: Readonly<Record<string, BenchReport>> = {
       ['all know it', '28 ms'],
     ],
   },
+  'storm-clients-10': { caption: 'On 2 cores.', table: [['', 'ten']], broken: ['two led'] },
   'crashes-nodes-5': {
     caption: 'On 2 cores.',
     table: [
@@ -64,6 +65,13 @@ test('figures are written in their place, side by side, and nothing else changes
     '| all know it | 28 ms | 1.49 s |',
   ].join('\n');
   assert.equal(written, page.replace('old', `${table}\n\nOn 2 cores.`));
+});
+
+test('kept figures with a broken promise end with 1, and are not written', async () => {
+  const { exit, stderr, written } = await writePage('storm');
+  assert.equal(exit, 1);
+  assert.match(stderr, /BROKEN PROMISE: two led/);
+  assert.equal(written, page);
 });
 
 test('a table that the page does not have is refused, and the page stays as it was', async () => {

@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 import { defineCommand, ProcessError, text } from '@herald/program';
 import type { ListedCommand } from '@herald/program';
 import { temporaryFolder } from '@herald/testbed';
+import { requirePromisesKept } from './benchmark.ts';
 import type { BenchReport } from './benchmark.ts';
 import { joined, markdownTable } from './figures.ts';
 
@@ -92,5 +93,8 @@ async function measure(words: string, folder: string, signal: AbortSignal): Prom
     if (code !== 0)
       throw new ProcessError('FAILED', `${words} ended with exit code ${code ?? '-'}`);
   }
-  return JSON.parse(await readFile(file, 'utf8')) as BenchReport;
+  const report = JSON.parse(await readFile(file, 'utf8')) as BenchReport;
+  // The figures may have been kept from a run that failed.
+  requirePromisesKept(report);
+  return report;
 }

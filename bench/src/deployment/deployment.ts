@@ -1,9 +1,12 @@
 import { formatMs } from '@herald/lab';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import { grouped, tableOf, timeAt } from '../figures.ts';
+import { brokenInDeployment } from '../promises.ts';
 import { grpcStub, haproxy, observer, withLeader } from './fronts.ts';
 import { restartInTurn } from './rolling-restart.ts';
 import type { FrontCosts, Setting } from './rolling-restart.ts';
+
+const tcpMode = 'HAProxy, TCP';
 
 const settings: readonly Setting[] = [
   { library: 'etcd3', protocol: 'http', fronts: { "etcd3's `Election`": observer } },
@@ -13,7 +16,7 @@ const settings: readonly Setting[] = [
     fronts: {
       '`withLeader`': withLeader,
       'HAProxy, HTTP': haproxy('haproxy-http.cfg'),
-      'HAProxy, TCP': haproxy('haproxy.cfg'),
+      [tcpMode]: haproxy('haproxy.cfg'),
     },
   },
   { library: 'herald', protocol: 'grpc', fronts: { 'gRPC stub': grpcStub } },
@@ -27,7 +30,11 @@ export const deployment = defineBenchmark({
     const costs: Record<string, FrontCosts> = {};
     for (const setting of settings) {
       bench.log(Object.keys(setting.fronts).join('; '));
-      Object.assign(costs, await restartInTurn(bench, setting, bench.options.rounds));
+      const measured = await restartInTurn(bench, setting, bench.options.rounds);
+      Object.assign(costs, measured);
+      if (setting.library !== 'herald') continue;
+      for (const [front, each] of Object.entries(measured))
+        bench.noteBroken(brokenInDeployment(each, front !== tcpMode), front);
     }
     return tableOf(costs, {
       'changes of leader': ({ changes }) => grouped(changes),

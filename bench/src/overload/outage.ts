@@ -11,6 +11,7 @@ import type { BenchContext } from '../benchmark.ts';
 import { grouped, timeWithin } from '../figures.ts';
 import type { Table } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
+import { brokenInOutage } from '../promises.ts';
 import { Cluster } from './cluster.ts';
 import type { CrowdCounts } from './crowd-worker.ts';
 import { Crowd } from './crowd.ts';
@@ -102,5 +103,6 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   await cluster.liftLimits();
   const stallInTroubleMs = await cluster.takeLongestStallMs();
   const recovery = recoveryOf(await cluster.leaderships(), await crowd.updates(), backMs, endMs);
+  bench.noteBroken(brokenInOutage(recovery), `with ${nodes} nodes`);
   return { ...recovery, limitedBy, stallAtRestMs, stallInTroubleMs, before, atEnd };
 }

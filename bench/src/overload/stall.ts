@@ -8,6 +8,7 @@ import { TestbedError, totalUsage } from '@herald/testbed';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, timeWithin, withUnit } from '../figures.ts';
 import type { Table } from '../figures.ts';
+import { brokenInStall } from '../promises.ts';
 import { backAtRestMs, coresBetween } from './resting-load.ts';
 import type { CpuSample } from './resting-load.ts';
 
@@ -57,6 +58,8 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   const forEachMember = (name: keyof typeof atEnd): string =>
     ((atEnd[name] - before[name]) / members).toFixed(1);
   const calmMs = backAtRestMs(samples, restCores);
+  const declaredDead = atEnd.declaredDead - before.declaredDead;
+  bench.noteBroken(brokenInStall({ calmMs, declaredDead, stallSeconds }));
   return [
     ['', `${grouped(members)} members`],
     ['CPU at rest, all together', withUnit(restCores, 2, 'cores')],

@@ -20,7 +20,7 @@ export const staleness = defineBenchmark({
     const verdicts = await measureStaleness(bench, Object.values(events), runs);
     if (plot !== undefined) await writeFile(plot, plotStaleness(verdicts));
     for (const { event, way, wrongMs } of findBreaches(verdicts))
-      bench.log(`BROKEN PROMISE: ${event.title}: ${way} was wrong for ${wrongMs.toFixed(0)} ms`);
+      bench.noteBroken([`${way} was wrong for ${wrongMs.toFixed(0)} ms (P4)`], event.title);
     const seconds = (ms: number): string => (ms / 1_000).toFixed(ms < 1_000 ? 2 : 1);
     const cellOf = (title: string) => (side: Way) => {
       const own = verdicts.filter(({ event, way }) => event.title === title && way === side);

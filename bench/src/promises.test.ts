@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { runProgram, temporaryFolder } from '@herald/testbed';
+import type { BenchReport } from './benchmark.ts';
+import { brokenInDeployment, brokenInOutage, brokenInStall } from './promises.ts';
+
+test('a deployment must not overlap, cut or repeat work, and only TCP mode may fail calls', () => {
+  const good = { failures: [], overlapMs: 0, spoiledCalls: 0, spoiledWork: 0 };
+  const failed = { failures: ['refused'] };
+  assert.deepEqual(brokenInDeployment(good, true), []);
+  assert.deepEqual(brokenInDeployment({ ...good, ...failed }, false), []);
+  for (const bad of [failed, { overlapMs: 0.1 }, { spoiledCalls: 1 }, { spoiledWork: 1 }]) {
+    assert.equal(brokenInDeployment({ ...good, ...bad }, true).length, 1);
+  }
+});
+
+test('after an outage a copy must lead and keep leading, and all clients must know it', () => {
+  const good = { ledMs: 0, knownMs: 0, lost: 0 };
+  assert.deepEqual(brokenInOutage(good), []);
+  for (const bad of [{ ledMs: undefined }, { knownMs: undefined }, { lost: 1 }]) {
+    assert.equal(brokenInOutage({ ...good, ...bad }).length, 1);
+  }
+});
+
+test('a fleet must calm down after any stall, and keep its members through a short one', () => {
+  const good = { calmMs: 0, declaredDead: 0, stallSeconds: 8 };
+  assert.deepEqual(brokenInStall(good), []);
+  assert.deepEqual(brokenInStall({ ...good, declaredDead: 1, stallSeconds: 20 }), []);
+  for (const bad of [{ calmMs: undefined }, { declaredDead: 1 }]) {
+    assert.equal(brokenInStall({ ...good, ...bad }).length, 1);
+  }
+});
+
+test('a benchmark that finds a broken promise reports its figures, and ends with 1', async () => {
+  await using folder = await temporaryFolder('herald-bench');
+  const file = join(folder.path, 'figures.json');
+  const source = `
+    import { runProgram } from ${JSON.stringify(import.meta.resolve('@herald/program'))};
+    import { defineBenchmark } from ${JSON.stringify(import.meta.resolve('./benchmark.js'))};
+    const run = async (bench) => (bench.noteBroken(['two led']), [['leaders', '2']]);
+    const commands = [defineBenchmark({ name: 'trial', description: '', options: {}, run })];
+    await runProgram({ name: 'bench', summary: '', version: '', commands });`;
+  const node = [process.execPath, '--input-type=module', '--eval', source];
+  const { exit, stderr, stdout } = await runProgram([...node, 'bench', 'trial', '--json', file]);
+  assert.match(stderr, /BROKEN PROMISE: two led/);
+  assert.match(stdout, /\| leaders \| 2/);
+  assert.equal(exit, 1);
+  assert.deepEqual((JSON.parse(await readFile(file, 'utf8')) as BenchReport).broken, ['two led']);
+});

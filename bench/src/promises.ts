@@ -1,0 +1,45 @@
+/** Which figures break a promise of docs/SPEC.md. Each function returns one sentence for each broken promise. */
+import type { FrontCosts } from './deployment/rolling-restart.ts';
+import type { Recovery } from './overload/recovery.ts';
+
+/** P14.1 covers stalls below this length. */
+const stallSecondsMax = 9;
+
+const sentences = (...all: readonly (string | false)[]): string[] =>
+  all.filter((each) => each !== false);
+
+/** @param canRepeat False for a proxy in TCP mode, which fails the calls that the leader refuses. */
+export function brokenInDeployment(
+  costs: Pick<FrontCosts, 'failures' | 'overlapMs' | 'spoiledCalls' | 'spoiledWork'>,
+  canRepeat: boolean,
+): string[] {
+  const { failures, overlapMs, spoiledCalls, spoiledWork } = costs;
+  return sentences(
+    overlapMs > 0 && `two copies worked for ${overlapMs.toFixed(1)} ms (P12)`,
+    spoiledWork > 0 && `${spoiledWork} pieces and runs were cut off or done twice (P12)`,
+    spoiledCalls > 0 && `${spoiledCalls} calls were cut off or done twice (P12)`,
+    canRepeat && failures.length > 0 && `${failures.length} calls failed (P12)`,
+  );
+}
+
+export function brokenInOutage({ knownMs, ledMs, lost }: Recovery): string[] {
+  return sentences(
+    ledMs === undefined && 'no copy led after the outage (P13)',
+    knownMs === undefined && 'not all clients learned of the leader after the outage (P13)',
+    lost > 0 && `${lost} leaderships were lost after the outage (P13.5)`,
+  );
+}
+
+export function brokenInStall(stall: {
+  readonly calmMs: number | undefined;
+  readonly declaredDead: number;
+  readonly stallSeconds: number;
+}): string[] {
+  const { calmMs, declaredDead, stallSeconds } = stall;
+  return sentences(
+    calmMs === undefined && 'the fleet did not return to its resting load (P14)',
+    declaredDead > 0 &&
+      stallSeconds < stallSecondsMax &&
+      `live members were declared dead ${declaredDead} times (P14.1)`,
+  );
+}
