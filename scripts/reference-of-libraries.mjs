@@ -22,12 +22,12 @@ host.resolveModuleNameLiterals = (literals, from) =>
 const program = ts.createProgram(Object.values(libraries), options, host);
 const checker = program.getTypeChecker();
 
+const targetOf = (symbol) =>
+  symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+
 function exportsOf(file) {
   const module = checker.getSymbolAtLocation(program.getSourceFile(file));
-  return checker.getExportsOfModule(module).map((symbol) => {
-    const isAlias = (symbol.flags & ts.SymbolFlags.Alias) !== 0;
-    return isAlias ? checker.getAliasedSymbol(symbol) : symbol;
-  });
+  return checker.getExportsOfModule(module).map(targetOf);
 }
 
 const aboutOf = (symbol) => ts.displayPartsToString(symbol.getDocumentationComment(checker));
@@ -98,4 +98,50 @@ export function describeErrorCodes() {
       ([, code, meaning]) => [code, error.name, meaning],
     );
   });
+}
+
+/** Lines for the snapshot of the interface: each export, and the parts of each type that options and results are made of. */
+export function listDeclarations() {
+  const lines = [];
+  const reached = new Set();
+  for (const [library, file] of Object.entries(libraries)) {
+    const module = checker.getSymbolAtLocation(program.getSourceFile(file));
+    for (const symbol of checker.getExportsOfModule(module)) {
+      const isValue =
+        (targetOf(symbol).flags & ts.SymbolFlags.Value) !== 0 &&
+        !symbol.declarations.some(ts.isTypeOnlyExportDeclaration);
+      lines.push(`export ${library} ${symbol.name}${isValue ? '' : ' (type)'}`);
+      reached.add(targetOf(symbol));
+    }
+  }
+  const reach = (node) => {
+    const named = ts.isTypeReferenceNode(node) && checker.getSymbolAtLocation(node.typeName);
+    const { Interface, TypeAlias } = ts.SymbolFlags;
+    if (named && targetOf(named).flags & (Interface | TypeAlias)) reached.add(targetOf(named));
+    ts.forEachChild(node, reach);
+  };
+  // The loop also visits the symbols that it adds.
+  for (const symbol of reached) {
+    for (const part of isOurs(symbol) ? partsOf(symbol) : []) {
+      lines.push(`type ${symbol.name}: ${textOf({ declarations: [part] })}`);
+      reach(part);
+      // A message's type is inferred from its codec, so its declaration does not show the fields.
+      if (part.type?.typeName?.text !== 'ValueOf') continue;
+      const fields = checker.getTypeAtLocation(part.type).getProperties();
+      lines.push(...fields.map(({ name }) => `type ${symbol.name}: has ${name}`));
+    }
+  }
+  return lines;
+}
+
+/** Members, overloads or the alternatives of a union, so that an addition changes no other line. */
+function partsOf(symbol) {
+  const [{ type }] = symbol.declarations;
+  if (!(symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface))) {
+    if (symbol.flags & ts.SymbolFlags.Function) return symbol.declarations;
+    if (type && ts.isUnionTypeNode(type)) return type.types;
+    return type?.members ?? symbol.declarations;
+  }
+  const statics = [...(symbol.exports?.values() ?? [])].filter(isPublic);
+  return [...membersOf(symbol), ...statics].flatMap(({ declarations }) => declarations);
 }

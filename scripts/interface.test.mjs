@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { listInterface, readSnapshot, snapshotFile } from './interface.mjs';
+
+const [present, snapshot] = [await listInterface(), readSnapshot()];
+const without = (lines, others) => lines.filter((line) => !others.includes(line));
+
+describe('the public interface', () => {
+  it(`keeps everything in ${snapshotFile}, because programs rely on it`, () => {
+    assert.deepEqual(without(snapshot, present), []);
+  });
+
+  it('has nothing that the snapshot lacks; if it has, run "npm run interface"', () => {
+    assert.deepEqual(without(present, snapshot), []);
+  });
+});
