@@ -12,6 +12,7 @@ import { NotLeaderError, readSocketFailure } from '../work-failure.ts';
 import type { Reader, Reading } from '../work-failure.ts';
 import type { OwnWork, OwnWorkContext, WorkContext } from '../work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
+import { progressOf, sendOnceOptions } from './other-runtimes.ts';
 import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
 import type { LeaderFetch, LeaderRequest } from './request.ts';
@@ -118,8 +119,9 @@ async function tryAt(
   try {
     response = await send(request, url, context, watch);
   } catch (error) {
-    if (watch.progress === 'unknown' || isMistake(error)) throw error;
-    if (watch.progress === 'sent') throw new RequestFailure(lost, error);
+    const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
+    if (progress === 'unknown' || isMistake(error)) throw error;
+    if (progress === 'sent') throw new RequestFailure(lost, error);
     // The signal's reason is left out, because `withLeader` would conclude from it that the request
     // was aborted after it was sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
@@ -201,6 +203,7 @@ async function send(
     duplex: 'half',
     headers: withHeaders(request.headers, context.headers),
     signal: context.signal,
+    ...sendOnceOptions(request),
     ...watch.init,
   } as RequestInit;
   if (request.signal === undefined) return watch.reveal(await fetch(url, init));
