@@ -18,6 +18,7 @@ import { closeOnSignal } from './term/signals.ts';
 import { defaults } from './options/config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';
+import { whyNoGuardian } from './last-will/index.ts';
 import { ElectorMeter } from './report/metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import { checkedEtcdTls, openProtection } from './options/credentials.ts';
@@ -58,10 +59,13 @@ export async function startElector(
   try {
     const { identity } = protection.tls ?? {};
     const { warn = warnerOf(options) } = extras;
-    const { handleSignals, metrics: registry } = checked(() =>
-      takeSettings(options, identity, warn),
-    );
+    const {
+      handleSignals,
+      lastWill,
+      metrics: registry,
+    } = checked(() => takeSettings(options, identity, warn));
     warnOfStateFolder(options, warn);
+    if (lastWill) warnOfNoGuardian(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
     const meter = registry && new ElectorMeter();
     const allExtras = { ...extras, warn, ...(meter && { meter }) };
@@ -112,6 +116,12 @@ function asMovable({ elections, member }: Elector): MovableMember {
 function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
   const problem = state === undefined || logger ? undefined : whyNotWritable(state, true);
   if (problem !== undefined) warn('state', `${problem}, so a restarted elector remembers nothing`);
+}
+
+/** If there is a logger, the last will logs the problem instead. */
+function warnOfNoGuardian({ logger }: GivenOptions, warn: Warn): void {
+  const obstacle = logger ? undefined : whyNoGuardian();
+  if (obstacle !== undefined) warn('lastWill', `there is no last will, because ${obstacle}`);
 }
 
 export function warnerOf({ logger }: GivenOptions): Warn {

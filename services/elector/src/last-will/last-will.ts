@@ -11,7 +11,6 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { isMainThread } from 'node:worker_threads';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import { systemClock } from '@herald/member';
@@ -25,6 +24,7 @@ import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Deadline } from './deadline.ts';
 import { guardianLaunch } from './guardian-launch.ts';
 import type { Notice } from './notice.ts';
+import { whyNoGuardian } from './obstacle.ts';
 import type { SessionIdentity } from './process-session.ts';
 
 /** How the guardian connects to etcd, which is the same way as its elector. */
@@ -93,9 +93,9 @@ export class LastWill implements AsyncDisposable {
   constructor(options: LastWillOptions) {
     this.#options = options;
     this.#backoff = new Backoff({ ...pace.guardianBackoff, random: options.random });
-    // A worker's pipe closes when the worker ends, although the process keeps running.
-    if (isMainThread) this.#start();
-    else this.#warn('it needs the main thread');
+    const obstacle = whyNoGuardian();
+    if (obstacle === undefined) this.#start();
+    else this.#warn(obstacle);
   }
 
   /**
