@@ -270,7 +270,7 @@ export default defineConfig([
   {
     // The simulator runs these in virtual time.
     files: ['services/elector/src/{campaign,etcd,history,jobs,term}/*.ts'],
-    ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts'],
+    ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts', '**/other-listeners.ts'],
     rules: {
       'no-restricted-globals': [
         'error',

@@ -13,21 +13,16 @@ import { after, before, describe, it } from 'node:test';
 import { eventually, startEtcd, takeFreePorts } from '@herald/testbed';
 import { execute } from './documents.mjs';
 import { assemblePackage } from './pack.mjs';
+import { bun, deno, runtimeVersions } from './runtimes.mjs';
 
 const INSTALL_MS = 10 * 60_000;
 /** Shorter than the lease in `lead.cjs`. */
 const RUN_MS = 2 * 60_000;
 
-const { arch, platform } = process;
-// The packages `bun` and `deno` only choose one of these, in an install script.
-const bun = `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : `${arch}-baseline`}`;
-const deno = `@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`;
-
 const toolVersions = [
   '@arethetypeswrong/cli@0.18.5',
   '@vercel/ncc@0.45.0',
-  `${bun}@1.4.5`,
-  `${deno}@2.9.6`,
+  ...runtimeVersions,
   'esbuild@0.28.2',
   'jest@30.5.2',
   'pnpm@10.34.10',

@@ -375,24 +375,20 @@ export const handOver = [
     'term/other-listeners.ts',
     ['term/other-listeners'],
     [
-      [
-        'P12.6',
-        "the signal cuts a program's own handler",
-        'stopCounting() < others.length',
-        'stopCounting() < 0',
-      ],
+      ['P12.6', "the signal cuts a program's own handler", 'if (isLeft) when(', 'when('],
       [
         'P12.6',
         'one listener counts for all',
-        'counters.add(listener)',
-        'counters.add(String(counters.size))',
+        'others.every(',
+        'others.length === 0 || others.some(',
       ],
       [
         'P12.6',
         'the clean-up of a listener that counts is cut',
-        'pending.add(id)',
-        'pending.delete(id)',
+        ' && !continuesLater.test(source)',
+        '',
       ],
+      ['P12.6', 'the hand-over of an early Herald is cut', '!heralds.some(isListening)', 'true'],
     ],
   ),
   editsOf(

@@ -24,6 +24,9 @@ interface Shutdown {
   isPassedOn: boolean;
 }
 
+/** A listener, or the wrapper that `once` puts around it. */
+type RawListener = NodeJS.SignalsListener & { readonly listener?: NodeJS.SignalsListener };
+
 const signals = ['SIGTERM', 'SIGINT'] as const;
 /**
  * How long to keep the process alive while other listeners pass the signal on. Listeners alone do
@@ -49,7 +52,10 @@ export function closeOnSignal(elector: Closable): () => void {
 
 function register(elector: Closable): () => void {
   if (open.size === 0) {
-    for (const signal of signals) process.prependListener(signal, onSignal);
+    for (const signal of signals) {
+      process.on(signal, onSignal);
+      moveToFront(signal);
+    }
     process.on('newListener', stayFirst);
   }
   open.add(elector);
@@ -61,17 +67,28 @@ function register(elector: Closable): () => void {
   };
 }
 
-/**
- * Keeps Herald's listener first, because it cannot observe listeners that run before it. Node emits
- * `newListener` before it adds the listener.
- */
+/** Node emits `newListener` before it adds the listener. */
 function stayFirst(event: unknown): void {
   const signal = signals.find((each) => each === event);
-  if (signal === undefined) return;
-  process.nextTick(() => {
-    if (process.listeners(signal).indexOf(onSignal) <= 0) return;
+  if (signal !== undefined) process.nextTick(moveToFront, signal);
+}
+
+/** Herald's listener must run first, to see those added with `once`, and to begin the hand-over before they call `close()`. */
+function moveToFront(signal: NodeJS.Signals): void {
+  const listed = process.listeners(signal);
+  if (listed.indexOf(onSignal) <= 0) return;
+  // In Bun a listener that was added with `once` would lose that property if it were moved.
+  if (process.versions['bun'] !== undefined) {
     process.off(signal, onSignal).prependListener(signal, onSignal);
-  });
+    return;
+  }
+  // Move the others back, because Deno calls listeners in the order in which they were added. The
+  // unlisted listener of tsx stays ahead: tsx kills the process unless that one runs within 30 ms.
+  const others = (process.rawListeners(signal) as RawListener[]).filter(
+    (each) => each !== onSignal && listed.includes(each.listener ?? each),
+  );
+  for (const each of others) process.off(signal, each);
+  for (const each of others) process.on(signal, each);
 }
 
 function onSignal(signal: NodeJS.Signals): void {
@@ -85,10 +102,12 @@ function onSignal(signal: NodeJS.Signals): void {
   }
   // Do this for a repeated signal too, because a handler may end the program by removing itself and
   // sending the signal again.
-  whenLeftToHerald(signal, others, () => {
-    if (asked.isPassedOn) return;
-    asked.isPassedOn = true;
-    void asked.closed.then(() => endBy(signal));
+  void asked.closed.then(() => {
+    whenLeftToHerald(signal, others, () => {
+      if (asked.isPassedOn) return;
+      asked.isPassedOn = true;
+      endBy(signal);
+    });
   });
 }
 

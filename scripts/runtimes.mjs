@@ -1,0 +1,8 @@
+/** The npm packages in which the makers of Bun and Deno publish them, and the versions that are tested. */
+const { arch, platform } = process;
+
+// The packages `bun` and `deno` only choose one of these, in an install script.
+export const bun = `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : `${arch}-baseline`}`;
+export const deno = `@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`;
+
+export const runtimeVersions = [`${bun}@1.4.5`, `${deno}@2.9.6`];
