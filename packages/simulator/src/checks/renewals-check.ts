@@ -4,7 +4,7 @@
  * such a path.
  */
 import { isSameChange } from '@herald/core';
-import type { Effect, ElectionName, Input, LinkId, Version } from '@herald/core';
+import type { Effect, ElectionName, HeldRecord, Input, LinkId, Version } from '@herald/core';
 import type { StreamEnd } from '../network.ts';
 import type { SimulatedMember, SimulationObserver } from '../observer.ts';
 import { simulatedLeaseMs } from '../records.ts';
@@ -27,10 +27,13 @@ const heldUpMs = 250;
 /**
  * The exception of P3.5. After a shared processor had a backlog of this length, a record can arrive
  * so old that it expires before the member misses the next renewal. A round trip that was measured
- * during the backlog can also make it seem that old.
+ * during the backlog can also make it seem that old. The exception ends one lease after the backlog.
  */
 const overloadedMs = 1000;
 const arrivesLateMs = 0.6 * simulatedLeaseMs;
+
+/** An idle link keeps a round trip for this long. */
+const measuredAgainMs = 60_000;
 
 /** Renewals of one leadership by one elector, without a gap. */
 interface Renewals {
@@ -39,6 +42,12 @@ interface Renewals {
   readonly version: Version;
   readonly lastMs: number;
 }
+
+/**
+ * For each publisher, the members that have no path to it at one moment. Without this, every member
+ * behind a partition would search its whole side again.
+ */
+type CutOff = Map<SimulatedMember, Set<SimulatedMember>>;
 
 export class RenewalsCheck implements SimulationObserver {
   readonly #simulation: Simulation;
@@ -53,7 +62,11 @@ export class RenewalsCheck implements SimulationObserver {
   readonly #expired = new Map<SimulatedMember, Set<ElectionName>>();
   #waiting = new Set<SimulatedMember>();
   #lookAtMs = 0;
-  #wasOverloaded = false;
+  /** When the last long backlog was worked off, or will be. */
+  #overloadEndsMs = -Infinity;
+  /** When a record last seemed old because of a round trip from the overload. */
+  #mismeasuredAtMs = -Infinity;
+  readonly #deliveredAtMs = new WeakMap<StreamEnd, number>();
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;
@@ -70,10 +83,11 @@ export class RenewalsCheck implements SimulationObserver {
       if (effect.kind === 'link-up' || effect.kind === 'send') this.#recordUse(member, effect);
       else if (effect.kind === 'expired') {
         this.#expired.set(member, (this.#expired.get(member) ?? new Set()).add(effect.election));
-        this.#check(member, effect.election);
+        this.#check(member, effect.election, new Map());
       } else if (effect.kind === 'applied') {
         const { election, version } = effect.held.sealed.record;
         if (input.kind === 'publish') this.#recordPublished(member, election, version);
+        if (input.kind === 'frame') this.#recordDelivery(member, input.link, effect.held);
         this.#expired.get(member)?.delete(election);
       }
     }
@@ -99,6 +113,17 @@ export class RenewalsCheck implements SimulationObserver {
     }
   }
 
+  /** P14.3: a link is measured again when it delivers a record, so only its first one after an overload is excused. */
+  #recordDelivery({ index }: SimulatedMember, link: LinkId, { ageAtApplyMs }: HeldRecord): void {
+    const { network, nowMs } = this.#simulation;
+    if (nowMs > this.#overloadEndsMs + measuredAgainMs) return;
+    const end = network.end(index, link);
+    if (end === undefined) return;
+    const isFirst = (this.#deliveredAtMs.get(end) ?? 0) <= this.#overloadEndsMs;
+    if (isFirst && ageAtApplyMs > arrivesLateMs) this.#mismeasuredAtMs = nowMs;
+    this.#deliveredAtMs.set(end, nowMs);
+  }
+
   #look(): void {
     const simulation = this.#simulation;
     const { batchForgery, corruption, forgery, network, nowMs } = simulation;
@@ -110,17 +135,21 @@ export class RenewalsCheck implements SimulationObserver {
       .alive()
       .filter(({ index }) => simulation.host(index).inbox.length > 0);
     for (const member of waiting) {
-      this.#wasOverloaded ||= simulation.host(member.index).backlogMs > overloadedMs;
+      const { backlogMs } = simulation.host(member.index);
+      if (backlogMs > overloadedMs) {
+        this.#overloadEndsMs = Math.max(this.#overloadEndsMs, nowMs + backlogMs);
+      }
       if (this.#waiting.has(member)) this.#soundSinceMs.set(member, nowMs);
     }
     this.#waiting = new Set(waiting);
+    const cutOff: CutOff = new Map();
     for (const [member, elections] of this.#expired) {
       if (elections.size === 0) this.#expired.delete(member);
-      for (const election of elections) this.#check(member, election);
+      for (const election of elections) this.#check(member, election, cutOff);
     }
   }
 
-  #check(member: SimulatedMember, election: ElectionName): void {
+  #check(member: SimulatedMember, election: ElectionName, cutOff: CutOff): void {
     const { nowMs } = this.#simulation;
     const fromMs = nowMs - simulatedLeaseMs;
     const renewals = this.#renewals.get(election);
@@ -128,13 +157,25 @@ export class RenewalsCheck implements SimulationObserver {
     if (Math.max(renewals.sinceMs, this.#losslessSinceMs) > fromMs) return;
     if (this.#simulation.host(member.index).isCurrent(election)) return;
     const { ageAtApplyMs = 0 } = member.engine.held(election) ?? {};
-    if (this.#wasOverloaded && ageAtApplyMs > arrivesLateMs) return;
-    if (!this.#hasPath(member, renewals.publisher, fromMs)) return;
+    if (
+      fromMs < Math.max(this.#overloadEndsMs, this.#mismeasuredAtMs) &&
+      ageAtApplyMs > arrivesLateMs
+    )
+      return;
+    const searched = cutOff.get(renewals.publisher) ?? new Set();
+    cutOff.set(renewals.publisher, searched);
+    if (!this.#hasPath(member, renewals.publisher, fromMs, searched)) return;
     const about = `an expired record of "${election}", though a path to its leader has stood for a lease`;
     throw new BrokenPromise('P3', `${nameOf(member)} holds ${about}`);
   }
 
-  #hasPath(from: SimulatedMember, to: SimulatedMember, sinceMs: number): boolean {
+  /** @param searched Members that are known to have no path. A search that finds none adds all that it has visited. */
+  #hasPath(
+    from: SimulatedMember,
+    to: SimulatedMember,
+    sinceMs: number,
+    searched: Set<SimulatedMember>,
+  ): boolean {
     const { members, network } = this.#simulation;
     const carries = (end: StreamEnd): boolean =>
       end.open &&
@@ -143,6 +184,8 @@ export class RenewalsCheck implements SimulationObserver {
       (this.#soundSinceMs.get(end) ?? Infinity) <= sinceMs;
     const reached = new Set([from]);
     for (const member of reached) {
+      if (searched.has(member)) continue;
+      searched.add(member);
       const troubledMs = Math.max(member.pausedUntilMs, this.#soundSinceMs.get(member) ?? 0);
       if (!member.alive || troubledMs > sinceMs) continue;
       if (member === to) return true;
