@@ -3,7 +3,6 @@ import { beforeEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Metadata } from '@grpc/grpc-js';
 import { eventually, patienceMs, runProgram } from '@herald/testbed';
-import type { LeaderAnswer } from '@herald/wire';
 import { answerOf, startNode } from '../test-support/test-node.ts';
 import {
   draw,
@@ -15,18 +14,16 @@ import {
 import { leaderChannelOptions, registerHeraldResolver } from './leader-channel.ts';
 import { heraldTarget } from './target.ts';
 
+/** On a busy machine, the first connection takes longer than the default limits allow. */
+const client = { insecure: true, timeoutMs: patienceMs, attemptTimeoutMs: patienceMs };
+
 beforeEach(() => {
-  registerHeraldResolver({ client: { insecure: true } });
+  registerHeraldResolver({ client });
 });
 
-/** A real node that names `address` as the leader, and counts its watches. */
-async function nodeThatNames(address: string) {
-  let opened = 0;
-  const answer = (): LeaderAnswer => {
-    opened++;
-    return answerOf(leaderAt(1, address));
-  };
-  return Object.assign(await startNode({ answer }), { opened: () => opened });
+/** A real node that names `address` as the leader. */
+function nodeThatNames(address: string) {
+  return startNode({ answer: () => answerOf(leaderAt(1, address)) });
 }
 
 test('channels of one target share one client and one watch, which end with the last of them', async () => {
@@ -39,7 +36,8 @@ test('channels of one target share one client and one watch, which end with the 
   stubs[0]!.close();
   stubs[1]!.close();
   assert.equal((await draw(stubs[2]!)).by, 'a');
-  assert.equal(node.watching(), 1);
+  // This node sends no heartbeats, so the client may be replacing its watch just now.
+  await eventually('still one watch', () => node.watching() === 1);
   stubs[2]!.close();
   await eventually('the watch to end', () => node.watching() === 0);
 });
@@ -68,14 +66,14 @@ test('channels of the same nodes share one client, whatever election they follow
 test('a bare target finds the leader through the registered nodes, and passes refusals to the caller', async () => {
   await using server = await startTicketServer('a');
   await using node = await nodeThatNames(server.address);
-  registerHeraldResolver({ nodes: [node.address], client: { insecure: true } });
+  registerHeraldResolver({ nodes: [node.address], client });
   const stub = newStub('herald:///payments', {});
   assert.equal((await draw(stub)).by, 'a');
   server.refusal = refusalWith();
   await assert.rejects(draw(stub), /FAILED_PRECONDITION: not the leader of payments/);
   assert.equal(server.seen.length, 2);
   stub.close();
-  registerHeraldResolver({ client: { insecure: true } });
+  registerHeraldResolver({ client });
   await eventually('the watch to end', () => node.watching() === 0);
 });
 
@@ -96,10 +94,14 @@ test('an idle channel closes its watch, and opens it again with its next call', 
   const target = heraldTarget('payments', [node.address]);
   const options = { ...leaderChannelOptions(target), 'grpc.client_idle_timeout_ms': 1_000 };
   const stub = newStub(target, options);
-  await draw(stub);
-  await eventually('the channel to become idle', () => node.watching() === 0);
-  assert.equal((await draw(stub)).by, 'a');
-  await eventually('the watch to be taken up', () => node.opened() >= 2 && node.watching() === 1);
+  for (const which of ['first', 'second']) {
+    // The call is held until the watch is seen, so the channel cannot become idle before.
+    server.gate = eventually(`the ${which} watch`, () => node.watching() === 1).then(
+      () => undefined,
+    );
+    assert.equal((await draw(stub)).by, 'a');
+    await eventually('the channel to become idle', () => node.watching() === 0);
+  }
   stub.close();
 });
 

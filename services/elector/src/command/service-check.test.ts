@@ -4,15 +4,19 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { after, before, describe, test } from 'node:test';
+import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import { heraldWith, ProgramHere } from '@herald/program/testing';
-import { eventually, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
+import { healthOf } from '../campaign/health.ts';
+import { pace } from '../options/config.ts';
+import type { Clock } from '../time/clock.ts';
 import { electorCommand } from './elector-command.ts';
+import { createHealthCheck } from './service-check.ts';
 
-describe('the service beside an elector', { concurrency: 4 }, () => {
+describe('the service beside an elector', () => {
   let etcd: EtcdServer;
   before(async () => {
     etcd = await startEtcd();
@@ -21,12 +25,18 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     await etcd[Symbol.asyncDispose]();
   });
 
+  // On a busy machine, even a healthy service in this process misses the real time limit of a check.
+  const { timeoutMs: realLimitMs } = pace.health;
+  const limitChecksTo = (timeoutMs: number): void => void Object.assign(pace.health, { timeoutMs });
+  beforeEach(() => limitChecksTo(patienceMs));
+  afterEach(() => limitChecksTo(realLimitMs));
+
   /** Its lease outlives the test, so a successor can lead only because it stepped down. */
   const elector = (id: string, election: string, port: number, ...more: string[]): ProgramHere =>
     new ProgramHere(heraldWith(electorCommand), [
       ...['elector', '--insecure', '--id', id, '--cluster', 'test', '--ttl', '60s'],
       ...['--election', `${election}=127.0.0.1:${port}`, '--etcd', etcd.endpoint],
-      ...['--listen', '127.0.0.1:0', ...more],
+      ...['--listen', '127.0.0.1:0', '--etcd-wait', '5m', ...more],
     ]);
 
   const inLine = async (election: string): Promise<readonly string[]> => {
@@ -64,21 +74,16 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
     await a.logged('leadership started');
   });
 
-  test('one late answer over HTTP costs nothing, three in a row cost the leadership', async () => {
-    let asked = 0;
-    let isLate = (): boolean => false;
+  test('a service that hangs costs the leadership', async () => {
+    limitChecksTo(realLimitMs);
+    let hangs = false;
     await using service = new Service((_, response) => {
-      asked++;
-      if (!isLate()) response.end('well');
+      if (!hangs) response.end('well');
     });
     await service.start();
     await using a = elector('a', 'late-answers', service.port, '--check', service.url);
     await a.logged('leadership started');
-    const late = asked + 1;
-    isLate = () => asked === late;
-    await eventually('it has answered again', () => asked > late + 1);
-    assert.ok(!a.lines.some(({ msg }) => msg === 'leadership ended'));
-    isLate = () => true;
+    hangs = true;
     const ended = await a.logged('leadership ended');
     assert.match(String(ended['reason']), /unhealthy: the health check took longer than 1000 ms/);
   });
@@ -118,6 +123,27 @@ describe('the service beside an elector', { concurrency: 4 }, () => {
       server.forceShutdown();
     }
   });
+});
+
+test('late answers over HTTP make a service unhealthy only if there are three in a row', async () => {
+  let limit = new AbortController();
+  let isLate = false;
+  // The service decides when a check's time is over.
+  const clock = {
+    sleep: () => Promise.resolve(),
+    timeout: () => (limit = new AbortController()),
+  } as unknown as Clock;
+  await using service = new Service((_, response) => {
+    if (isLate) limit.abort();
+    else response.end('well');
+  });
+  await service.start();
+  const check = createHealthCheck(new URL(service.url), []);
+  const checked = () => ({ election: 'payments', address: '' });
+  const health = healthOf(check, checked, { clock }, new AbortController().signal);
+  for (isLate of [false, true, false, true, true])
+    assert.equal((await health.next()).value, undefined);
+  assert.match(String((await health.next()).value), /took longer than 1000 ms/);
 });
 
 /** A service over HTTP that can end and come back on the same port. */
