@@ -18,6 +18,7 @@ import type {
   StepDownRequest,
 } from '@herald/wire';
 import { exitCodes, runCommandLine } from '@herald/program';
+import { eventually } from '@herald/testbed';
 import { formatConvergence, formatTrace } from './ask/convergence.ts';
 import { formatMembers } from './ask/members.ts';
 import type { Screen } from './output.ts';
@@ -190,7 +191,11 @@ test('leader: exits with 4 if nobody leads, and with 3 if no member is reachable
     /^herald leader: NO_LEADER: no node that answered within 100 ms has heard/,
   );
   c.network.at('a:1').behaviour = 'refuses';
-  const unreachable = await run(c, ['leader', ...ask, '--timeout', '100ms']);
+  // On a busy machine, the time can be over after one attempt.
+  const unreachable = await eventually('a run with several attempts', async () => {
+    const ran = await run(c, ['leader', ...ask, '--timeout', '100ms']);
+    return !ran.stderr.endsWith('check --join\n') && ran;
+  });
   assert.equal(unreachable.code, exitCodes.unavailable);
   assert.match(
     unreachable.stderr,

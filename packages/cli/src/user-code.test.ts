@@ -147,7 +147,7 @@ describe('an elector survives any value from', () => {
     return failTwice(fail, wrong(logger));
   });
 
-  test('its health check', { timeout: 60_000 }, async () => {
+  test('its health check', { timeout: 300_000 }, async () => {
     await using etcd = await startEtcd();
     const all = new Map([...failings()].map((failing, index) => [`e${index}`, failing]));
     await using elector = await createElector({

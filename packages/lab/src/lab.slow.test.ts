@@ -99,7 +99,8 @@ it('measures its idle usage', async () => {
   const connections = await lab.countEtcdConnections();
   const idle = await lab.measureIdle(1);
   assert.ok(idle.framesPerNodePerSecond > 0);
-  if (process.platform !== 'linux' || connections === undefined) return;
+  if (process.platform !== 'linux') return;
+  assert.ok(connections !== undefined);
   assert.ok(connections > 0 && connections <= 2 * electors, `${connections} connections`);
   assert.ok(idle.cpuCores !== undefined && idle.cpuCores > 0);
   assert.ok(idle.rssMiB !== undefined && idle.rssMiB > 100);

@@ -41,7 +41,7 @@ if (values['own-handler']) {
     void elector.close().then(() => setTimeout(() => process.exit(7), 100));
   });
 }
-if (values.child) spawn('sleep', ['60'], { stdio: 'ignore' });
+if (values.child) spawn('sleep', ['600'], { stdio: 'ignore' });
 say('started');
 for await (const { signal } of elector.election('payments').leadership()) {
   say('leads');

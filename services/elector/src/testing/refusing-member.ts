@@ -25,7 +25,9 @@ export async function startRefusingMember(code: number, message: string): Promis
     endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     refused,
     [Symbol.asyncDispose]: async () => {
-      await once(server.close(), 'close');
+      // On Node 24, `close` of an HTTP/2 server does not return the server.
+      server.close();
+      await once(server, 'close');
     },
   };
 }
