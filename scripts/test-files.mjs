@@ -11,6 +11,7 @@ const SLOW_TESTS = {
   release: [
     '/deploy/systemd/',
     '/upgrade-older.',
+    '/earlier-elector.',
     'scripts/from-git.',
     'scripts/projects.',
     'scripts/node-versions.',
