@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { createClient, NotLeaderError } from '@herald/client';
+import { createClient } from '@herald/client';
 import {
   eventually,
   patienceMs,
@@ -100,17 +100,7 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const failures: string[] = [];
       const done = new AbortController();
       const call = async (): Promise<void> => {
-        // The signal is not passed on, because it aborts a call 500 ms after the news of a successor, and a busy
-        // machine can take longer to refuse the call.
-        const answer = await client.withLeader(async ({ address }, { headers }) => {
-          const response = await fetch(`http://${address}/payments`, {
-            method: 'POST',
-            body: 'order',
-            headers,
-          });
-          NotLeaderError.throwIfRefused(response);
-          return response;
-        });
+        const answer = await client.fetch('/payments', { method: 'POST', body: 'order' });
         const text = await answer.text();
         assert.ok(answer.ok, `${answer.status} ${text}`);
         answers.push(text);

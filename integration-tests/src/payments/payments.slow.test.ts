@@ -1,9 +1,4 @@
-/**
- * The README's promise, on `examples/payments` as it stands, with a real etcd and PostgreSQL.
- *
- * The file runs alone. A call fails by design if the former leader needs more than 500 ms to refuse
- * it (docs/HANDOVER.md), and other tests can delay a process by that much.
- */
+/** The README's promise, on `examples/payments` as it stands, with a real etcd and PostgreSQL. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
