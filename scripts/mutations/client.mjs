@@ -91,8 +91,9 @@ export const client = [
     'packages/client/src/work.ts',
     ['packages/client/src/http/last-answer'],
     [
-      ['P5.8', 'a hand-over aborts a POST', 'if (wasValid && ', 'if (false && '],
-      ['P5.8', 'a POST waits for a silent leader', 'if (wasValid && ', 'if ('],
+      ['P5.8', 'a hand-over aborts a POST', 'if (mayBeValid && ', 'if (false && '],
+      ['P5.8', 'missed renewals abort a POST', ' || !monitor.seesRenewals', ''],
+      ['P5.8', 'a POST waits for a silent leader', 'if (mayBeValid && ', 'if ('],
     ],
   ),
   editsOf(

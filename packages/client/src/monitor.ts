@@ -88,6 +88,11 @@ export class Monitor {
     return this.#demand.waiting;
   }
 
+  /** Whether renewals reach the client, and with their true age. */
+  get seesRenewals(): boolean {
+    return this.#keeper.speaking?.isProvisional === false;
+  }
+
   /** Why there is no record, or why the last node was left. The text is for people. */
   get trouble(): string | undefined {
     const last = this.#lastLog?.attempts.findLast(({ outcome }) => outcome === 'unknown');

@@ -297,7 +297,7 @@ class Term implements OwnWorkContext, Disposable {
   #reason: unknown;
 
   constructor(followed: Followed, call: PendingCall, known: KnownRecord, idempotent: boolean) {
-    const { belief, name, parts } = followed;
+    const { belief, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
     let renewed = known;
     this.attempt = ++call.work.runs;
@@ -318,8 +318,10 @@ class Term implements OwnWorkContext, Disposable {
         const hasResigned = epoch === version.epoch && lineage === version.lineage;
         const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
         const reason = new HeraldClientError('ABORTED', `the leader of ${name} ${what}`);
+        // A deployment stops the watched member too, so the client's copy can expire although it was renewed.
+        const mayBeValid = validForMs(renewed, nowMs) > 0 || !monitor.seesRenewals;
         if (idempotent) this.#abort(reason);
-        else this.#abortSoon(reason, validForMs(renewed, nowMs) > 0);
+        else this.#abortSoon(reason, mayBeValid);
       }),
       call.onEnd(() => {
         const { callerSignal, endReason } = call;
@@ -364,10 +366,10 @@ class Term implements OwnWorkContext, Disposable {
    * P5.8: a leader that was replaced while its record was valid has handed over, or its last will has. It will
    * answer or close the connection, so a request that it has received is left to the call's limit.
    */
-  #abortSoon(reason: unknown, wasValid: boolean): void {
+  #abortSoon(reason: unknown, mayBeValid: boolean): void {
     const { parts } = this.#followed;
     const abort = (): void => {
-      if (wasValid && this.awaitsAnswer?.() === true) this.#abortSoon(reason, wasValid);
+      if (mayBeValid && this.awaitsAnswer?.() === true) this.#abortSoon(reason, mayBeValid);
       else this.#abort(reason);
     };
     this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));

@@ -33,7 +33,7 @@ async function postThatWaits(t: TestContext) {
     response?.end('booked');
     return outcome;
   };
-  return { clock, renew, answerAfterChange };
+  return { clock, node, renew, answerAfterChange };
 }
 
 test('P5.8: a POST waits for a leader that has handed over', async (t) => {
@@ -55,4 +55,15 @@ test('P5.8: a POST waits only 500 ms for a leader whose record had expired', asy
   const { clock, answerAfterChange } = await postThatWaits(t);
   await clock.advance(3_100);
   assert.equal(await answerAfterChange(510), 'ABORTED');
+});
+
+test('P5.8: a POST waits if the client has missed the renewals, because its member was away', async (t) => {
+  const { clock, node, renew, answerAfterChange } = await postThatWaits(t);
+  const { behaviour } = node;
+  node.behaviour = 'refuses';
+  node.dropWatches();
+  await clock.advance(3_100);
+  renew();
+  node.behaviour = behaviour;
+  assert.equal(await answerAfterChange(5_000), 'booked');
 });
