@@ -34,6 +34,12 @@ export const wiring = [
   ]),
   editsOf('term/shutdown.ts', elector, [
     ['P12.4', 'wiring: the linger ignores callers', '() => term.calledAtMs', '() => -Infinity'],
+    [
+      'P12.4',
+      'wiring: the linger ignores a standby that appears late',
+      'calledAtMs, hasStandby }',
+      'calledAtMs, hasStandby: hasStandby() ? hasStandby : () => false }',
+    ],
   ]),
   editsOf('packages/member/src/member.ts', elector, [
     [

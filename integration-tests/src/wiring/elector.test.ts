@@ -107,6 +107,26 @@ describe('a real elector with keys', () => {
     assert.ok(stayedMs >= 750, `it stayed for ${stayedMs} ms`);
   });
 
+  it('P12.4: also stays if its only standby appears during the hand-over', async () => {
+    const election = 'late-standby';
+    await using leader = await start('a', { elections: [election], stopTimeoutMs: patienceMs });
+    const leftAtMs = once(leader.member.closing, 'abort').then(() => performance.now());
+    // As in a `for await` loop, the hand-over waits until the iterator is used again.
+    const loop = leader.election(election).leadership()[Symbol.asyncIterator]();
+    const { value: leadership } = await loop.next();
+    const closing = leader.close({ graceful: true });
+    await using standby = await start('b', { elections: [election] });
+    await eventually('the standby to be known', () =>
+      leader.election(election).line.includes(standby.id),
+    );
+
+    const calledAtMs = performance.now();
+    assert.ok(leaderGuard(leader, election).check(leadership?.token), 'the call is refused');
+    await Promise.all([loop.return(), closing]);
+    const stayedMs = (await leftAtMs) - calledAtMs;
+    assert.ok(stayedMs >= 750, `it stayed for ${stayedMs} ms`);
+  });
+
   it('P6.8: stops dialling the address of a candidate whose key is gone', async (t) => {
     await using elector = await start('a', { elections: ['seeds'] });
     /** A candidate in etcd, whose address counts connections and closes them. */

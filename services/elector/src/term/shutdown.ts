@@ -36,18 +36,16 @@ export async function shutDown(
   timeoutMs: number,
 ): Promise<void> {
   const { campaigns, clock, etcd, hurry, lastWill, listener, logger } = parts;
-  const plannedTerms = campaigns.flatMap(({ candidates, election, term }) =>
-    term !== undefined && isPlanned(term.join(manner))
-      ? [
-          {
-            election,
-            token: term.held.token,
-            calledAtMs: () => term.calledAtMs,
-            hasStandby: candidates.length > 1,
-          },
-        ]
-      : [],
-  );
+  const plannedTerms = campaigns.flatMap((campaign) => {
+    const { election, term } = campaign;
+    if (term === undefined || !isPlanned(term.join(manner))) return [];
+    const { token } = term.held;
+    const hadStandby = campaign.candidates.length > 1;
+    const hasStandby = (): boolean =>
+      hadStandby ||
+      campaign.candidates.some(({ createRevision }) => createRevision !== token.epoch);
+    return { election, token, calledAtMs: () => term.calledAtMs, hasStandby };
+  });
 
   // 1. Health checks fail from now on.
   listener?.reportNotServing();
@@ -70,7 +68,8 @@ export async function shutDown(
   if (listener === undefined) return;
 
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
-  const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby);
+  //    Standbys are counted again, because a deployment can replace them during the steps above.
+  const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby());
   await linger(succeeded, parts, hurry);
 
   // 5. The member leaves the cluster. The program may now close its server, and end.
