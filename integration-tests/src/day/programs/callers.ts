@@ -51,7 +51,7 @@ function describeFailure(error: unknown): string {
       ({ what, endpoint, outcome, durationMs }) =>
         `  ${what} ${endpoint}: ${outcome} after ${Math.round(durationMs)} ms`,
     );
-  return [`${error.code}: ${error.message}`, ...attempts].join('\n');
+  return [`${error.code}: ${error.message}`, ...new Set(attempts)].join('\n');
 }
 
 await Promise.all(clients.map(keepCalling));
