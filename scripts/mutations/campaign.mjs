@@ -1,7 +1,94 @@
 /** Edits that break the rules of the campaign and the history of etcd. */
 import { editsOf, simulation, handOvers } from './edits-of.mjs';
 
+const steadiness = ['simulation/steadiness'];
+
 export const campaign = [
+  editsOf('campaign/renewer.ts', simulation, [
+    [
+      'P1.1',
+      'the deadline counts from the reply to the renewal',
+      'this.#apply(sentAtMs, ttlMs',
+      'this.#apply(clock.nowMs(), ttlMs',
+    ],
+    [
+      'P1.10',
+      'the last will is given a later deadline',
+      'this.#lease.untilMs, ',
+      'this.#lease.untilMs + 1_000, ',
+    ],
+    [
+      'P1.4',
+      'a renewal counts although its read failed',
+      'limits, this.#raftTerm),',
+      'limits).then((got) => (this.#keys && this.#apply(sentAtMs, got.ttlMs, this.#keys), got)),',
+    ],
+    [
+      'P13.8',
+      'a takeover delays the renewal',
+      '  void this.#renew();',
+      'if (new Set(this.#parts.campaigns.map((each) => each.state)).size > 1) await clock.sleep(50); else void this.#renew();',
+    ],
+  ]),
+  editsOf('campaign/renewer.ts', steadiness, [
+    [
+      'P1.4',
+      'a keep-alive of a deposed Raft leader counts',
+      'isEarlierTerm(raftTerm, keys.raftTerm)',
+      'false',
+    ],
+    ['P15.2', 'an elector stays with a deposed Raft leader', 'limits, this.#raftTerm)', 'limits)'],
+    ['P1.4', 'a renewal overlooks a lost key', '    this.endLostTickets();', ''],
+    [
+      'P15.1',
+      'a renewal waits for the one before it',
+      '  void this.#renew();',
+      'await this.#renew();',
+    ],
+    [
+      'P15.1',
+      'a slow renewal is thrown away',
+      'timeoutMs: lease.ttlMs',
+      'timeoutMs: lease.ttlMs / 5',
+    ],
+    ['P6.1', 'standbys renew as often as leaders', '2 * ledCount >= campaigns.length', 'true'],
+  ]),
+  editsOf('campaign/own-keys.ts', steadiness, [
+    ['P1.4', 'a new key hides a deleted one', 'last.count + created.length', 'last.count'],
+  ]),
+  editsOf('campaign/election-reader.ts', simulation, [
+    [
+      'P2.4',
+      'a renewal counts although the gossip contradicts its read',
+      'known.sequence > modRevision',
+      'false',
+    ],
+  ]),
+  editsOf('campaign/control-loop.ts', steadiness, [
+    ['P1.4', 'a slow read overrules a later renewal', 'this.#renewer?.endLostTickets();', ''],
+    ['P15.1', 'a standby that cannot read blocks the others', 'this.#withdrawIfUnread();', ''],
+  ]),
+  editsOf('etcd/session.ts', steadiness, [
+    ['P15.2', 'a late call goes to no other endpoint', 'isRepeatable ? Infinity : 1', '1'],
+    [
+      'P15.2',
+      'a renewal ignores callTimeoutMs',
+      'this.#options.callTimeoutMs ?? Infinity',
+      'Infinity',
+    ],
+    [
+      'P15.3',
+      'every call to a slow etcd is hedged',
+      'this.#latencyMs + pace.hedgeMs',
+      'pace.hedgeMs',
+    ],
+  ]),
+  editsOf('etcd/hedge.ts', steadiness, [
+    ['P15.3', 'a pause of the process counts against etcd', 'turnsMin = 4', 'turnsMin = 1'],
+  ]),
+  editsOf('campaign/renewal-report.ts', steadiness, [
+    ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
+  ]),
   editsOf(
     'campaign/decide.ts',
     ['campaign/decide'],
@@ -246,30 +333,11 @@ export const campaign = [
       'new Lease(granted, sentAtMs, clock)',
       'new Lease(granted, clock.nowMs(), clock)',
     ],
-    [
-      'P1.1',
-      'the deadline counts from the reply to the renewal',
-      'return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };',
-      'return { ttlMs: await this.#options.etcd.renew(id, this.#limits), sentAtMs: this.#options.clock.nowMs() };',
-    ],
-    [
-      'P1.10',
-      'the last will is given a later deadline',
-      'keep(id, untilMs, ',
-      'keep(id, untilMs + 1_000, ',
-    ],
   ]),
   editsOf(
     'campaign/control-loop.ts',
     [...simulation, 'campaign/set-aside'],
     [
-      [
-        'P1.4',
-        'a renewal counts although its read failed',
-        "if (reading.status === 'rejected') throw reading.reason;",
-        "if (reading.status === 'rejected') { if (renewal.value) this.#keeper.extend(lease, renewal.value); throw reading.reason; }",
-      ],
-      ['P13.8', 'a takeover delays the renewal', 'clock.nowMs() < untilMs', 'true'],
       [
         'P1.4',
         'an election that cannot be read keeps its leader',
@@ -320,7 +388,7 @@ export const campaign = [
       [
         'P4.3',
         'a step-down is not published if etcd does not answer',
-        'if (!isReleased) this.publisher.retract(ticket.version);',
+        'if (this.#ticket !== undefined) this.publisher.retract(this.#ticket.version);',
         '',
       ],
       [

@@ -54,7 +54,7 @@ const elector = await createElector({
   listen: `${host}:${setting('ELECTOR_PORT', '7400')}`,
   etcd: setting('HERALD_ETCD').split(','),
   keys: setting('HERALD_KEYS'),
-  ttlSeconds: Number(setting('TTL_SECONDS', '3')),
+  ttlSeconds: Number(setting('TTL_SECONDS', '5')),
   health: async () => (await healthPool.query('SELECT 1 FROM fence')).rowCount === 1,
   lastWill: true,
   logger,

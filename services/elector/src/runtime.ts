@@ -179,6 +179,7 @@ export async function startRuntime(
     endpoints,
     access: settings.etcd.access,
     callTimeoutMs: settings.etcd.callTimeoutMs,
+    ttlMs: ttlSeconds * 1_000,
     random,
     clock,
     openChannel: extras.openChannel,

@@ -1,7 +1,18 @@
 /** A promise of `docs/SPEC.md` that did not hold, or a bound that was broken. */
 
 export type PromiseCode =
-  'P1' | 'P2' | 'P3' | 'P4' | 'P14' | 'P11' | 'P12' | 'BOUND' | 'INVENTED' | 'DISAGREE' | 'STUCK';
+  | 'P1'
+  | 'P2'
+  | 'P3'
+  | 'P4'
+  | 'P14'
+  | 'P15'
+  | 'P11'
+  | 'P12'
+  | 'BOUND'
+  | 'INVENTED'
+  | 'DISAGREE'
+  | 'STUCK';
 
 export class BrokenPromise extends Error {
   readonly code: PromiseCode;

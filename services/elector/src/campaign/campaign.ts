@@ -350,6 +350,11 @@ export class Campaign {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
+  /** Publishes that the ended ticket does not lead, although its key is still in etcd. */
+  retract(): void {
+    if (this.#ticket !== undefined) this.publisher.retract(this.#ticket.version);
+  }
+
   /**
    * @param isReleased False if etcd did not delete the key, which then remains until the lease
    *   ends.
@@ -358,7 +363,7 @@ export class Campaign {
     const ticket = this.#ticket;
     if (ticket !== undefined) {
       // No successor can lead yet, but callers must no longer be sent here.
-      if (!isReleased) this.publisher.retract(ticket.version);
+      if (!isReleased) this.retract();
       // A sole candidate would lead again right after stepping down, so it waits longer before it
       // rejoins.
       const isAlone = this.candidates.every(

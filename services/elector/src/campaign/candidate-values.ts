@@ -6,7 +6,6 @@ import { electorLimits } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
 import { isTooLarge } from '../etcd/etcd-errors.ts';
 import type { Etcd, EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';
-import type { CallLimits } from '../etcd/session.ts';
 
 /** The number of concurrent calls that fetch values. */
 const callsAtOnce = 4;
@@ -38,7 +37,7 @@ export class CandidateValues {
    *
    * @throws ElectorError
    */
-  async addTo(read: KeysRead, limits?: CallLimits): Promise<KeysRead<EtcdKey | KeyHead>> {
+  async addTo(read: KeysRead): Promise<KeysRead<EtcdKey | KeyHead>> {
     const source = [read.clusterId, read.raftTerm, read.markKey?.modRevision].join();
     if (source !== this.#source) [this.#source, this.#fetched] = [source, new Map<string, never>()];
     const fetched = this.#fetched;
@@ -58,7 +57,7 @@ export class CandidateValues {
       );
       const results = await Promise.allSettled(
         calls.map(async (heads) => {
-          for (const key of await this.#etcd.readValues(heads, read, limits)) {
+          for (const key of await this.#etcd.readValues(heads, read)) {
             fetched.set(key.key, key);
             missing.delete(key.key);
             keys.push(key);

@@ -1,21 +1,22 @@
 /**
  * The single loop that runs all elections of an elector: read etcd, decide, act. A watch event, a
- * due renewal, a silent leader or a call from the application only triggers the next pass (one
- * round of the loop). After any failure the loop starts over.
+ * silent leader or a call from the application only triggers the next pass (one round of the loop).
+ * After any failure the loop starts over. The lease is renewed beside the loop (`renewer.ts`), and
+ * a renewal whose read shows something new triggers a pass too.
  *
- * One lease carries all keys of an elector, and one read every third of the TTL covers all
- * elections. So a thousand elections need no more calls to etcd than one, but an elector that loses
- * its lease loses them all. A pass has three steps:
+ * One lease carries all keys of an elector, and one read covers all elections. So a thousand
+ * elections need no more calls to etcd than one, but an elector that loses its lease loses them
+ * all. A pass has three steps:
  *
  *   1. release: delete ended keys and revoke ended leases, because successors wait for that;
- *   2. read, and renew the lease if that is due; then decide and act for each election
- *      (`reconciler.ts`). Leaderships whose key is gone end before the lease counts as renewed;
+ *   2. read, and then decide and act for each election (`reconciler.ts`);
  *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { pace } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
+import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { Meter } from '../report/meter.ts';
 import { TroubleLog } from '../report/trouble.ts';
 import { Changes } from '../time/wait.ts';
@@ -28,9 +29,12 @@ import type { ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { LeaseKeeperOptions } from './lease-keeper.ts';
+import type { Lease } from './lease.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
 import type { ReconcilerOptions } from './reconciler.ts';
+import { Renewer } from './renewer.ts';
+import type { RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
 
 export interface ControlLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
@@ -57,7 +61,9 @@ export class ControlLoop implements LoopHandle {
   /** When the next pass begins, at the latest. */
   #passAtMs = 0;
   readonly #passAtChanges = new Changes();
-  #renewal: Promise<unknown> | undefined;
+  #renewer: Renewer | undefined;
+  /** Since when the reads of the passes have been failing. */
+  #unreadSinceMs: number | undefined;
   #running: Promise<unknown> | undefined;
 
   /**
@@ -92,7 +98,9 @@ export class ControlLoop implements LoopHandle {
         new Reconciler(each, this.#reader, options, this, patience),
       ]),
     );
-    this.#keeper = new LeaseKeeper(this.#all, cache, options);
+    this.#keeper = new LeaseKeeper(this.#all, cache, options, (lease) => {
+      this.#keepRenewing(lease);
+    });
     history.onChange(() => {
       // Leases and revisions from before etcd lost its history are not valid afterwards.
       const isAccepted = history.refusal === undefined;
@@ -126,12 +134,9 @@ export class ControlLoop implements LoopHandle {
     return this.#strangers.warningIn(campaign);
   }
 
-  /**
-   * Resolves when the latest renewal has failed, or has been published in every election. The next
-   * renewal cannot begin earlier.
-   */
+  /** See `Renewer.inProgress`. */
   get renewal(): Promise<unknown> | undefined {
-    return this.#renewal;
+    return this.#renewer?.inProgress;
   }
 
   start(): void {
@@ -167,7 +172,7 @@ export class ControlLoop implements LoopHandle {
   }
 
   async #run(): Promise<void> {
-    const { clock, etcd, random } = this.#options;
+    const { clock, random } = this.#options;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     for (let isLast = false; !isLast;) {
       isLast = this.#closing.signal.aborted;
@@ -178,7 +183,7 @@ export class ControlLoop implements LoopHandle {
       try {
         await this.#pass();
         backoff.reset();
-        if (!this.#keeper.isStuck) this.#trouble.clear();
+        if (!this.#keeper.isStuck && this.#renewer?.isFailing !== true) this.#trouble.clear();
         nextAtMs = this.#nextPassMs();
         const { releaseInMs } = this.#keeper;
         if (releaseInMs !== undefined) this.#passSoon(releaseInMs);
@@ -186,31 +191,32 @@ export class ControlLoop implements LoopHandle {
         hasFailed = true;
         this.#recordFailure(error);
         const { lease } = this.#keeper;
-        // Retry sooner while a lease is held, because its deadline is approaching.
+        // Retry sooner while a lease is held, because this elector may be the next to lead.
         const delayMsMax = lease?.isHeld() === true ? pace.retryMsMax(lease.ttlMs) : Infinity;
         nextAtMs = clock.nowMs() + Math.min(backoff.nextMs(), delayMsMax);
       }
       this.#passAtMs = Math.min(this.#passAtMs, nextAtMs);
       if (!isLast) await this.#untilDue(hasFailed);
     }
-    // P1.7: no pass follows that would repeat a failed release. The lease's connection is mostly
-    // idle, so it may have broken unnoticed. Each attempt dials the next endpoint anew.
-    for (let left = etcd.endpointCount; left > 0 && this.#keeper.isStuck; left--) {
-      await this.#release();
-    }
+    // P1.7: no pass follows that would repeat a failed release.
+    if (this.#keeper.isStuck) await this.#release();
     await Promise.all(this.#background);
   }
 
   async #pass(): Promise<void> {
     if (this.#membership.refusal !== undefined) this.#keeper.lease?.end('refused');
     const ending = this.#all.filter(({ isLeaving }) => isLeaving);
+    // P4.3: callers must not be sent here while a slow or silent etcd is awaited.
+    const cancelRetraction = this.#options.clock.after(pace.retractAfterMs, () => {
+      for (const campaign of ending) campaign.retract();
+    });
     const isReleased = await this.#release();
+    cancelRetraction();
+    if (!isReleased) for (const campaign of ending.splice(0)) campaign.leave(false);
     try {
-      const acting = this.#readAndAct();
-      if (this.#isRenewalDue) this.#renewal = acting.catch(() => undefined);
-      await acting;
+      await this.#readAndAct();
     } finally {
-      for (const campaign of ending) campaign.leave(isReleased && !this.#isSetAside(campaign));
+      for (const campaign of ending) campaign.leave(!this.#isSetAside(campaign));
     }
     const nowMs = this.#options.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
@@ -231,60 +237,44 @@ export class ControlLoop implements LoopHandle {
     }
   }
 
-  /**
-   * A renewal counts only if the read that was sent with it succeeds too. A live lease is not
-   * enough: the keys must still exist, and etcd must have a quorum, which a renewal does not check.
-   */
+  #keepRenewing(lease: Lease): void {
+    const parts: RenewerParts = {
+      campaigns: this.#all,
+      reader: this.#reader,
+      onRenewed: (keys) => {
+        if (this.#hasWork || !this.#reader.cache.agreesWith(keys)) this.#passSoon();
+      },
+      onFailure: (error) => {
+        this.#recordFailure(error);
+        // A pass finds the elections that etcd refuses, or that contradict the gossip.
+        if (isRefusedForKeys(error) || this.#due.size > 0) this.#passSoon();
+      },
+    };
+    this.#renewer = new Renewer(lease, parts, this.#options);
+    this.inBackground(this.#renewer.run());
+  }
+
+  /** Whether a pass is needed for something that triggers none by itself. */
+  get #hasWork(): boolean {
+    return (
+      this.#due.size > 0 ||
+      this.#trouble.text !== '' ||
+      this.#membership.refusal !== undefined ||
+      this.#options.gossip.signingKeyId !== this.#signingKeyId
+    );
+  }
+
   async #readAndAct(): Promise<void> {
-    const { clock } = this.#options;
-    const { lease } = this.#keeper;
-    const startMs = clock.nowMs();
-    const isRenewalDue = lease !== undefined && this.#isRenewalDue;
-    const renewing = isRenewalDue ? this.#keeper.renew(lease, startMs) : undefined;
-    const [reading, renewal] = await Promise.allSettled([this.#read(), renewing]);
-    if (isRenewalDue) {
-      const isDone = reading.status === 'fulfilled' && renewal.status === 'fulfilled';
-      this.#measure(isDone ? 'ok' : 'failed', clock.nowMs() - startMs);
-    }
-    // Handle a lost lease first, so that the read cannot start a leadership on that lease.
-    if (renewal.status === 'rejected') this.#recordFailure(renewal.reason);
-    if (reading.status === 'rejected') throw reading.reason;
-
-    const { due, read } = reading.value;
-    // No `await` separates the decisions from the renewal, so no caller can see the renewal without
-    // the decisions, or the reverse.
+    const { due, read } = await this.#read();
     for (const reconciler of due) reconciler.decide(read);
+    this.#renewer?.endLostTickets();
     for (const { election } of due) this.#reviewStrangers(election);
-    const renewed = renewal.status === 'fulfilled' ? renewal.value : undefined;
-    const isRenewed =
-      lease !== undefined && renewed !== undefined && this.#keeper.extend(lease, renewed);
-
-    const leading = isRenewed ? this.#all.filter(({ ticket }) => ticket?.isLeader()) : [];
-    await clock.inSlices(this.#withinOnePass(due), (reconciler) => {
+    await this.#options.clock.inSlices(due, (reconciler) => {
       reconciler.act();
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
       this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
     });
-    await clock.inSlices(leading, (campaign) => {
-      campaign.publishRenewal();
-    });
-    if (isRenewed) for (const campaign of this.#all) campaign.repairProfile();
-    if (renewal.status === 'rejected') throw renewal.reason;
-  }
-
-  /**
-   * P13.8: yields elections for a limited time, and leaves the rest to the next pass. A renewal has
-   * to wait for the pass to end, and taking over a thousand elections can outlast a lease.
-   */
-  *#withinOnePass(due: readonly Reconciler[]): Iterable<Reconciler> {
-    const { clock } = this.#options;
-    const { lease } = this.#keeper;
-    const untilMs = lease?.isHeld() ? clock.nowMs() + pace.actMsMax(lease.ttlMs) : Infinity;
-    for (const reconciler of due) {
-      if (clock.nowMs() < untilMs) yield reconciler;
-      else this.wake(reconciler.election);
-    }
   }
 
   /** @returns the read, and the elections that need a decision */
@@ -294,8 +284,9 @@ export class ControlLoop implements LoopHandle {
     this.#due.clear();
     try {
       const read = await this.#reader.read();
+      this.#unreadSinceMs = undefined;
       // This read covers all changes that triggered the pass.
-      if (this.#reader.cache.isUpToDate) this.#passAtMs = Infinity;
+      if (this.#reader.cache.isUpToDate && this.#due.size === 0) this.#passAtMs = Infinity;
       this.#reads.notify();
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;
@@ -308,8 +299,18 @@ export class ControlLoop implements LoopHandle {
       return { read, due: shown.filter(isDue) };
     } catch (error) {
       for (const election of due) this.#due.add(election);
+      this.#withdrawIfUnread();
       throw error;
     }
+  }
+
+  /** A standby that renews its lease but cannot read would block all candidates behind it. */
+  #withdrawIfUnread(): void {
+    const { clock, ttlSeconds } = this.#options;
+    this.#unreadSinceMs ??= clock.nowMs();
+    if (clock.nowMs() - this.#unreadSinceMs < pace.unreadMsMax(ttlSeconds * 1_000)) return;
+    for (const each of this.#all)
+      if (each.ticket?.isLeader() === false) this.#keeper.withdraw(each);
   }
 
   #reviewStrangers(election: ElectionName): void {
@@ -335,11 +336,6 @@ export class ControlLoop implements LoopHandle {
     if (campaign !== undefined) this.#keeper.withdraw(campaign);
   }
 
-  get #isRenewalDue(): boolean {
-    const { lease } = this.#keeper;
-    return lease?.isHeld() === true && this.#options.clock.nowMs() >= lease.renewAtMs;
-  }
-
   #isSetAside({ election }: { readonly election: ElectionName }): boolean {
     return this.#reader.setAside.has(election);
   }
@@ -349,12 +345,6 @@ export class ControlLoop implements LoopHandle {
     return isOut ? Infinity : this.#keeper.standAtMs(campaign);
   }
 
-  #measure(outcome: 'ok' | 'failed', durationMs: number): void {
-    for (const { ticket, election } of this.#all) {
-      if (ticket !== undefined) this.#options.meter.renewed(election, outcome, durationMs);
-    }
-  }
-
   /** When the next pass is due if no event triggers it earlier. */
   #nextPassMs(): number {
     const { clock, ttlSeconds } = this.#options;
@@ -362,9 +352,7 @@ export class ControlLoop implements LoopHandle {
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
     const { lease } = this.#keeper;
     const lookAtMs =
-      lease?.isHeld() === true
-        ? lease.renewAtMs
-        : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
+      lease?.isHeld() === true ? Infinity : nowMs + pace.rereadIntervalMs(ttlSeconds * 1_000);
     if (!this.#mayStand) return lookAtMs;
     return this.#all.reduce(
       (soonestMs, each) => Math.min(soonestMs, this.#standAtMs(each)),
@@ -386,7 +374,10 @@ export class ControlLoop implements LoopHandle {
       }
       const waitMs = dueAtMs - this.#options.clock.nowMs();
       if (waitMs <= 0) return;
-      await this.#options.clock.sleep(waitMs, undefined, this.#passAtChanges);
+      // A record can also bring the time forward, so no sleep is longer than the pause between two.
+      const { clock, ttlSeconds } = this.#options;
+      const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
+      await clock.sleep(stepMs, undefined, this.#passAtChanges);
     }
   }
 

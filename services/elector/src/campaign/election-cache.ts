@@ -37,8 +37,22 @@ export interface ElectionKeys {
  * Facts about the last read that proved the cache correct. A next read that contradicts them comes
  * from another history of etcd, or from an earlier revision.
  */
-interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
+export interface Proof extends Pick<KeysRead, 'clusterId' | 'raftTerm' | 'revision'> {
   readonly markRevision: bigint | undefined;
+}
+
+export function proofOf({ clusterId, markKey, raftTerm, revision }: KeysRead): Proof {
+  return { clusterId, raftTerm, revision, markRevision: markKey?.modRevision };
+}
+
+export function isContinued(earlier: Proof | undefined, later: Proof): boolean {
+  return (
+    earlier?.clusterId === later.clusterId &&
+    earlier.markRevision === later.markRevision &&
+    // A restored etcd starts its raft terms again.
+    earlier.raftTerm === later.raftTerm &&
+    earlier.revision <= later.revision
+  );
 }
 
 export class ElectionCache {
@@ -77,6 +91,15 @@ export class ElectionCache {
     return this.#proof !== undefined && this.#proof.revision >= this.#reportedRevision;
   }
 
+  /** Whether a later read, which found `count` keys written up to `changedAt`, shows nothing new. */
+  agreesWith(read: Proof & { readonly count: number; readonly changedAt: bigint }): boolean {
+    return (
+      isContinued(this.#proof, read) &&
+      read.count === this.#known.size &&
+      read.changedAt <= this.revision
+    );
+  }
+
   /**
    * Forces the next read to fetch all keys, because a different etcd may answer after a failure.
    */
@@ -106,11 +129,10 @@ export class ElectionCache {
     read: KeysRead<EtcdKey | KeyHead>,
     since: bigint,
   ): ReadonlySet<ElectionName> | undefined {
-    const { clusterId, count, keys, markKey, raftTerm, revision } = read;
-    const markRevision = markKey?.modRevision;
-    const proof = { clusterId, raftTerm, revision, markRevision };
+    const { count, keys, revision } = read;
+    const proof = proofOf(read);
     const isWhole = since === 0n;
-    if (!isWhole && !this.#isContinuedBy(proof)) {
+    if (!isWhole && !isContinued(this.#proof, proof)) {
       this.#proof = undefined;
       return undefined;
     }
@@ -179,17 +201,6 @@ export class ElectionCache {
       strays: keys.filter(({ leaseId }) => leaseId === 0n),
       deletedAt: this.#deletedAt.get(election) ?? 0n,
     };
-  }
-
-  #isContinuedBy({ clusterId, markRevision, raftTerm, revision }: Proof): boolean {
-    const proof = this.#proof;
-    return (
-      proof?.clusterId === clusterId &&
-      proof.markRevision === markRevision &&
-      // A restored etcd starts its raft terms again.
-      proof.raftTerm === raftTerm &&
-      proof.revision <= revision
-    );
   }
 
   #keepOnly(names: ReadonlySet<string>): void {

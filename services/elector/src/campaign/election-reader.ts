@@ -20,6 +20,8 @@ import { CandidateValues } from './candidate-values.ts';
 import { contradiction } from './decide.ts';
 import { ElectionCache } from './election-cache.ts';
 import type { CandidateKey } from './election-cache.ts';
+import { isWorthContinuing, keepsAll, ownKeysOf } from './own-keys.ts';
+import type { OwnKeys } from './own-keys.ts';
 import { findPlan, fullPlan } from './read-plan.ts';
 import type { ReadPlan } from './read-plan.ts';
 
@@ -33,6 +35,11 @@ export interface ElectionsRead {
   readonly changed: ReadonlySet<ElectionName>;
   /** The records that the gossip tier held before the read began. */
   readonly gossipBefore: ReadonlyMap<ElectionName, HeldRecord | undefined>;
+}
+
+export interface RenewalRead extends OwnKeys {
+  /** The ranges that were read. */
+  readonly plan: ReadPlan;
 }
 
 /** An election's candidates before and after a change that the watch reported. */
@@ -114,7 +121,7 @@ export class ElectionReader {
     } catch (error) {
       const { clock } = this.#options;
       if (!isRefusedForKeys(error) || clock.nowMs() < this.#searchAtMs) throw error;
-      const plan = await this.#findPlan(this.#limits);
+      const plan = await this.#findPlan();
       if (plan.calls.length === 0) {
         this.#searchAtMs = clock.nowMs() + this.#searchBackoff.nextMs();
         throw error;
@@ -123,6 +130,42 @@ export class ElectionReader {
       this.#adopt(plan);
       return this.#read();
     }
+  }
+
+  /**
+   * The linearizable read of a renewal. It passes the check of history, and leaves the cache alone,
+   * so it can run beside `read` and beside itself.
+   *
+   * @throws ElectorError
+   */
+  async readOwnKeys(
+    leaseId: bigint,
+    last: RenewalRead | undefined,
+    limits: CallLimits,
+  ): Promise<RenewalRead> {
+    const { gossip, history } = this.#options;
+    const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
+    const plan = this.#plan;
+    const base = last?.plan === plan && isWorthContinuing(last) ? last : undefined;
+    const since = base === undefined ? 0n : base.revision + 1n;
+    const read = await history.verify(() => this.#fetchNames(plan.calls, since, limits), limits);
+    if (read === undefined || plan !== this.#plan || (base && !keepsAll(base, read))) {
+      return this.readOwnKeys(leaseId, undefined, limits);
+    }
+    const keys = ownKeysOf(leaseId, read, base);
+    for (const { createRevision, key, modRevision } of keys.heads.values()) {
+      const election = this.cache.electionOf(key);
+      const known = election && gossipBefore.get(election)?.sealed.record.version;
+      // P2.4: `read` finds out whether this answer is stale or etcd was restored.
+      if (
+        known?.lineage === read.lineage &&
+        known.epoch === createRevision &&
+        known.sequence > modRevision
+      ) {
+        throw new ElectorError('ETCD_UNREACHABLE', `etcd answered with old data of ${key}`);
+      }
+    }
+    return { ...keys, plan };
   }
 
   /**
@@ -149,7 +192,7 @@ export class ElectionReader {
 
   /**
    * As long as etcd refuses to read some elections, retries them with back-off. This runs beside
-   * the reads, so no renewal waits.
+   * the reads, so no election waits.
    *
    * @param onFound Called when the next read will have another plan.
    */
@@ -194,7 +237,7 @@ export class ElectionReader {
   async #askLife(leaseId: bigint): Promise<DatedLife> {
     const { clock, etcd } = this.#options;
     const askedAtMs = clock.nowMs();
-    const life = await etcd.life(leaseId, this.#limits);
+    const life = await etcd.life(leaseId);
     const { raftTerm, sinceMs } = this.#term;
     return { ...life, askedAtMs, termAgeMs: life.raftTerm === raftTerm ? askedAtMs - sinceMs : 0 };
   }
@@ -208,7 +251,7 @@ export class ElectionReader {
     let read = await this.#readOnce();
     if (this.#contradictsGossip(read)) {
       const { gossipBefore } = read;
-      await this.#options.history.catchUp(this.#limits);
+      await this.#options.history.catchUp();
       read = { ...(await this.#readOnce()), gossipBefore };
     }
     const changed = this.#changed;
@@ -232,10 +275,7 @@ export class ElectionReader {
       for (;;) {
         const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
         const { since } = cache;
-        const read = await history.verify(
-          () => this.#fetch(this.#plan.calls, since, this.#limits),
-          this.#limits,
-        );
+        const read = await history.verify(() => this.#fetch(this.#plan.calls, since));
         // The lineage was raised during the read, so the result is obsolete.
         if (read === undefined) continue;
         const changed = cache.applyRead(read, since);
@@ -252,12 +292,16 @@ export class ElectionReader {
     }
   }
 
+  async #fetch(calls: ReadPlan['calls'], since: bigint): Promise<KeysRead<EtcdKey | KeyHead>> {
+    return this.#values.addTo(await this.#fetchNames(calls, since));
+  }
+
   /** The first call is linearizable, and all others read at its revision. */
-  async #fetch(
+  async #fetchNames(
     [first = [], ...others]: ReadPlan['calls'],
     since: bigint,
     limits?: CallLimits,
-  ): Promise<KeysRead<EtcdKey | KeyHead>> {
+  ): Promise<KeysRead> {
     const { etcd, history } = this.#options;
     let read = await etcd.readKeys(history.markKey, first, since, limits);
     const { revision } = read;
@@ -270,12 +314,12 @@ export class ElectionReader {
       }
       read = { ...read, count: read.count + count, keys: [...read.keys, ...keys] };
     }
-    return this.#values.addTo(read, limits);
+    return read;
   }
 
-  #findPlan(limits?: CallLimits): Promise<ReadPlan> {
+  #findPlan(): Promise<ReadPlan> {
     const { clusterPath } = this.#options;
-    return findPlan(clusterPath, this.#elections, (ranges) => this.#fetch([ranges], 0n, limits));
+    return findPlan(clusterPath, this.#elections, (ranges) => this.#fetch([ranges], 0n));
   }
 
   #adopt(plan: ReadPlan): void {
@@ -309,9 +353,5 @@ export class ElectionReader {
       before: candidates,
       after: this.cache.of(election).candidates,
     }));
-  }
-
-  get #limits(): { readonly timeoutMs: number } {
-    return { timeoutMs: pace.callTimeoutMs(this.#options.ttlSeconds * 1_000) };
   }
 }

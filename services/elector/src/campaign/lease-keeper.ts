@@ -1,7 +1,6 @@
 /**
- * Manages an elector's lease in etcd, and its key in each election. Creates the lease and the keys,
- * and renews the lease. Also removes ended keys and leases, because no successor can lead until
- * they are gone.
+ * Manages an elector's lease in etcd, and its key in each election. Creates the lease and the keys.
+ * Also removes ended keys and leases, because no successor can lead until they are gone.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
@@ -15,7 +14,6 @@ import type { Campaign, LoopOptions } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from './lease.ts';
-import type { Renewal } from './lease.ts';
 import { halves } from './read-plan.ts';
 
 /**
@@ -48,6 +46,7 @@ export class LeaseKeeper {
   readonly #campaigns: readonly Campaign[];
   readonly #cache: ElectionCache;
   readonly #ttlMs: number;
+  readonly #onGranted: (lease: Lease) => void;
   #lease: Lease | undefined;
   /** Leases that are over, and that etcd has not revoked yet. */
   readonly #lapsed = new Set<bigint>();
@@ -78,7 +77,13 @@ export class LeaseKeeper {
   readonly #undeletable = new WeakMap<EtcdKey, { trouble: string; retryAtMs: number }>();
   #hasWarnedOfTtl = false;
 
-  constructor(campaigns: readonly Campaign[], cache: ElectionCache, options: LeaseKeeperOptions) {
+  constructor(
+    campaigns: readonly Campaign[],
+    cache: ElectionCache,
+    options: LeaseKeeperOptions,
+    onGranted: (lease: Lease) => void,
+  ) {
+    this.#onGranted = onGranted;
     this.#campaigns = campaigns;
     this.#cache = cache;
     this.#options = options;
@@ -144,7 +149,7 @@ export class LeaseKeeper {
     }
     try {
       for (const leaseId of this.#lapsed) {
-        const revision = await etcd.revoke(leaseId, this.#limits);
+        const revision = await etcd.revoke(leaseId);
         this.#lapsed.delete(leaseId);
         this.#options.leaseObserver?.drop(leaseId);
         if (revision === undefined) continue;
@@ -169,21 +174,6 @@ export class LeaseKeeper {
     const { clock } = this.#options;
     const sinceMs = this.#stuckSinceMs ?? Infinity;
     if (clock.nowMs() - sinceMs > this.#ttlMs) this.#lease?.end('key-stays');
-  }
-
-  /** @throws ElectorError `LEASE_LOST` */
-  async renew({ id }: Lease, sentAtMs: number): Promise<Renewal> {
-    return { sentAtMs, ttlMs: await this.#options.etcd.renew(id, this.#limits) };
-  }
-
-  /**
-   * Applies a renewal to the lease.
-   * @returns false if the renewal came too late
-   */
-  extend(lease: Lease, renewal: Renewal): boolean {
-    if (!lease.renewed(renewal)) return false;
-    this.#tellObserver(lease);
-    return true;
   }
 
   /**
@@ -240,7 +230,7 @@ export class LeaseKeeper {
     mark: Pick<EtcdKey, 'key' | 'modRevision'>,
   ): Promise<readonly Outcome[]> {
     try {
-      return await this.#options.etcd.edit(edits, mark, this.#limits);
+      return await this.#options.etcd.edit(edits, mark);
     } catch (error) {
       if (!isElectorError(error) || !isRefusedForKeys(error)) throw error;
       if (edits.length === 1) return [error];
@@ -250,10 +240,11 @@ export class LeaseKeeper {
 
   async #grant(): Promise<Lease> {
     const { clock, etcd, logger, ttlSeconds } = this.#options;
+    await etcd.prepareGrant();
     const sentAtMs = clock.nowMs();
     const granted = await etcd.grant(ttlSeconds);
     this.#lease = new Lease(granted, sentAtMs, clock);
-    this.#tellObserver(this.#lease);
+    this.#onGranted(this.#lease);
     const { ttlMs } = granted;
     if (ttlMs > this.#ttlMs && !this.#hasWarnedOfTtl) {
       this.#hasWarnedOfTtl = true;
@@ -263,11 +254,6 @@ export class LeaseKeeper {
       logger.warn({ askedMs: this.#ttlMs, grantedMs: ttlMs }, text);
     }
     return this.#lease;
-  }
-
-  #tellObserver({ id, untilMs }: Lease): void {
-    const { etcd, leaseObserver } = this.#options;
-    leaseObserver?.keep(id, untilMs, etcd.leaseRoute);
   }
 
   #keysOn(leaseId: bigint): readonly EtcdKey[] {
@@ -331,11 +317,7 @@ export class LeaseKeeper {
       do: 'clear',
       key: { key },
     }));
-    await etcd.edit(edits, mark, this.#limits);
+    await etcd.edit(edits, mark);
     this.#withdrawn.clear();
-  }
-
-  get #limits(): { readonly timeoutMs: number } {
-    return { timeoutMs: pace.callTimeoutMs(this.#ttlMs) };
   }
 }

@@ -76,7 +76,7 @@ test('a renewal that was sent earlier does not shorten a later one', (t) => {
   const { lease } = hold(t);
   assert.ok(lease.renewed({ sentAtMs: 1_000, ttlMs: 3_000 }));
   assert.ok(lease.renewed({ sentAtMs: 500, ttlMs: 3_000 }));
-  assert.deepEqual([lease.untilMs, lease.renewAtMs], [3_700, 2_000]);
+  assert.deepEqual([lease.untilMs, lease.renewedAtMs], [3_700, 1_000]);
 });
 
 test('only the first end of a ticket counts', () => {

@@ -49,7 +49,9 @@ export class Lease {
   readonly ttlMs: number;
   readonly clock: Clock;
   readonly #tickets = new Set<Ticket>();
-  #hasEnded = false;
+  readonly #ended = new AbortController();
+  #ending: Ending | undefined;
+  #renewedAtMs = -Infinity;
   #endsAtMs = -Infinity;
   #untilMs = -Infinity;
   #cancelTimer = (): void => undefined;
@@ -76,14 +78,23 @@ export class Lease {
     return this.#untilMs;
   }
 
-  /** When the next renewal is due. */
-  get renewAtMs(): number {
-    return this.#endsAtMs - this.ttlMs + pace.renewIntervalMs(this.ttlMs);
+  /** When the newest successful renewal, or the grant, was sent. */
+  get renewedAtMs(): number {
+    return this.#renewedAtMs;
+  }
+
+  get ending(): Ending | undefined {
+    return this.#ending;
+  }
+
+  /** Aborts when the lease ends. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
   }
 
   /** Whether the lease is still valid. If the deadline has passed, this call ends the lease. */
   isHeld(): boolean {
-    if (this.#hasEnded) return false;
+    if (this.#ending !== undefined) return false;
     if (this.clock.nowMs() < this.#untilMs) return true;
     this.end('deadline');
     return false;
@@ -116,15 +127,16 @@ export class Lease {
 
   /** Ends the lease and all its tickets synchronously. */
   end(ending: Ending): void {
-    if (this.#hasEnded) return;
-    this.#hasEnded = true;
+    if (this.#ending !== undefined) return;
+    this.#ending = ending;
+    this.#ended.abort(ending);
     this.#cancelTimer();
     for (const ticket of [...this.#tickets]) ticket.end(ending);
   }
 
   /** Called by the constructor of `Ticket`. */
   add(ticket: Ticket): void {
-    assert(!this.#hasEnded, 'a ticket needs a lease that is held');
+    assert(this.#ending === undefined, 'a ticket needs a lease that is held');
     this.#tickets.add(ticket);
   }
 
@@ -133,6 +145,7 @@ export class Lease {
   }
 
   #extend({ sentAtMs, ttlMs }: Renewal): void {
+    this.#renewedAtMs = Math.max(this.#renewedAtMs, sentAtMs);
     this.#endsAtMs = Math.max(this.#endsAtMs, sentAtMs + ttlMs);
     this.#untilMs = Math.max(this.#untilMs, sentAtMs + ttlMs - pace.marginMs(ttlMs));
   }

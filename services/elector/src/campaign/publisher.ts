@@ -45,7 +45,7 @@ export class Publisher {
   retract(version: Version): void {
     const record = this.#options.gossip.leader(this.#election)?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
-    this.renew(version, record.leader, 0);
+    if (record.validityMs > 0) this.renew(version, record.leader, 0);
   }
 
   publish(record: LeaderRecord): void {

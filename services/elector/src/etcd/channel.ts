@@ -64,7 +64,7 @@ export interface EtcdChannel {
     requests: readonly IWatchCreateRequest[],
     signal: AbortSignal,
   ): AsyncIterable<IWatchResponse>;
-  /** Closes the channel and breaks its watches. Calls in progress end at their own deadlines. */
+  /** Closes the channel and breaks its watches. Calls in progress get at most 2 s more. */
   close(): void;
 }
 

@@ -48,12 +48,20 @@ export interface ConnectionOptions {
   readonly openChannel: OpenChannel;
 }
 
+/**
+ * How long a new connection may take for its first answer. Otherwise calls whose timeout is shorter
+ * than a dial would abort every dial. A higher limit would delay the recovery from a black hole.
+ */
+const openingMsMax = 4_000;
+
 export class EtcdConnection {
   readonly endpoint: string;
   readonly #channel: EtcdChannel;
   readonly #clock: Clock;
   readonly #tls: EtcdTls | undefined;
   readonly #signIn: SignIn | undefined;
+  readonly #openedAtMs: number;
+  #answeredAtMs = -Infinity;
   #signingIn: Promise<string> | undefined;
   #raftLog: Promise<RaftLog | undefined> | undefined;
   #isStatusRefused = false;
@@ -62,6 +70,7 @@ export class EtcdConnection {
   constructor({ clock, endpoint, openChannel, signIn, tls }: ConnectionOptions) {
     this.endpoint = endpoint;
     this.#clock = clock;
+    this.#openedAtMs = clock.nowMs();
     this.#tls = tls;
     this.#signIn = signIn;
     this.#channel = openChannel(endpoint, tls, signIn && (() => signIn.token));
@@ -74,6 +83,21 @@ export class EtcdConnection {
     untilMs: number,
   ): Promise<ResponseOf<Of>> {
     return this.#channel.call(method, request, untilMs - this.#clock.nowMs());
+  }
+
+  noteAnswer(): void {
+    this.#answeredAtMs = this.#clock.nowMs();
+  }
+
+  hasAnsweredSince(sinceMs: number): boolean {
+    return this.#answeredAtMs > sinceMs;
+  }
+
+  /** Whether no call was answered since then, although the connection has had the time to open. */
+  isSilentSince(sinceMs: number): boolean {
+    const isOpening =
+      this.#answeredAtMs === -Infinity && this.#clock.nowMs() - this.#openedAtMs < openingMsMax;
+    return !isOpening && !this.hasAnsweredSince(sinceMs);
   }
 
   /** See `EtcdChannel.watch`. */
@@ -89,7 +113,7 @@ export class EtcdConnection {
    * yet.
    *
    * @param timeoutMs How long this call waits. The fetch continues afterwards for the next call,
-   *   because on a busy machine etcd takes longer to check a password than a renewal can wait.
+   *   because on a busy machine etcd takes longer to check a password than a short timeout allows.
    * @returns the token, which is empty if etcd needs none
    */
   async signIn(timeoutMs: number): Promise<string> {
@@ -124,7 +148,12 @@ export class EtcdConnection {
    * `server/proxy/grpcproxy/cluster.go`).
    */
   async isProxy(untilMs: number): Promise<boolean> {
-    this.#isProxy ??= await this.call('memberList', {}, untilMs).then(
+    return this.#isProxy ?? this.askIfProxy(untilMs);
+  }
+
+  /** Like `isProxy`, but always makes a call. */
+  async askIfProxy(untilMs: number): Promise<boolean> {
+    this.#isProxy = await this.call('memberList', {}, untilMs).then(
       ({ header }) => (header as object | null) === null,
       (error: unknown) => {
         // Some etcd releases allow this call only for root. A proxy allows it for every user.

@@ -97,6 +97,11 @@ export function isRefusedForKeys(error: unknown): boolean {
   return isPermissionDenied(error) || isTooLarge(error);
 }
 
+/** An election in etcd has interrupted the call. */
+export function isLeaderChanged(error: unknown): boolean {
+  return messageOf(error).includes('leader changed');
+}
+
 /** The revision that was asked for is older than etcd's last compaction. */
 export function isCompacted(error: unknown): boolean {
   return messageOf(error).includes('required revision has been compacted');

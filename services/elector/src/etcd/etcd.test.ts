@@ -151,7 +151,7 @@ describe('leases', () => {
     const shortest = await client.grant(1);
     assert.equal(shortest.ttlMs, 2_000, 'etcd grants no less than 3/2 of its election timeout');
     const { leaseId } = await client.grant(600);
-    assert.equal(await client.renew(leaseId), 600_000);
+    assert.equal((await client.renew(leaseId)).ttlMs, 600_000);
     const life = await client.life(leaseId);
     assert.ok(life.ttlMs === 600_000 && life.remainingMs > 0 && life.remainingMs <= 600_000);
     const listed = await etcdctl(etcd.endpoint, 'lease', 'list');
@@ -240,14 +240,35 @@ describe('connections', () => {
     await count(0);
   });
 
-  test('a call that is not answered ends at its deadline, and the next endpoint is used', async () => {
+  test('a write that is not answered ends at its deadline, and the next endpoint is used', async () => {
+    await using proxy = await TcpProxy.start(etcd.endpoint);
+    using session = new EtcdSession(optionsOf([proxy.endpoint, etcd.endpoint]));
+    const grant = (limits = {}) =>
+      session.call('granting', (to, untilMs) => to.call('leaseGrant', { TTL: 2 }, untilMs), limits);
+    await grant();
+    proxy.set({ kind: 'hold' });
+    await assert.rejects(grant({ timeoutMs: 300 }), { code: 'ETCD_TIMEOUT' });
+    await grant();
+  });
+
+  test('P15.2: a read that is late is answered by the next endpoint, which is used from then on', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint);
     using client = open([proxy.endpoint, etcd.endpoint]);
-    await client.readHistory('s2/a');
+    await client.readRaftLog();
     proxy.set({ kind: 'hold' });
-    const isTimeout = (error: unknown) => isElectorError(error, 'ETCD_TIMEOUT');
-    await assert.rejects(client.readHistory('s2/a', { timeoutMs: 300 }), isTimeout);
     assert.equal((await client.readHistory('s2/a')).markKey, undefined);
+    assert.equal(client.leaseRoute.endpoint, etcd.endpoint);
+  });
+
+  test('a renewal that is never answered does not outlive its client for a whole lease', async () => {
+    await using proxy = await TcpProxy.start(etcd.endpoint);
+    using client = open([proxy.endpoint]);
+    const { leaseId } = await client.grant(60);
+    proxy.set({ kind: 'hold' });
+    const renewing = client.renew(leaseId);
+    await eventually('a second connection', () => proxy.connections === 2);
+    client[Symbol.dispose]();
+    await assert.rejects(renewing, /connection dropped/);
   });
 
   test('calls whose timeout is shorter than a dial do not abort every dial', async () => {

@@ -3,8 +3,7 @@
  * etcd's history), conditional writes, and leases. Revisions are bigints, bytes are strings
  * (`bytes.ts`), and no type of etcd3 is exposed.
  *
- * Leases have a connection of their own, so that a large read or a flood of watch events never
- * delays a leader's renewal.
+ * Leases have a connection of their own. A renewal uses both connections, so neither fails unnoticed.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../options/config.ts';
@@ -73,6 +72,11 @@ export type KeyEdit =
  */
 const editsPerTransactionMax = 100;
 
+const repeatable = { isRepeatable: true } as const;
+
+/** The header of an answer that names no cluster. */
+const noHeader = { cluster_id: '0', revision: '0', raft_term: '0' };
+
 export interface GrantedLease {
   readonly leaseId: bigint;
   /** The TTL that etcd granted, which can be longer than the requested one. */
@@ -98,14 +102,12 @@ export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
 }
 
 export class Etcd implements Disposable {
-  readonly endpointCount: number;
   readonly #data: EtcdSession;
   readonly #leases: EtcdSession;
 
   constructor({ onCall, ...options }: EtcdClientOptions) {
     const open = (connection: 'data' | 'lease'): EtcdSession =>
       new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) });
-    this.endpointCount = options.endpoints.length;
     this.#data = open('data');
     this.#leases = open('lease');
   }
@@ -146,13 +148,12 @@ export class Etcd implements Disposable {
   async readValues(
     heads: readonly KeyHead[],
     read: Pick<KeysRead, 'clusterId' | 'revision'>,
-    limits?: CallLimits,
   ): Promise<readonly EtcdKey[]> {
     if (heads.length === 0) return [];
     const revision = read.revision.toString();
     const reads = heads.map(({ key }) => ({ request_range: { key: toBytes(key), revision } }));
     const what = 'reading the candidates';
-    const anywhere = { ...limits, anyCluster: true };
+    const anywhere = { anyCluster: true };
     const { header, responses } = await this.#transact(what, [], reads, [], anywhere);
     return heads.map(({ modRevision }, index) => {
       const [raw] = responses[index]?.response_range.kvs ?? [];
@@ -242,7 +243,6 @@ export class Etcd implements Disposable {
   async edit(
     edits: readonly KeyEdit[],
     mark: { readonly key: string; readonly modRevision: bigint },
-    limits?: CallLimits,
   ): Promise<readonly (bigint | undefined)[]> {
     const parts = Array.from({ length: Math.ceil(edits.length / editsPerTransactionMax) }, (_, n) =>
       edits.slice(n * editsPerTransactionMax, (n + 1) * editsPerTransactionMax),
@@ -256,7 +256,8 @@ export class Etcd implements Disposable {
           condition,
           part.map(toOperation),
           [],
-          limits,
+          // A successor waits for a deletion, whose condition makes a second one harmless.
+          { isRepeatable: part.every((edit) => edit.do === 'delete') },
         );
         if (!succeeded) {
           throw new ElectorError('FENCED', `${readable(what)}: ${mark.key} was changed meanwhile`);
@@ -299,14 +300,20 @@ export class Etcd implements Disposable {
   /** Reads a key linearizably; undefined if it does not exist. */
   async get(key: string): Promise<EtcdKey | undefined> {
     const read = { request_range: { key: toBytes(key) } };
-    const { responses } = await this.#transact(`reading ${key}`, [], [read]);
+    const { responses } = await this.#transact(`reading ${key}`, [], [read], [], repeatable);
     return responses[0]?.response_range.kvs.map(toKey)[0];
   }
 
   /** Like `get` for at most 100 keys, all at one revision. */
   async getAll(keys: readonly string[]): Promise<readonly (EtcdKey | undefined)[]> {
     const reads = keys.map((key) => ({ request_range: { key: toBytes(key) } }));
-    const { responses } = await this.#transact(`reading ${keys[0] ?? ''}`, [], reads);
+    const { responses } = await this.#transact(
+      `reading ${keys[0] ?? ''}`,
+      [],
+      reads,
+      [],
+      repeatable,
+    );
     return responses.map((each) => each.response_range.kvs.map(toKey)[0]);
   }
 
@@ -338,6 +345,18 @@ export class Etcd implements Disposable {
     return (await this.#transact(what, conditions, [{ request_put: put }], [], limits)).succeeded;
   }
 
+  /** Finds an endpoint that answers, because a grant is not repeatable and its connection was idle. */
+  async prepareGrant(): Promise<void> {
+    await this.#leases.call(
+      'granting a lease',
+      async (connection, untilMs) => {
+        await connection.askIfProxy(untilMs);
+        return { header: noHeader };
+      },
+      repeatable,
+    );
+  }
+
   async grant(ttlSeconds: number): Promise<GrantedLease> {
     const response = await this.#leases.call('granting a lease', (connection, untilMs) =>
       grantLease(connection, ttlSeconds, untilMs),
@@ -348,17 +367,22 @@ export class Etcd implements Disposable {
   /**
    * Renews a lease once.
    *
-   * @returns the TTL that it now has, in milliseconds
+   * @param knownTerm A raft term that etcd has reached. A member that is behind it is passed over.
+   * @returns the TTL that the lease now has, in milliseconds, and the raft term of that answer
    * @throws ElectorError `LEASE_LOST` when etcd does not know it any more
    */
-  async renew(leaseId: bigint, limits?: CallLimits): Promise<number> {
+  async renew(
+    leaseId: bigint,
+    limits?: CallLimits,
+    knownTerm = '0',
+  ): Promise<Pick<LeaseLife, 'raftTerm' | 'ttlMs'>> {
     const response = await this.#leases.call(
       'renewing a lease',
-      (connection, untilMs) => renewLease(connection, leaseId, untilMs),
-      limits,
+      (connection, untilMs) => renewLease(connection, leaseId, untilMs, knownTerm),
+      { ...limits, ...repeatable },
     );
     const ttlMs = response.TTL * 1_000;
-    if (ttlMs > 0) return ttlMs;
+    if (ttlMs > 0) return { raftTerm: response.header.raft_term, ttlMs };
     throw new ElectorError('LEASE_LOST', `etcd no longer knows lease ${formatLeaseId(leaseId)}`);
   }
 
@@ -376,13 +400,13 @@ export class Etcd implements Disposable {
    *
    * @returns the revision at which its keys were deleted; undefined if it was gone, so only a read can show when
    */
-  async revoke(leaseId: bigint, limits?: CallLimits): Promise<bigint | undefined> {
+  async revoke(leaseId: bigint): Promise<bigint | undefined> {
     try {
       const response = await this.#leases.call(
         'revoking a lease',
         (connection, untilMs) =>
           connection.call('leaseRevoke', { ID: leaseId.toString() }, untilMs),
-        limits,
+        repeatable,
       );
       return BigInt(response.header.revision);
     } catch (error) {
@@ -391,12 +415,12 @@ export class Etcd implements Disposable {
     }
   }
 
-  async life(leaseId: bigint, limits?: CallLimits): Promise<LeaseLife> {
+  async life(leaseId: bigint): Promise<LeaseLife> {
     const { header, TTL, grantedTTL } = await this.#leases.call(
       'asking what is left of a lease',
       (connection, untilMs) =>
         connection.call('leaseTimeToLive', { ID: leaseId.toString() }, untilMs),
-      limits,
+      repeatable,
     );
     const remainingMs = Math.max(0, Number(TTL)) * 1_000;
     return { raftTerm: header.raft_term, remainingMs, ttlMs: Number(grantedTTL) * 1_000 };
@@ -442,7 +466,7 @@ export class Etcd implements Disposable {
         if (isBehind) connection.askRaftLogAgain();
         return { ...response, raftLog, isStatusRefused: connection.isStatusRefused };
       },
-      { ...limits, anyCluster: true },
+      { ...limits, ...repeatable, anyCluster: true },
     );
     const [mark, ...found] = responses.map((each) => each.response_range);
     return {

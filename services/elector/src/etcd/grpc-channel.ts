@@ -5,12 +5,12 @@
  */
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
-import { ChannelCredentials, connectivityState, InterceptingCall } from '@grpc/grpc-js';
+import { ChannelCredentials, connectivityState, InterceptingCall, status } from '@grpc/grpc-js';
 import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import { dialTarget, openOwnedChannel, withoutAddressAsServerName } from '@herald/wire';
-import { electorLimits } from '../options/config.ts';
+import { defaults, electorLimits } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import type {
   EtcdChannel,
@@ -157,13 +157,31 @@ function showing(token: () => string): Interceptor {
         next(metadata, {
           // Change the text, because etcd3 retries immediately and for ever if it recognizes this
           // error.
-          onReceiveStatus: (status, pass) => {
-            const details = status.details.replace(/^etcdserver: (?=invalid auth token)/, '');
-            pass({ ...status, details });
+          onReceiveStatus: (ended, pass) => {
+            const details = ended.details.replace(/^etcdserver: (?=invalid auth token)/, '');
+            pass({ ...ended, details });
           },
         });
       },
     });
+}
+
+/** Keeps each call in `open` until it has ended. */
+function tracking(open: Set<InterceptingCall>): Interceptor {
+  return (options, nextCall) => {
+    const call: InterceptingCall = new InterceptingCall(nextCall(options), {
+      start: (metadata, _, next) => {
+        open.add(call);
+        next(metadata, {
+          onReceiveStatus: (ended, pass) => {
+            open.delete(call);
+            pass(ended);
+          },
+        });
+      },
+    });
+    return call;
+  };
 }
 
 let connectionCount = 0;
@@ -171,6 +189,7 @@ let connectionCount = 0;
 class GrpcChannel implements EtcdChannel {
   readonly #etcd: Etcd3;
   readonly #streams = new Set<{ cancel(): void }>();
+  readonly #calls = new Set<InterceptingCall>();
   #isClosed = false;
 
   constructor(endpoint: string, tls: EtcdTls | undefined, token: (() => string) | undefined) {
@@ -181,7 +200,7 @@ class GrpcChannel implements EtcdChannel {
       grpcOptions: {
         ...channelOptions,
         // This is a client option, which etcd3 passes on together with the channel options.
-        ...(token && { interceptors: [showing(token)] }),
+        interceptors: [tracking(this.#calls), ...(token ? [showing(token)] : [])],
         // grpc-js shares a TCP connection between channels with equal options. This made-up option
         // differs for each connection, so only this connection's KV and Watch channels share a TCP
         // connection.
@@ -231,6 +250,10 @@ class GrpcChannel implements EtcdChannel {
     setImmediate(() => {
       this.#etcd.close();
     });
+    // A renewal may wait for a whole lease, and would keep the socket and the process alive.
+    setTimeout(() => {
+      for (const call of this.#calls) call.cancelWithStatus(status.CANCELLED, 'connection dropped');
+    }, defaults.etcdCallTimeoutMs).unref();
   }
 }
 

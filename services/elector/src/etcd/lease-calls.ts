@@ -9,6 +9,7 @@
  * answers in whole seconds, rounded down, so the lease is one second longer than the TTL that is
  * returned.
  */
+import { ElectorError } from '../errors.ts';
 import type { EtcdConnection } from './connection.ts';
 import type { RawHeader } from './session.ts';
 
@@ -35,11 +36,29 @@ export async function renewLease(
   connection: EtcdConnection,
   leaseId: bigint,
   untilMs: number,
+  knownTerm: string,
 ): Promise<LeaseAnswer> {
   const request = { ID: leaseId.toString() };
-  const answer = await connection.call('leaseKeepAlive', request, untilMs);
-  const { header, ID, TTL } = (await connection.isProxy(untilMs))
+  const [answer, isProxy] = await Promise.all([
+    connection.call('leaseKeepAlive', request, untilMs),
+    connection.isProxy(untilMs),
+  ]);
+  const { header, ID, TTL } = isProxy
     ? await connection.call('leaseTimeToLive', request, untilMs)
     : answer;
+  if (isEarlierTerm(header.raft_term, knownTerm)) {
+    throw new ElectorError(
+      'ETCD_UNREACHABLE',
+      `etcd at ${connection.endpoint} has missed an election of its cluster`,
+    );
+  }
   return { header, ID, TTL: Number(TTL) };
+}
+
+/**
+ * A Raft leader renews leases without asking the others, even if they have replaced it. Its answers
+ * then still name its own term. The term 0 means that the answer names none.
+ */
+export function isEarlierTerm(answered: string, known: string): boolean {
+  return answered !== '0' && BigInt(answered) < BigInt(known);
 }

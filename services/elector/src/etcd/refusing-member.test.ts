@@ -42,9 +42,12 @@ describe('a learner among the endpoints', () => {
       const endpoints = [member.endpoint, etcd.endpoint];
       using client = new Etcd({ endpoints, callTimeoutMs: 10_000, random: () => 0 });
       const countBefore = member.refused.length;
-      await assert.rejects(call(client), (error) => isElectorError(error, 'ETCD_UNREACHABLE'));
-      assert.ok(member.refused.length > countBefore, method);
+      // The other calls are repeatable, so they reach the next endpoint by themselves.
+      if (method === 'LeaseGrant' || method === 'Watch') {
+        await assert.rejects(call(client), (error) => isElectorError(error, 'ETCD_UNREACHABLE'));
+      }
       assert.ok((await call(client)) !== undefined, method);
+      await eventually(`${method} was refused`, () => member.refused.length > countBefore);
     }
   });
 

@@ -1,12 +1,9 @@
 /**
- * Decides which etcd endpoint is used, and when to switch. A session holds one connection at a
- * time, regardless of the number of endpoints. If a call gets no answer, the connection is dropped,
- * and the next call dials the next endpoint. Failed calls are not retried here, because only the
- * caller knows what is safe to repeat.
+ * Decides which etcd endpoint is used, and how long a call may take. A call that is safe to repeat
+ * is hedged: if it is late or fails, it also goes to the next endpoints, and the session stays with
+ * the one that answers. Any other call is sent once.
  *
- * Each time a new connection is dropped before its first answer, the next one gets more time.
- * Otherwise calls whose timeout is shorter than a dial would abort every dial, and none would ever
- * succeed.
+ * A connection is dropped if it fails or falls silent, but not because one call on it was slow.
  *
  * The session also sees the header of every answer, so it notices when a different cluster answers.
  */
@@ -14,13 +11,15 @@ import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
-import { ElectorError } from '../errors.ts';
+import { defaults, pace } from '../options/config.ts';
+import { ElectorError, isElectorError } from '../errors.ts';
 import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';
 import type { EtcdAccess } from './connection.ts';
-import { fromEtcd, isConnectionTrouble, refusalKindOf } from './etcd-errors.ts';
+import { Connections } from './connections.ts';
+import { fromEtcd, isConnectionTrouble, isLeaderChanged, refusalKindOf } from './etcd-errors.ts';
 import { openGrpcChannel } from './grpc-channel.ts';
+import { hedge } from './hedge.ts';
 import { SignIn } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
@@ -42,8 +41,10 @@ export interface EtcdSessionOptions {
    * same id, and is detected by its mark and revision (`history/`).
    */
   readonly clusterId?: () => string | undefined;
-  /** The timeout of a call, in milliseconds. Each call can ask for less. */
-  readonly callTimeoutMs: number;
+  /** The longest that any call may take, in milliseconds. Default: it adapts to etcd's answers. */
+  readonly callTimeoutMs?: number | undefined;
+  /** The lease that the calls serve, in milliseconds. Default: the default lease. */
+  readonly ttlMs?: number;
   readonly random: Random;
   /** Default: the clock of this process. */
   readonly clock?: Clock | undefined;
@@ -56,28 +57,37 @@ export interface EtcdSessionOptions {
 }
 
 export interface CallLimits {
-  /** The call's timeout in milliseconds. It is capped at the session's timeout. */
+  /** The call's timeout in milliseconds. It is capped at a `callTimeoutMs` that is set. */
   readonly timeoutMs?: number;
   /**
    * Accepts an answer from any etcd cluster. Used for reads of etcd's history, where the caller
    * checks the cluster itself.
    */
   readonly anyCluster?: boolean;
+  /** The call is hedged, so etcd may carry it out several times. */
+  readonly isRepeatable?: boolean;
 }
+
+interface Answer {
+  readonly header: RawHeader;
+}
+
+type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promise<Response>;
+
+/** What the first answer is expected to take, with a handshake and the check of a password. */
+const firstAnswerMs = 500;
 
 export class EtcdSession implements Disposable {
   readonly clock: Clock;
   readonly #options: EtcdSessionOptions;
   readonly #signIn: SignIn | undefined;
-  #endpointIndex: number;
-  #connection: EtcdConnection | undefined;
-  /** When the present connection was made; undefined once it has answered. */
-  #openingSinceMs: number | undefined;
-  /**
-   * The number of consecutive connections that were dropped because their first answer timed out.
-   */
-  #unansweredCount = 0;
-  #isClosed = false;
+  readonly #connections: Connections;
+  readonly #ttlMs: number;
+  /** How long the last answer took. */
+  #latencyMs = firstAnswerMs;
+  #hasTimedOut = false;
+  /** No endpoint could be reached. Until one answers, a call ends with its first failure, to spare them the dials. */
+  #isFailing = false;
 
   constructor(options: EtcdSessionOptions) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
@@ -85,67 +95,121 @@ export class EtcdSession implements Disposable {
     const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
     this.clock = clock;
     if (access?.user) this.#signIn = new SignIn({ user: access.user, clock, random, onUnneeded });
+    this.#ttlMs = options.ttlMs ?? defaults.ttlSeconds * 1_000;
+    const { endpoints, openChannel = openGrpcChannel } = options;
     // Start at a random endpoint, so that electors do not all load the same etcd member.
-    this.#endpointIndex = Math.floor(options.random() * options.endpoints.length);
+    const first = Math.floor(random() * endpoints.length);
+    this.#connections = new Connections(endpoints, first, clock, (endpoint) => {
+      const [signIn, tls] = [this.#signIn, access?.tls?.()];
+      return new EtcdConnection({ clock, endpoint, openChannel, signIn, tls });
+    });
   }
 
   get callTimeoutMs(): number {
-    return this.#options.callTimeoutMs;
+    return (
+      this.#options.callTimeoutMs ??
+      pace.callTimeoutMs(this.#ttlMs, this.#latencyMs, this.#hasTimedOut)
+    );
   }
 
   /**
-   * Performs one call on the present connection.
-   *
    * @param what What is being done, for the error message: `reading the election`.
    * @throws ElectorError `ETCD_UNREACHABLE`, `ETCD_TIMEOUT`, `ETCD_REFUSED`, `LEASE_LOST`, `HISTORY_LOST`, `CLOSED`
    */
-  async call<Response extends { readonly header: RawHeader }>(
+  async call<Response extends Answer>(
     what: string,
-    perform: (connection: EtcdConnection, untilMs: number) => Promise<Response>,
-    { timeoutMs = Infinity, anyCluster = false }: CallLimits = {},
+    perform: Perform<Response>,
+    { timeoutMs = this.callTimeoutMs, anyCluster = false, isRepeatable = false }: CallLimits = {},
   ): Promise<Response> {
-    const connection = this.connect();
-    const limitMs = Math.min(timeoutMs, this.#options.callTimeoutMs);
+    const { clock } = this;
+    const [startMs, wasFailing] = [clock.nowMs(), this.#isFailing];
+    const limitMs = Math.min(timeoutMs, this.#options.callTimeoutMs ?? Infinity);
+    const routes = this.#connections.inTurn().slice(0, isRepeatable ? Infinity : 1);
+    const attempts = routes.map((connect, index) => async () => {
+      const sentAtMs = clock.nowMs();
+      const timeoutMs = index === 0 ? limitMs : startMs + limitMs - sentAtMs;
+      if (index > 0 && timeoutMs <= 0)
+        throw new ElectorError('ETCD_TIMEOUT', `${what}: no time left`);
+      const connection = connect();
+      // A wrong entry among the spare endpoints must not look like a replaced etcd.
+      const limits = { timeoutMs, anyCluster: anyCluster && index === 0, isRepeatable };
+      return {
+        connection,
+        sentAtMs,
+        response: await this.#send(connection, what, perform, limits),
+      };
+    });
+    const { connection, response, sentAtMs } = await hedge(attempts, {
+      clock,
+      delayMs: Math.min(this.#latencyMs + pace.hedgeMs(this.#ttlMs), limitMs / 2),
+      isFinal: (error, index) =>
+        !isElectorError(error) ||
+        error.code === 'LEASE_LOST' ||
+        (index === 0 && (wasFailing || !isConnectionTrouble(error))),
+    }).catch((error: unknown) => {
+      this.#isFailing = isElectorError(error, 'ETCD_UNREACHABLE') && isRepeatable;
+      throw error;
+    });
+    this.#isFailing = false;
+    this.#latencyMs = clock.nowMs() - sentAtMs;
+    this.#connections.prefer(connection, startMs);
+    return response;
+  }
+
+  async #send<Response extends Answer>(
+    connection: EtcdConnection,
+    what: string,
+    perform: Perform<Response>,
+    { anyCluster, isRepeatable, timeoutMs }: Required<CallLimits>,
+  ): Promise<Response> {
+    const sentAtMs = this.clock.nowMs();
     let token: string | undefined;
     const attempt = async (): Promise<Response> => {
-      token = await connection.signIn(limitMs);
-      return perform(connection, this.clock.nowMs() + limitMs);
+      token = await connection.signIn(timeoutMs);
+      return perform(connection, this.clock.nowMs() + timeoutMs);
     };
     try {
       const response = await attempt().catch((error: unknown) => {
+        // This member has just learnt of etcd's new leader, so it is the best one to ask again.
+        if (isRepeatable && isLeaderChanged(error) && this.isOpen(connection)) {
+          return perform(connection, sentAtMs + timeoutMs);
+        }
         // etcd did nothing, so the call is safe to repeat with a new token.
         if (token === undefined || this.#signIn?.dropIfSpent(token, error) !== true) throw error;
         return attempt();
       });
-      this.#recordAnswer(connection);
+      connection.noteAnswer();
+      this.#hasTimedOut = false;
+      this.#signIn?.prove();
       if (!anyCluster) this.#checkCluster(response.header, connection);
       this.#options.onCall?.('ok');
       return response;
     } catch (thrown) {
       this.#options.onCall?.('failed');
-      throw this.failed(connection, thrown, what);
+      throw this.failed(connection, thrown, what, sentAtMs);
     }
   }
 
   /** The present connection, or a new one; it dials when it is first used. */
   connect(): EtcdConnection {
-    if (this.#isClosed) throw new ElectorError('CLOSED', 'the etcd session is closed');
-    const endpoint = this.#options.endpoints[this.#endpointIndex];
-    assert(endpoint !== undefined, 'the endpoint index is within the list');
-    if (this.#connection === undefined) {
-      const { access, openChannel = openGrpcChannel } = this.#options;
-      const [clock, signIn, tls] = [this.clock, this.#signIn, access?.tls?.()];
-      this.#connection = new EtcdConnection({ clock, endpoint, openChannel, signIn, tls });
-      this.#openingSinceMs = this.clock.nowMs();
-    }
-    return this.#connection;
+    return this.#connections.present();
+  }
+
+  /** False once the session has dropped the connection. */
+  isOpen(connection: EtcdConnection): boolean {
+    return this.#connections.isOpen(connection);
   }
 
   /**
    * Records a failure on `connection`, drops the connection if it may be the cause, and returns the
    * error to throw.
    */
-  failed(connection: EtcdConnection, thrown: unknown, what: string): ElectorError {
+  failed(
+    connection: EtcdConnection,
+    thrown: unknown,
+    what: string,
+    sentAtMs: number,
+  ): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
     this.#signIn?.dropIfSpent(connection.token, thrown);
     const isToBlame =
@@ -155,12 +219,10 @@ export class EtcdSession implements Disposable {
       error.code === 'HISTORY_LOST' ||
       // A client certificate can identify the etcd user too, so reconnect if it has been replaced.
       (refusalKindOf(thrown) === 'user' && !connection.isOpenedWith(this.#options.access?.tls?.()));
-    if (!isToBlame || this.#connection !== connection) return error;
-    if (error.code === 'ETCD_TIMEOUT' && this.#openingSinceMs !== undefined) {
-      if (this.#isToBeAwaited(this.#openingSinceMs)) return error;
-      this.#unansweredCount++;
-    }
-    this.#giveUp(connection);
+    const isTimeout = error.code === 'ETCD_TIMEOUT';
+    this.#hasTimedOut ||= isTimeout;
+    if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
+      this.#connections.drop(connection);
     return error;
   }
 
@@ -168,12 +230,12 @@ export class EtcdSession implements Disposable {
    * Drops the connection because it reaches the wrong etcd. The next endpoint may be the right one.
    */
   distrust(): void {
-    if (this.#connection !== undefined) this.#giveUp(this.#connection);
+    this.#connections.drop();
   }
 
   /** Checks the header of an answer that came on a stream. */
   checkHeader(connection: EtcdConnection, header: RawHeader): void {
-    this.#recordAnswer(connection);
+    this.#signIn?.prove();
     this.#checkCluster(header, connection);
   }
 
@@ -193,29 +255,7 @@ export class EtcdSession implements Disposable {
     );
   }
 
-  #recordAnswer(connection: EtcdConnection): void {
-    if (this.#connection !== connection) return;
-    this.#openingSinceMs = undefined;
-    this.#unansweredCount = 0;
-    this.#signIn?.prove();
-  }
-
-  /**
-   * Whether to keep waiting for a connection that was opened at `sinceMs` and has not answered yet.
-   */
-  #isToBeAwaited(sinceMs: number): boolean {
-    return this.clock.nowMs() - sinceMs < pace.openingPatienceMs(this.#unansweredCount);
-  }
-
-  #giveUp(connection: EtcdConnection): void {
-    connection.close();
-    this.#connection = undefined;
-    this.#endpointIndex = (this.#endpointIndex + 1) % this.#options.endpoints.length;
-  }
-
   [Symbol.dispose](): void {
-    this.#isClosed = true;
-    this.#connection?.close();
-    this.#connection = undefined;
+    this.#connections[Symbol.dispose]();
   }
 }

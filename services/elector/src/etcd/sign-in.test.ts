@@ -70,7 +70,7 @@ describe('a user of etcd', () => {
     user = { ...user, password: 'second' };
     await asRoot('user', 'delete', user.username); // with all its tokens
     await addUser(user);
-    assert.equal(await client.renew(leaseId), 60_000);
+    assert.equal((await client.renew(leaseId)).ttlMs, 60_000);
     await read(client);
   });
 

@@ -20,8 +20,9 @@ export interface KeyChange {
 }
 
 /**
- * Changes of keys under the prefixes from `startRevision` on, until `signal` aborts (then it
- * returns). All prefixes share a stream: etcd allows only 250 streams on a connection with TLS.
+ * Changes of keys under the prefixes from `startRevision` on, until `signal` aborts or the
+ * session moves to another connection (then it returns).
+ * All prefixes share a stream: etcd allows only 250 streams on a connection with TLS.
  *
  * @throws ElectorError `WATCH_ENDED`, `ETCD_UNREACHABLE`, `ETCD_TIMEOUT`, `HISTORY_LOST`, `CLOSED`
  */
@@ -33,6 +34,7 @@ export async function* watchPrefixes(
 ): AsyncGenerator<readonly KeyChange[], void, undefined> {
   if (signal.aborted) return;
   const connection = session.connect();
+  const sentAtMs = session.clock.nowMs();
   const [only] = prefixes;
   const what = `watching ${prefixes.length === 1 && typeof only === 'string' ? only : 'elections'}`;
   // The stream has no deadline, because a watch may stay quiet for long. Only its creation has a
@@ -60,8 +62,13 @@ export async function* watchPrefixes(
     }
     throw new ElectorError('WATCH_ENDED', `${what}: etcd ended it`);
   } catch (thrown) {
-    if (isAborted(signal)) return;
-    throw session.failed(connection, over.signal.aborted ? over.signal.reason : thrown, what);
+    if (isAborted(signal) || !session.isOpen(connection)) return;
+    throw session.failed(
+      connection,
+      over.signal.aborted ? over.signal.reason : thrown,
+      what,
+      sentAtMs,
+    );
   } finally {
     cancelTimer();
     signal.removeEventListener('abort', stop);

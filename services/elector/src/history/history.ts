@@ -177,7 +177,7 @@ export class History {
     const verdict = judgeHistory(read, before);
     if (this.#isOvertaken(verdict, before)) return undefined;
     const isDoubtful = this.#isDoubtful(verdict);
-    if (isDoubtful) await this.#settleDoubt(read, limits);
+    if (isDoubtful) await this.#settleDoubt(read, verdict, limits);
     else this.#take(read, verdict, before);
     if (this.#refusal !== undefined) throw this.#error();
     if (isDoubtful) {
@@ -204,9 +204,9 @@ export class History {
    *
    * @throws ElectorError when etcd cannot be reached
    */
-  async catchUp(limits?: CallLimits): Promise<void> {
+  async catchUp(): Promise<void> {
     const before = this.#before();
-    await this.#judge(await this.#options.etcd.readHistoryThroughLog(this.markKey, limits), before);
+    await this.#judge(await this.#options.etcd.readHistoryThroughLog(this.markKey), before);
   }
 
   /**
@@ -305,7 +305,7 @@ export class History {
   async #judge(read: HistoryRead, before: KnownBefore): Promise<HistoryRead> {
     const verdict = judgeHistory(read, before);
     if (this.#isOvertaken(verdict, before)) return read;
-    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read);
+    if (this.#isDoubtful(verdict)) return this.#settleDoubt(read, verdict);
     this.#take(read, verdict, before);
     return read;
   }
@@ -334,11 +334,17 @@ export class History {
    * @throws ElectorError when etcd cannot be reached. The loss then remains suspected, and the next
    *   read calls this method again
    */
-  async #settleDoubt(discarded: HistoryRead, limits?: CallLimits): Promise<HistoryRead> {
+  async #settleDoubt(
+    discarded: HistoryRead,
+    { kind }: HistoryVerdict,
+    limits?: CallLimits,
+  ): Promise<HistoryRead> {
     const { etcd } = this.#options;
     // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
-    const doubt = { read: this.#doubt?.read ?? discarded };
+    // Only another sign of a loss renews the doubt. Otherwise overlapping reads would never end it.
+    const open = this.#doubt;
+    const doubt = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
     this.#doubt = doubt;
     const before = this.#before();
     const read = await etcd.readHistoryThroughLog(this.markKey, limits);

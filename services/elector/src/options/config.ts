@@ -55,17 +55,28 @@ export const pace = {
    * relies on it. At least 100 ms, since the latter does not shrink with the TTL; at most 1 s.
    */
   marginMs: (ttlMs: number): number => clamp(ttlMs / 10, 100, 1_000),
-  /** Two renewals can fail before the deadline is in danger. */
-  renewIntervalMs: (ttlMs: number): number => ttlMs / 3,
+  /** How often a leader publishes its record. A standby renews its lease as often. */
+  publishIntervalMs: (ttlMs: number): number => ttlMs / 3,
+  /** How often a leader renews its lease. An outage of etcd then finds 0.73 of the TTL left. */
+  renewIntervalMs: (ttlMs: number): number => ttlMs / 6,
   /**
-   * The timeout of a call that a lease depends on. A renewal and its read are sent together. So if
-   * both connections have just died, the elector notices after T/3 + T/5, where T is the TTL. After
-   * a pause of T/12 it retries on new connections, long before the deadline at 0.9 T.
+   * How much later than the last answer a call may be before it also goes to the next endpoint.
+   * Three endpoints are thus asked between two renewals, and within the 2 s of `close()`.
    */
-  callTimeoutMs: (ttlMs: number): number => clamp(ttlMs / 5, 200, 5_000),
-
-  /** How long one pass of the control loop may act on elections, and so delay a renewal. */
-  actMsMax: (ttlMs: number): number => ttlMs / 6,
+  hedgeMs: (ttlMs: number): number => clamp(ttlMs / 18, 150, 500),
+  /**
+   * The default timeout of all calls but renewals. It is 2 s while etcd is fast. A long lease lets
+   * it grow with etcd's answers, and double after a timeout, so that a first slow answer is seen.
+   */
+  callTimeoutMs: (ttlMs: number, latencyMs: number, hasTimedOut: boolean): number => {
+    const usualMs = defaults.etcdCallTimeoutMs;
+    const neededMs = Math.max(3 * latencyMs, hasTimedOut ? 2 * usualMs : 0);
+    return Math.max(usualMs, Math.min(neededMs, ttlMs / 2));
+  },
+  /** How long an elector stays a standby although it cannot read its elections, and so cannot lead. */
+  unreadMsMax: (ttlMs: number): number => 2 * ttlMs,
+  /** How long a former leader waits for the release of its key, before it retracts its record. */
+  retractAfterMs: 600,
   /** The pause after a failed pass or a broken watch. */
   retryBackoff: { baseMs: 50, capMs: 3_000 },
   /** Pause before an election that etcd has refused is tried again. A refused read can cost etcd as much as the largest answer. */
@@ -82,19 +93,8 @@ export const pace = {
    */
   retryMsMax: (ttlMs: number): number => clamp(ttlMs / 12, 100, 2_000),
   /**
-   * How long a new connection may take for its first answer, regardless of the calls' timeouts,
-   * after this many connections in a row were dropped without an answer.
-   *
-   * It is 0 at first, because a dead etcd member must not cost a renewal more than its timeout.
-   * Then it is half a second, doubling up to 4 s. On a slow link or a starved CPU a dial takes
-   * longer than a renewal waits, so the elector would otherwise redial for ever. A higher limit
-   * would delay recovery after a black hole ends.
-   */
-  openingPatienceMs: (unansweredCount: number): number =>
-    unansweredCount === 0 ? 0 : Math.min(4_000, 500 * 2 ** Math.min(unansweredCount - 1, 30)),
-  /**
    * How long before a leader's deadline a command gets SIGTERM if no renewal succeeds. Renewals are
-   * retried until then, and two have failed after 0.7 of the TTL.
+   * retried until then, which is 0.7 of the TTL after the last one.
    */
   noticeMs: (ttlMs: number): number => ttlMs / 5,
   /**
@@ -114,7 +114,7 @@ export const pace = {
    * dies within them, the failover takes this much longer.
    */
   bystanderDelayMs: 150,
-  /** Elections are read again after this time, even if the watch reports nothing. */
+  /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
   /**
    * How long a key with this elector's id can be a leftover from before a restart. It lasts until
@@ -129,7 +129,7 @@ export const pace = {
   /**
    * The fraction of a record's validity after which other electors vouch for a silent leader
    * (publish a record on its behalf). Each adds a random part of the second fraction, so that
-   * usually only one vouches. A leader renews every third of its lease, and etcd rounds the
+   * usually only one vouches. A leader publishes every third of its lease, and etcd rounds the
    * remaining time down to whole seconds. So with a fraction of one half, electors would vouch for
    * leaders that are on time.
    */

@@ -29,7 +29,10 @@ export interface EtcdOptions {
   readonly tls?: EtcdTls | (() => EtcdTls);
   /** User and password, if etcd requires them. A function is called for each login. */
   readonly user?: EtcdUser | (() => EtcdUser);
-  /** How long one call may take, in milliseconds. Default: 2000. */
+  /**
+   * How long one call may take, in milliseconds. Default: 2000, or up to half of the lease while etcd is slow. A renewal
+   * may take the whole lease unless this is set.
+   */
   readonly callTimeoutMs?: number;
   /** How long `createElector` waits for etcd, in milliseconds. Default: 10000. */
   readonly waitMs?: number;

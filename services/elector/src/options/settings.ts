@@ -75,7 +75,7 @@ export interface ElectorSettings
   readonly etcd: {
     readonly endpoints: readonly string[];
     readonly access: EtcdAccess;
-    readonly callTimeoutMs: number;
+    readonly callTimeoutMs: number | undefined;
     readonly waitMs: number;
   };
   readonly listen: ListenAddress;
@@ -245,7 +245,7 @@ export function takeEtcd(options: GivenOptions['etcd']): ElectorSettings['etcd']
   return {
     endpoints: takeList(endpoints, 'etcd', takeEndpoint, { min: 1 }),
     access: { ...(tls && { tls: asFunction(tls) }), ...(user && { user: takeUser(user) }) },
-    callTimeoutMs: takeNumber(callTimeoutMs ?? defaults.etcdCallTimeoutMs, 'etcd.callTimeoutMs'),
+    callTimeoutMs: ifAny(callTimeoutMs, 'etcd.callTimeoutMs', takeNumber),
     waitMs: takeWholeNumber(waitMs ?? defaults.etcdWaitMs, 'etcd.waitMs', waitRange),
   };
 }

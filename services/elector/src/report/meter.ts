@@ -4,7 +4,13 @@ import type { MemberObserver } from '@herald/member';
 
 export interface Meter extends MemberObserver {
   renewed(election: ElectionName, outcome: 'ok' | 'failed', durationMs: number): void;
+  /** A renewal has succeeded shortly before the deadline. */
+  renewedLate(): void;
   etcdCall(session: 'data' | 'lease', outcome: 'ok' | 'failed'): void;
 }
 
-export const noMeter: Meter = { renewed: () => undefined, etcdCall: () => undefined };
+export const noMeter: Meter = {
+  renewed: () => undefined,
+  renewedLate: () => undefined,
+  etcdCall: () => undefined,
+};

@@ -31,6 +31,7 @@ export class ElectorMeter implements Meter {
     'herald_elector_etcd_calls_total',
     'Calls to etcd; leases have a connection of their own',
   );
+  #lateCount = 0;
 
   applied(held: HeldRecord, isChange: boolean): void {
     this.#leaders.applied(held, isChange);
@@ -38,6 +39,10 @@ export class ElectorMeter implements Meter {
 
   renewed(election: ElectionName, outcome: string, durationMs: number): void {
     this.#observeRenewal({ election, outcome }, durationMs / 1_000);
+  }
+
+  renewedLate(): void {
+    this.#lateCount++;
   }
 
   etcdCall(connection: string, outcome: string): void {
@@ -56,6 +61,11 @@ export class ElectorMeter implements Meter {
     exposeMember(metrics, member);
     exposeCandidacies(metrics, elections);
     exposeJobs(metrics, elections);
+    metrics.counter(
+      'herald_elector_late_renewals_total',
+      'Renewals that succeeded after 60 % of the lease had passed; the log names the cause',
+      () => [{ value: this.#lateCount }],
+    );
     metrics.gauge(
       'herald_elector_history_lost',
       '1 while this elector stays out of all elections because etcd lost its history',

@@ -3,6 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulate } from './simulate.ts';
 
-test('P1, P2, P4, P6, P11, P12: ten seeds of random faults break no rule', async () => {
+test('P1, P2, P4, P6, P11, P12, P15: ten seeds of random faults break no rule', async () => {
   assert.match(await simulate('--seeds', '10'), /\n10 runs, 0 broken\n$/);
 });

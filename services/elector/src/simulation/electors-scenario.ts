@@ -9,6 +9,7 @@ import { driftMax } from './checks.ts';
 import { Crontab } from './crontab.ts';
 import { crontabFaults, faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
 import type { FaultName, Strike } from './faults.ts';
+import { checkSteadiness } from './ordinary-events.ts';
 import { findUnrest } from './recovery.ts';
 import type { ClockErrors } from './virtual-process.ts';
 import { World } from './world.ts';
@@ -142,6 +143,7 @@ class Run {
     await world.until('all are candidates', () =>
       world.elections.every((each) => world.lines.of(each).length === 3),
     );
+    await checkSteadiness(world);
     this.#raiseWhenNeeded();
     const cron = new AbortController();
     for (const crontab of this.#crontabs) crontab.install(cron.signal);

@@ -272,7 +272,7 @@ describe('a record', () => {
     const { world, a, b } = await threeInLine({ ttlSeconds: 60 });
     const mend = a.network.disturb(() => lost);
     a.call(() => candidacyOf(a).stepDown());
-    await world.until('its record expires', () => newsAt(b) === 'a expired', 5_000);
+    await world.until('its record expires', () => newsAt(b) === 'a expired', 700);
     world.time.after(5_000, mend);
     await world.until(
       'b leads',

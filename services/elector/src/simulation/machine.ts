@@ -178,6 +178,8 @@ const shownFields = [
   'trouble',
   'waitingFor',
   'hint',
+  'cause',
+  'remedy',
 ];
 
 function shown(value: unknown): readonly string[] {

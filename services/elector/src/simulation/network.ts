@@ -37,6 +37,8 @@ export interface NetworkOptions {
 export class Network {
   /** When etcd last answered a read of this machine with old data. */
   staleReadAtMs = -Infinity;
+  /** Connections that were opened so far, and those of them that are still open. */
+  readonly connections = { dialled: 0, open: 0 };
   readonly #options: NetworkOptions;
   readonly #disturbances = new Set<Disturbance>();
 
@@ -54,6 +56,9 @@ export class Network {
 
   open(process: VirtualProcess, endpoint: string, token = (): string => ''): EtcdChannel {
     const closed = new AbortController();
+    this.connections.dialled++;
+    this.connections.open++;
+    closed.signal.addEventListener('abort', () => this.connections.open--);
     return {
       call: (method, request, timeoutMs) =>
         this.#call(process, { endpoint, method, request }, token(), timeoutMs),
@@ -110,7 +115,8 @@ export class Network {
     const { model } = this.#options.etcd;
     if (method === 'leaseKeepAlive') {
       const { grantedTTL: TTL, header, ID } = model.leaseTimeToLive(request, token);
-      return { header, ID, TTL };
+      // The others have elected a new leader, in a term that this member has not heard of.
+      return { header: { ...header, raft_term: String(Number(header.raft_term) - 1) }, ID, TTL };
     }
     const { success = [] } = request as ITxnRequest;
     const isSerializable = success.every((each) => each.request_range?.serializable === true);

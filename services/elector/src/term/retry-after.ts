@@ -18,14 +18,14 @@ export function retryAfterMs(
   self: { readonly id: NodeId; readonly ttlMs: number },
 ): number {
   const record = best.carried?.sealed.record;
-  const renewIntervalMs = Math.ceil(pace.renewIntervalMs(self.ttlMs));
+  const publishIntervalMs = Math.ceil(pace.publishIntervalMs(self.ttlMs));
   // The caller knows a newer leadership, so an older name would not help it. The update is on its
   // way.
   if (best.behind) return pace.retryVacantMs;
   if (record?.kind === 'vacancy' && record.unknownHolder !== true) return pace.retryVacantMs;
-  if (best.status !== 'current' || record?.kind !== 'leader') return renewIntervalMs;
+  if (best.status !== 'current' || record?.kind !== 'leader') return publishIntervalMs;
   if (record.leader.id !== self.id) return 0;
   // The tier still names this elector although it no longer leads. The successor's record is on its
   // way.
-  return Math.ceil(Math.min(Math.max(best.validForMs, pace.retryVacantMs), renewIntervalMs));
+  return Math.ceil(Math.min(Math.max(best.validForMs, pace.retryVacantMs), publishIntervalMs));
 }

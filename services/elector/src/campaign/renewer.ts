@@ -1,0 +1,201 @@
+/**
+ * P15: renews one lease until it ends. Nothing else that an elector does can delay this.
+ *
+ * A renewal is two calls that are sent together: a keep-alive, and a linearizable read. The read
+ * shows that the keys still exist and that etcd has a quorum, which a keep-alive does not check.
+ * Renewals leave on a fixed beat, and none waits for the one before it: etcd never answers a call
+ * that it has forwarded to a dead Raft leader, whereas a slow answer is of use until the deadline.
+ */
+import { ElectorError, isElectorError } from '../errors.ts';
+import { isEarlierTerm } from '../etcd/lease-calls.ts';
+import type { CallLimits } from '../etcd/session.ts';
+import { pace } from '../options/config.ts';
+import { Changes } from '../time/wait.ts';
+import type { Campaign } from './campaign.ts';
+import { candidateKey } from './candidate.ts';
+import type { ElectionReader, RenewalRead } from './election-reader.ts';
+import type { LeaseKeeperOptions } from './lease-keeper.ts';
+import type { Lease } from './lease.ts';
+import { isGone } from './own-keys.ts';
+import type { OwnKeys } from './own-keys.ts';
+import { RenewalReport } from './renewal-report.ts';
+import type { ReportOptions } from './renewal-report.ts';
+
+export interface RenewerParts {
+  readonly campaigns: readonly Campaign[];
+  readonly reader: Pick<ElectionReader, 'readOwnKeys'>;
+  /** Called about every third of the lease, after a renewal. */
+  readonly onRenewed: (keys: OwnKeys) => void;
+  readonly onFailure: (error: unknown) => void;
+}
+
+export class Renewer {
+  readonly #lease: Lease;
+  readonly #parts: RenewerParts;
+  readonly #options: LeaseKeeperOptions & ReportOptions;
+  readonly #report: RenewalReport;
+  /** Notified when a renewal begins or ends. */
+  readonly #progress = new Changes();
+  /** The newest read. */
+  #keys: RenewalRead | undefined;
+  /** The highest raft term that a read has shown. */
+  #raftTerm = '0';
+  #latest: { readonly sentAtMs: number; state: 'open' | 'failed' | 'done' };
+  #publishedAtMs: number;
+  #isPublishing = false;
+  #isFailing = false;
+
+  constructor(lease: Lease, parts: RenewerParts, options: LeaseKeeperOptions & ReportOptions) {
+    this.#lease = lease;
+    this.#parts = parts;
+    this.#options = options;
+    this.#report = new RenewalReport(lease, options);
+    this.#latest = { sentAtMs: lease.renewedAtMs, state: 'done' };
+    this.#publishedAtMs = lease.renewedAtMs;
+  }
+
+  get isFailing(): boolean {
+    return this.#isFailing && this.#lease.isHeld();
+  }
+
+  /** While a renewal is under way: resolves when it has been published, or at the next beat. */
+  get inProgress(): Promise<void> | undefined {
+    const isBusy = this.#latest.state === 'open' || this.#isPublishing;
+    return isBusy && this.#lease.isHeld() ? this.#progress.next() : undefined;
+  }
+
+  /** Resolves when the lease has ended. */
+  async run(): Promise<void> {
+    const { clock } = this.#options;
+    const lease = this.#lease;
+    this.#tellObserver();
+    while (lease.isHeld()) {
+      const waitMs = this.#latest.sentAtMs + this.#intervalMs - clock.nowMs();
+      if (waitMs > 0) {
+        const stepMs = Math.min(waitMs, pace.renewIntervalMs(lease.ttlMs));
+        await this.#report.whileSleeping(stepMs, clock.sleep(stepMs, lease.signal, this.#progress));
+      } else {
+        if (this.#latest.state === 'open' && this.#report.isLate) {
+          this.#fail(new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.cause}`));
+        }
+        void this.#renew();
+      }
+    }
+    this.#progress.notify();
+    if (lease.ending === 'deadline') this.#report.lost();
+  }
+
+  /**
+   * P1.4: ends the tickets whose key the newest read lacks. The control loop calls this too,
+   * because it may learn of a key from a read that is older.
+   */
+  endLostTickets(): void {
+    if (this.#keys === undefined) return;
+    for (const { election, ticket } of this.#parts.campaigns) {
+      if (ticket?.lease !== this.#lease || ticket.phase === 'entering') continue;
+      const key = candidateKey(this.#options.clusterPath, election, this.#lease.id);
+      if (isGone(this.#keys, key, ticket.epoch)) ticket.end('key-lost');
+    }
+  }
+
+  /** P6.1: at rest, no more than two of the electors that share their elections use the fast beat. */
+  get #intervalMs(): number {
+    const { campaigns } = this.#parts;
+    const { ttlMs } = this.#lease;
+    if (this.#latest.state === 'failed') return pace.retryMsMax(ttlMs);
+    const ledCount = campaigns.filter(({ ticket }) => ticket?.phase === 'leading').length;
+    const isFast = this.#latest.state === 'open' || 2 * ledCount >= campaigns.length;
+    return isFast ? pace.renewIntervalMs(ttlMs) : pace.publishIntervalMs(ttlMs);
+  }
+
+  /** Never rejects. */
+  async #renew(): Promise<void> {
+    const { clock, etcd } = this.#options;
+    const lease = this.#lease;
+    const sentAtMs = clock.nowMs();
+    this.#latest = { sentAtMs, state: 'open' };
+    const own = this.#latest;
+    this.#progress.notify();
+    const limits = { timeoutMs: lease.ttlMs };
+    try {
+      const [{ raftTerm, ttlMs }, keys] = await Promise.all([
+        etcd.renew(lease.id, limits, this.#raftTerm),
+        this.#read(limits),
+      ]);
+      own.state = 'done';
+      // P1.4: the keep-alive may have reached a deposed Raft leader, and the read its successor.
+      if (!isEarlierTerm(raftTerm, keys.raftTerm)) {
+        this.#measure('ok', sentAtMs);
+        if (this.#apply(sentAtMs, ttlMs, keys)) await this.#publishIfDue(keys);
+      }
+    } catch (error) {
+      own.state = 'failed';
+      this.#measure('failed', sentAtMs);
+      // A renewal that a later one has overtaken is of no interest.
+      const isNews = sentAtMs > lease.renewedAtMs && lease.isHeld();
+      if (isNews) this.#report.failed(error);
+      if (isNews || isElectorError(error, 'HISTORY_LOST')) this.#fail(error);
+    }
+    this.#progress.notify();
+  }
+
+  async #read(limits: CallLimits): Promise<RenewalRead> {
+    // After a failure another etcd may answer, so all keys are read.
+    const last = this.#isFailing ? undefined : this.#keys;
+    const keys = await this.#parts.reader.readOwnKeys(this.#lease.id, last, limits);
+    const hasElected = isEarlierTerm(this.#raftTerm, keys.raftTerm);
+    if (!isEarlierTerm(keys.raftTerm, this.#raftTerm)) this.#raftTerm = keys.raftTerm;
+    // etcd serves again, and the keep-alives that are under way belong to its former term.
+    if (hasElected && this.#lease.isHeld()) void this.#renew();
+    return keys;
+  }
+
+  /** One synchronous step, so no caller sees the new deadline together with a lost key. */
+  #apply(sentAtMs: number, ttlMs: number, keys: RenewalRead): boolean {
+    const lease = this.#lease;
+    if (keys.revision >= (this.#keys?.revision ?? 0n)) this.#keys = keys;
+    this.endLostTickets();
+    if (sentAtMs <= lease.renewedAtMs || !lease.isHeld()) return false;
+    this.#report.succeeded(sentAtMs);
+    if (!lease.renewed({ sentAtMs, ttlMs })) return false;
+    this.#isFailing = false;
+    this.#tellObserver();
+    return true;
+  }
+
+  async #publishIfDue(keys: OwnKeys): Promise<void> {
+    const { renewedAtMs, ttlMs } = this.#lease;
+    // Half a beat of tolerance, because timers are not exact.
+    const pauseMs = pace.publishIntervalMs(ttlMs) - pace.renewIntervalMs(ttlMs) / 2;
+    if (this.#isPublishing || renewedAtMs - this.#publishedAtMs < pauseMs) return;
+    this.#publishedAtMs = renewedAtMs;
+    this.#parts.onRenewed(keys);
+    this.#isPublishing = true;
+    try {
+      await this.#options.clock.inSlices(this.#parts.campaigns, (campaign) => {
+        campaign.publishRenewal();
+        campaign.repairProfile();
+      });
+    } finally {
+      this.#isPublishing = false;
+    }
+  }
+
+  #fail(error: unknown): void {
+    this.#isFailing = true;
+    this.#parts.onFailure(error);
+  }
+
+  #tellObserver(): void {
+    const { etcd, leaseObserver } = this.#options;
+    leaseObserver?.keep(this.#lease.id, this.#lease.untilMs, etcd.leaseRoute);
+  }
+
+  #measure(outcome: 'ok' | 'failed', sentAtMs: number): void {
+    const { clock, meter } = this.#options;
+    const durationMs = clock.nowMs() - sentAtMs;
+    for (const { election, ticket } of this.#parts.campaigns) {
+      if (ticket !== undefined) meter.renewed(election, outcome, durationMs);
+    }
+  }
+}

@@ -1,0 +1,98 @@
+/**
+ * The connections of one session. At rest there is one, the *present* connection. *Spares* to the
+ * next endpoints exist only while calls are late.
+ */
+import { assert } from '@herald/core';
+import { ElectorError } from '../errors.ts';
+import type { Clock } from '../time/clock.ts';
+import type { EtcdConnection } from './connection.ts';
+
+/** An etcd of five members works with two of them down, so one of three endpoints answers. */
+const endpointsPerCallMax = 3;
+/** Spares outlast an election in etcd, so that it costs one handshake for each of them. */
+const spareMs = 3_000;
+
+export class Connections implements Disposable {
+  readonly #endpoints: readonly string[];
+  readonly #clock: Clock;
+  readonly #dial: (endpoint: string) => EtcdConnection;
+  /** Indexed like the endpoints. */
+  readonly #open: (EtcdConnection | undefined)[] = [];
+  #index: number;
+  #isClosed = false;
+  #cancelTrim = (): void => undefined;
+
+  /** @param first The index of the endpoint to begin with. */
+  constructor(
+    endpoints: readonly string[],
+    first: number,
+    clock: Clock,
+    dial: (endpoint: string) => EtcdConnection,
+  ) {
+    // A single address may be a balancer, where a second connection reaches another member.
+    this.#endpoints = endpoints.length === 1 ? [...endpoints, ...endpoints] : endpoints;
+    this.#index = first;
+    this.#clock = clock;
+    this.#dial = dial;
+  }
+
+  /** @throws ElectorError `CLOSED` */
+  present(): EtcdConnection {
+    return this.#at(this.#index);
+  }
+
+  /** The present connection and its spares. Each is opened when its function is called. */
+  inTurn(): readonly (() => EtcdConnection)[] {
+    const [first, { length }] = [this.#index, this.#endpoints];
+    const count = Math.min(length, endpointsPerCallMax);
+    return Array.from({ length: count }, (_, n) => () => this.#at((first + n) % length));
+  }
+
+  isOpen(connection: EtcdConnection): boolean {
+    return this.#open.includes(connection);
+  }
+
+  /** Moves to `winner`, unless the present connection has answered since `sinceMs`. */
+  prefer(winner: EtcdConnection, sinceMs: number): void {
+    const present = this.#open[this.#index];
+    if (!this.isOpen(winner) || present === winner || present?.hasAnsweredSince(sinceMs)) return;
+    this.#close(this.#index);
+    this.#index = this.#open.indexOf(winner);
+  }
+
+  /** Closes a connection. If it is the present one, the next endpoint takes its place. */
+  drop(connection = this.#open[this.#index]): void {
+    if (connection === undefined || !this.isOpen(connection)) return;
+    const index = this.#open.indexOf(connection);
+    this.#close(index);
+    if (index !== this.#index) return;
+    this.#index = (index + 1) % this.#endpoints.length;
+    this.#open[this.#index]?.askRaftLogAgain();
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#cancelTrim();
+    for (const index of this.#open.keys()) this.#close(index);
+  }
+
+  #at(index: number): EtcdConnection {
+    if (this.#isClosed) throw new ElectorError('CLOSED', 'the etcd session is closed');
+    const endpoint = this.#endpoints[index];
+    assert(endpoint !== undefined, 'the endpoint index is within the list');
+    const connection = (this.#open[index] ??= this.#dial(endpoint));
+    if (index === this.#index) return connection;
+    // P2.4: gRPC redials an idle connection unnoticed, so a restored etcd may be behind it by now.
+    connection.askRaftLogAgain();
+    this.#cancelTrim();
+    this.#cancelTrim = this.#clock.after(spareMs, () => {
+      for (const each of this.#open.keys()) if (each !== this.#index) this.#close(each);
+    });
+    return connection;
+  }
+
+  #close(index: number): void {
+    this.#open[index]?.close();
+    this.#open[index] = undefined;
+  }
+}
