@@ -13,6 +13,7 @@ import { page } from './page.ts';
 import { projection } from './projection.ts';
 import { staleness } from './staleness/staleness.ts';
 import { start } from './start.ts';
+import { steadiness } from './steadiness/steadiness.ts';
 import { storm } from './storm.ts';
 
 export const program: ProgramDefinition = {
@@ -22,6 +23,7 @@ export const program: ProgramDefinition = {
   commands: [
     ...[
       staleness,
+      steadiness,
       storm,
       members,
       overload,

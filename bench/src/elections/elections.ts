@@ -2,8 +2,6 @@
  * Three processes in many elections: Herald's electors with three nodes, with keys and in plain text, or programs with
  * etcd's own `concurrency` package.
  */
-import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import { formatMs } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import {
@@ -17,6 +15,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
+import { buildGoProgram } from '../go-program.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, Fleet, ttlSeconds, warmUp } from './fleet.ts';
 
@@ -42,7 +41,7 @@ export const elections = defineBenchmark({
   },
   run: async (bench) => {
     await using folder = await temporaryFolder('herald-bench');
-    const concurrency = buildConcurrency(`${folder.path}/concurrency`);
+    const concurrency = buildGoProgram('.', `${folder.path}/concurrency`);
     await makeKeys(`${folder.path}/keys`);
     bench.log('with keys');
     const keys = await measureHerald(bench, `${folder.path}/keys`);
@@ -83,15 +82,6 @@ async function measureHerald(bench: Plan, keys: string | undefined): Promise<Mea
     return { program, leading: () => program.call('leading') };
   };
   return await measure(bench, etcd, start, fleet);
-}
-
-/** Builds the Go program; undefined if Go is not installed. */
-function buildConcurrency(file: string): string | undefined {
-  if (spawnSync('go', ['version']).status !== 0) return undefined;
-  const cwd = fileURLToPath(new URL('../../concurrency', import.meta.url));
-  const { status, stderr } = spawnSync('go', ['build', '-o', file], { cwd, encoding: 'utf8' });
-  if (status !== 0) throw new TestbedError('failed', `go build: ${stderr}`);
-  return file;
 }
 
 async function measureConcurrency(bench: Plan, file: string): Promise<Measured> {
