@@ -102,6 +102,11 @@ export function isLeaderChanged(error: unknown): boolean {
   return messageOf(error).includes('leader changed');
 }
 
+/** The connection was closed while the call still waited for it, so etcd has not seen the call. */
+export function isUnsent(error: unknown): boolean {
+  return messageOf(error).includes('Channel closed before call started');
+}
+
 /** The revision that was asked for is older than etcd's last compaction. */
 export function isCompacted(error: unknown): boolean {
   return messageOf(error).includes('required revision has been compacted');

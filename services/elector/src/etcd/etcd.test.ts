@@ -271,6 +271,16 @@ describe('connections', () => {
     await assert.rejects(renewing, /connection dropped/);
   });
 
+  test('a write that waits for a connection which is dropped goes out on the next one', async () => {
+    await using proxy = await TcpProxy.start(etcd.endpoint);
+    proxy.set({ kind: 'hold' });
+    using client = open([proxy.endpoint, etcd.endpoint]);
+    const writing = client.putMark('s6/a', 0n, 'once');
+    await eventually('a dial', () => proxy.connections === 1);
+    client.distrust();
+    assert.equal(await writing, true);
+  });
+
   test('calls whose timeout is shorter than a dial do not abort every dial', async () => {
     await using proxy = await TcpProxy.start(etcd.endpoint, { openingMs: 600 });
     using client = open([proxy.endpoint], 200);

@@ -17,7 +17,13 @@ import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';
 import type { EtcdAccess } from './connection.ts';
 import { Connections } from './connections.ts';
-import { fromEtcd, isConnectionTrouble, isLeaderChanged, refusalKindOf } from './etcd-errors.ts';
+import {
+  fromEtcd,
+  isConnectionTrouble,
+  isLeaderChanged,
+  isUnsent,
+  refusalKindOf,
+} from './etcd-errors.ts';
 import { openGrpcChannel } from './grpc-channel.ts';
 import { hedge } from './hedge.ts';
 import { SignIn } from './sign-in.ts';
@@ -119,15 +125,33 @@ export class EtcdSession implements Disposable {
   async call<Response extends Answer>(
     what: string,
     perform: Perform<Response>,
-    { timeoutMs = this.callTimeoutMs, anyCluster = false, isRepeatable = false }: CallLimits = {},
+    limits: CallLimits = {},
+  ): Promise<Response> {
+    const { timeoutMs = this.callTimeoutMs } = limits;
+    const untilMs =
+      this.clock.nowMs() + Math.min(timeoutMs, this.#options.callTimeoutMs ?? Infinity);
+    for (;;) {
+      try {
+        return await this.#hedge(what, perform, untilMs, limits);
+      } catch (error) {
+        // A call does not fail only because another one has made the session change its connection.
+        if (!isUnsent(error) || this.clock.nowMs() >= untilMs) throw error;
+      }
+    }
+  }
+
+  async #hedge<Response extends Answer>(
+    what: string,
+    perform: Perform<Response>,
+    untilMs: number,
+    { anyCluster = false, isRepeatable = false }: CallLimits,
   ): Promise<Response> {
     const { clock } = this;
     const [startMs, wasFailing] = [clock.nowMs(), this.#isFailing];
-    const limitMs = Math.min(timeoutMs, this.#options.callTimeoutMs ?? Infinity);
     const routes = this.#connections.inTurn().slice(0, isRepeatable ? Infinity : 1);
     const attempts = routes.map((connect, index) => async () => {
       const sentAtMs = clock.nowMs();
-      const timeoutMs = index === 0 ? limitMs : startMs + limitMs - sentAtMs;
+      const timeoutMs = untilMs - sentAtMs;
       if (index > 0 && timeoutMs <= 0)
         throw new ElectorError('ETCD_TIMEOUT', `${what}: no time left`);
       const connection = connect();
@@ -141,7 +165,7 @@ export class EtcdSession implements Disposable {
     });
     const { connection, response, sentAtMs } = await hedge(attempts, {
       clock,
-      delayMs: Math.min(this.#latencyMs + pace.hedgeMs(this.#ttlMs), limitMs / 2),
+      delayMs: Math.min(this.#latencyMs + pace.hedgeMs(this.#ttlMs), (untilMs - startMs) / 2),
       isFinal: (error, index) =>
         !isElectorError(error) ||
         error.code === 'LEASE_LOST' ||
