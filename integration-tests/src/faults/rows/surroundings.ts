@@ -30,7 +30,7 @@ export const surroundingRows: readonly FaultRow[] = [
     },
   },
   /**
-   * The lines between electors and etcd stay fast. A call to etcd may take a fifth of the lease, 0.4 s here, which is
+   * The lines between electors and etcd stay fast. A call to etcd may take a quarter of the lease, 0.5 s here, which is
    * less than a round trip on the bad lines. Electors far from etcd need longer leases (docs/RELIABILITY.md).
    */
   {

@@ -22,13 +22,15 @@ async function makeUpSurplus(scene: Scene): Promise<void> {
   for (let count = 0; count < 40; count++) await scene.etcd.ctl('alarm', 'list');
 }
 
-/** The next attempt to settle a doubt fails, after `happen` is done. */
+/** The next attempt to settle a doubt fails after `happen` is done, and so do those that overlap with it. */
 function betweenReads(t: TestContext, happen: () => Promise<void>): void {
+  let happening: Promise<void> | undefined;
   const fail = async (): Promise<never> => {
-    await happen();
+    await (happening ??= happen());
+    mock.restore();
     throw new ElectorError('ETCD_TIMEOUT', 'no answer');
   };
-  t.mock.method(Etcd.prototype, 'readHistoryThroughLog', fail, { times: 1 });
+  const { mock } = t.mock.method(Etcd.prototype, 'readHistoryThroughLog', fail);
 }
 
 test('P2.4: a disk that was rolled back is refused although its revision catches up between the two reads', async (t) => {

@@ -33,7 +33,7 @@ export class Scene implements AsyncDisposable {
       gossip,
       endpoint: etcd.endpoint,
       // A compromise: raising the lineage waits for the last leader's lease to end, but a call to
-      // etcd may take only a fifth of the TTL.
+      // etcd may take only a quarter of the TTL.
       ttlSeconds: 6,
       callTimeoutMs: patienceMs,
       stateWaitMs: patienceMs,
