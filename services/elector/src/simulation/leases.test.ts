@@ -172,21 +172,26 @@ describe('a lease', () => {
     assert.ok(isLeader());
   });
 
-  test('P2.4: a stale read that still shows the last leader stops no elector', async () => {
-    const { world, a, b, c } = await threeInLine();
-    // It learns of the successor from the gossip only.
-    const mend = c.network.disturb(() => lost);
-    a.call((runtime) => runtime.close());
-    await world.until('c knows the successor', () => newsAt(c) === 'b current');
-    mend();
-    let staleReads = 0;
-    c.network.disturb((call) => {
-      if (reads(call) && staleReads++ === 0) world.etcd.staleRevisions = 1;
-      return undefined;
+  // A paused elector has no lease, so its next read is that of a pass, and not of a renewal.
+  for (const state of ['waiting', 'paused']) {
+    test(`P2.4: a stale read that still shows the last leader stops no ${state} elector`, async () => {
+      const { world, a, b, c } = await threeInLine();
+      if (state === 'paused') c.call((runtime) => runtime.pause());
+      await world.run(500);
+      // It learns of the successor from the gossip only.
+      const mend = c.network.disturb(() => lost);
+      a.call((runtime) => runtime.close());
+      await world.until('c knows the successor', () => newsAt(c) === 'b current');
+      mend();
+      let staleReads = 0;
+      c.network.disturb((call) => {
+        if (reads(call) && staleReads++ === 0) world.etcd.staleRevisions = 1;
+        return undefined;
+      });
+      await world.run(5_000);
+      assert.deepEqual([candidacyOf(b).state, candidacyOf(c).state], ['leading', state]);
     });
-    await world.run(5_000);
-    assert.deepEqual([candidacyOf(b).state, candidacyOf(c).state], ['leading', 'waiting']);
-  });
+  }
 
   for (const [what, fail] of [
     ['is away', (world: World) => world.etcd.stop(60_000)],
