@@ -122,13 +122,14 @@ test('P2.4: a stale read from before a raise does not count as a loss for an ele
   a.call((runtime) => runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }));
   await world.until('b knows the next lineage', () => recordAt(b)?.version.lineage === 1);
   mend();
-  let staleReads = 0;
-  b.network.disturb((call) => {
-    if (reads(call) && staleReads++ === 0) world.etcd.staleRevisions = 100;
+  // A hedged read ignores another cluster, so all reads are stale until one goes through the log.
+  const end = b.network.disturb((call) => {
+    if (reads(call)) world.etcd.staleRevisions = 100;
+    else if (call.method === 'txn') end();
     return undefined;
   });
   await world.until('b accepts etcd', () => b.runtime?.history.lineage === 1);
-  assert.ok(staleReads > 0);
+  assert.ok(b.network.staleReadAtMs > 0);
 });
 
 test('P11.2: a leader that is paused past its deadline after the claim does not begin the run', async () => {
