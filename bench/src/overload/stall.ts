@@ -49,7 +49,11 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   log(`it goes on; measuring for ${afterSeconds} s`);
   const samples = [await sample()];
   const backMs = monotonicNowMs();
-  for (let dueMs = sampleEveryMs; dueMs <= afterSeconds * 1_000; dueMs += sampleEveryMs) {
+  const afterMs = afterSeconds * 1_000;
+  // One garbage collection makes a window of a small fleet busy, so a busy last window is no verdict yet.
+  const endMs = (): number =>
+    backAtRestMs(samples, restCores) === undefined ? 2 * afterMs : afterMs;
+  for (let dueMs = sampleEveryMs; dueMs <= endMs(); dueMs += sampleEveryMs) {
     await wait(Math.max(0, backMs + dueMs - monotonicNowMs()));
     samples.push(await sample());
   }
@@ -64,7 +68,7 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
     ['', `${grouped(members)} members`],
     ['CPU at rest, all together', withUnit(restCores, 2, 'cores')],
     ['CPU afterwards, for each 10 s', loadsOf(samples)],
-    ['back at the resting load after', timeWithin(calmMs, afterSeconds)],
+    ['back at the resting load after', timeWithin(calmMs, 2 * afterSeconds)],
     ['handshakes for each member', forEachMember('handshakes')],
     ['members that each one wrongly declared dead', forEachMember('declaredDead')],
   ];
