@@ -97,6 +97,19 @@ export const client = [
     ],
   ),
   editsOf(
+    'packages/client/src/work.ts',
+    ['packages/client/src/deployment'],
+    [
+      [
+        'P5.9',
+        'a POST goes to a leader that is leaving',
+        '!idempotent && isLeaving',
+        'false && isLeaving',
+      ],
+      ['P5.9', 'a hint overrules a working watch', ' || monitor.seesRenewals ||', ' ||'],
+    ],
+  ),
+  editsOf(
     'packages/client/src/belief.ts',
     ['packages/client/src/forward-only'],
     [

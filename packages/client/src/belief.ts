@@ -53,6 +53,8 @@ export interface BeliefParts {
 }
 
 export class Belief {
+  /** The record whose leader has refused work and named a later epoch. That is only a hint, because it is not signed. */
+  disowned: KnownRecord | undefined;
   readonly #election: ElectionName;
   readonly #parts: BeliefParts;
   readonly #listeners = new Set<() => void>();

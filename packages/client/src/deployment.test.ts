@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { MemoryEndpoint } from './memory/index.ts';
 import { failureOf } from './test-support/fixture.ts';
 import { Fleet } from './test-support/fleet.ts';
+import { NotLeaderError } from './work-failure.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
 
@@ -121,3 +122,42 @@ test('P2: work is not sent to a leader that was replaced during its confirmation
   fleet.elect(3);
   assert.equal(await within(fleet, 2_000, call), 3n);
 });
+
+/** Makes two calls, 1.2 s apart, to a leader that names a later epoch. */
+async function callLeavingLeader(fleet: Fleet, idempotent: boolean) {
+  let refusals = 0;
+  const work = ({ epoch }: { epoch: bigint }): bigint => {
+    if (epoch > 1n) return epoch;
+    refusals++;
+    throw new NotLeaderError('stopping', { epoch: 2n });
+  };
+  const calls: Promise<bigint>[] = [];
+  while (calls.length < 2) {
+    calls.push(fleet.client.withLeader(work, { idempotent }));
+    await fleet.time.advance(1_200);
+  }
+  return { refusals, results: Promise.all(calls) };
+}
+
+for (const [hasWatch, idempotent] of [
+  [false, false],
+  [false, true],
+  [true, false],
+] as const) {
+  const isSpared = !hasWatch && !idempotent;
+  test(`P5.9: ${hasWatch ? 'with' : 'without'} a watch, ${idempotent ? 'idempotent' : 'other'} work is ${isSpared ? 'not ' : ''}sent again to a leader that named a later epoch`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, electors: 1 });
+    await fleet.start();
+    const seed = fleet.watched;
+    const { behaviour } = seed;
+    if (!hasWatch) {
+      seed.behaviour = 'refuses';
+      seed.dropWatches();
+    }
+    const { refusals, results } = await callLeavingLeader(fleet, idempotent);
+    seed.behaviour = behaviour;
+    fleet.elect(2);
+    assert.deepEqual(await within(fleet, 1_500, results), [2n, 2n]);
+    assert.ok(isSpared ? refusals === 1 : refusals > 5, `${refusals} refusals`);
+  });
+}

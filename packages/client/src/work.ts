@@ -74,6 +74,7 @@ export async function runAt<T>(
 ): Promise<TryEnd<T>> {
   const { clock, counters } = followed.parts;
   if (!(await isListed(followed, call, leader))) return retry;
+  if (!idempotent && isLeaving(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
   using term = new Term(followed, call, known, idempotent);
@@ -114,6 +115,7 @@ export async function runAt<T>(
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
   if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
+  if (epoch > leader.epoch && !mayHaveRun) followed.belief.disowned = known;
   const { known: carried } = failure;
   const named = carried?.sealed.record;
   const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
@@ -208,6 +210,23 @@ async function isListed(
   const detail = `its elector ${electorAddress} is not among the members`;
   call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
   return false;
+}
+
+/**
+ * P5.9: a leader that has named a successor may close its server at any moment, and a request that meets the closing
+ * connection cannot be repeated. A client with a working watch hears of the successor long before that.
+ */
+function isLeaving(
+  { belief, monitor }: Followed,
+  call: PendingCall,
+  leader: LeaderResult,
+): boolean {
+  const { address: endpoint, status } = leader;
+  if (belief.disowned !== belief.known || monitor.seesRenewals || status !== 'current')
+    return false;
+  const detail = 'not sent, because this leader has named a later epoch';
+  call.log.add({ endpoint, what: 'work', durationMs: 0, outcome: 'not-leading', detail });
+  return true;
 }
 
 function isSameLeadership(known: KnownRecord | undefined, { epoch, lineage }: Version): boolean {
