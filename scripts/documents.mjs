@@ -18,6 +18,7 @@
  * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
  * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is long.
  * A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
+ * `<!-- include PAGE.md -->` stands for the blocks of a page that the reader is told to follow at that point.
  *
  * The machines of examples, 10.0.0.N, are all this one: what runs gets the address 127.0.0.N, and listens where it says that
  * others reach it.
@@ -58,10 +59,16 @@ export const pages = folders
   .filter((path) => path.endsWith('.md'));
 
 export const documents = pages
-  .map((path) => ({ path, blocks: blocksOf(readFileSync(path, 'utf8')) }))
+  .map((path) => ({ path, blocks: blocksOf(withIncludes(path)) }))
   .filter(({ blocks }) => blocks.length > 0);
 
 export const isRun = ({ blocks }) => blocks.some(({ use }) => use === 'run' || use === 'start');
+
+function withIncludes(path) {
+  return readFileSync(path, 'utf8').replaceAll(/^<!-- include (\S+) -->$/gm, (_, other) =>
+    readFileSync(join(dirname(path), other), 'utf8'),
+  );
+}
 
 function blocksOf(page) {
   const before = '(?:^<!-- before\\n((?:(?!-->).)*?)-->\\n+)?';

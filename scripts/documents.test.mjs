@@ -5,7 +5,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { describe, it } from 'node:test';
-import { slugOf, withOutsideLinks } from '../site/pages.mjs';
+import { sections, slugOf, withOutsideLinks } from '../site/pages.mjs';
 import { pages } from './documents.mjs';
 import { withManual } from './manual.mjs';
 
@@ -58,6 +58,38 @@ function checkPackage(folder) {
 
 describe('links in the documents', () => {
   it('lead to files and headings that exist', () => checkLinks('.', pages));
+});
+
+describe('the groups of the manual', () => {
+  const groups = Object.entries(sections).map(([name, links]) => [name, Object.values(links)]);
+
+  it('have every page', () => {
+    const listed = groups.flatMap(([, links]) => links.map((link) => link.split('#')[0]));
+    assert.deepEqual(new Set(listed), new Set(pages));
+  });
+
+  it('are the same in the README and on the site', () => {
+    const rows = readFileSync('README.md', 'utf8').matchAll(/^\| \*\*(\w+)\*\* \|(.*)/gm);
+    assert.deepEqual(
+      Array.from(rows, ([, name, cell]) => [name, cell.match(/(?<=\]\()[^)]+/g)]),
+      groups.map(([name, links]) => [name, links.filter((link) => link !== 'README.md')]),
+    );
+  });
+});
+
+it('keeps the headings that released alerts, errors and charts point to', () => {
+  const alerts = `NoLeader JobOverdue JobNotFinished EtcdHistoryLost ElectorInTrouble LeaderFlapping
+    ViewExpired EpochsDiffer Isolated CertificateEndsSoon KeysRefused ForgedNews`.split(/\s+/);
+  const released = {
+    'docs/TROUBLE.md': alerts.map((name) => `Herald${name}`),
+    'docs/CERTIFICATES.md': ['A folder was lost', 'Replace files', 'Roles'],
+    'docs/ETCD.md': ['Restore a backup'],
+    'docs/DEPLOY.md': ['Kubernetes', 'HAProxy'],
+    'docs/HANDOVER.md': ['Limits'],
+  };
+  for (const [page, headings] of Object.entries(released))
+    for (const heading of headings)
+      assert.ok(anchorsIn(page).includes(slugOf(heading)), `${page}: ${heading}`);
 });
 
 describe('links in the README of a published package', () => {

@@ -2,57 +2,55 @@ import { join } from 'node:path';
 
 /**
  * The pages of the site in order, each with its title and its file in this repository. A new page
- * needs one line here.
+ * needs one line here, and a link in the same group of the README.
  */
 export const sections = {
   Start: {
     'What it is': 'README.md',
     Install: 'docs/INSTALL.md',
-    Walkthrough: 'docs/START.md',
-    Example: 'examples/three-replicas/README.md',
-    'Production, for a Node service': 'docs/PRODUCTION.md',
-    'Its example': 'examples/payments/README.md',
-    'Production, for any program': 'docs/RUN.md',
+    Compose: 'docs/INSTALL.md#docker-compose',
+    'Concepts and walkthrough': 'docs/START.md',
+    'Failover example': 'examples/three-replicas/README.md',
+    Alternatives: 'docs/CHOOSE.md',
   },
-  'How to': {
-    'run a job once': 'docs/JOBS.md',
-    lead: 'docs/LEAD.md',
-    '… in Node': 'packages/cli/README.md',
-    'deploy without a failed call': 'docs/HANDOVER.md',
-    'follow the leader': 'docs/FOLLOW.md',
-    '… in a Node program': 'packages/client/README.md',
-    '… with gRPC, in any language': 'docs/GRPC.md',
-    '… over HTTP': 'docs/HTTP.md',
-    '… by DNS': 'docs/DNS.md',
-    'refuse late writes': 'docs/FENCING.md',
-    'make certificates': 'docs/CERTIFICATES.md',
+  Build: {
+    'Node service': 'docs/PRODUCTION.md',
+    'Its example': 'examples/payments/README.md',
+    'Elector library': 'packages/cli/README.md',
+    'Any program': 'docs/RUN.md',
+    Client: 'packages/client/README.md',
+    'gRPC stubs': 'docs/GRPC.md',
+    'Other languages': 'docs/FOLLOW.md',
+    Jobs: 'docs/JOBS.md',
+    Fencing: 'docs/FENCING.md',
+    Testing: 'packages/cli/README.md#test-your-program',
   },
   Operate: {
-    Troubleshooting: 'docs/TROUBLE.md',
-    'Plan a cluster': 'docs/PLAN.md',
-    'Deploy and upgrade': 'docs/DEPLOY.md',
-    Operations: 'docs/OPERATIONS.md',
-    etcd: 'docs/ETCD.md',
-    'Restore etcd from a backup': 'docs/ETCD.md#restore-a-backup',
-  },
-  Understand: {
-    'Do you need Herald?': 'docs/CHOOSE.md',
-    Promises: 'docs/SPEC.md',
-    'The gossip protocol': 'docs/PROTOCOL.md',
+    'Keys and etcd': 'docs/SETUP.md',
+    Sizing: 'docs/PLAN.md',
+    Deploy: 'docs/DEPLOY.md',
+    'Zero downtime': 'docs/HANDOVER.md',
+    Monitor: 'docs/OPERATIONS.md',
+    Troubleshoot: 'docs/TROUBLE.md',
+    'Maintain etcd': 'docs/ETCD.md',
+    Certificates: 'docs/CERTIFICATES.md',
     Security: 'SECURITY.md',
+  },
+  Reference: {
+    Commands: 'docs/REFERENCE.md#commands',
+    Library: 'docs/REFERENCE.md#library-herald',
+    Metrics: 'docs/REFERENCE.md#metrics',
+    'HTTP API': 'docs/HTTP.md',
+    Changelog: 'CHANGELOG.md',
+  },
+  Internals: {
+    Architecture: 'ARCHITECTURE.md',
+    Promises: 'docs/SPEC.md',
+    Protocol: 'docs/PROTOCOL.md',
+    Decisions: 'docs/DECISIONS.md',
     Reliability: 'docs/RELIABILITY.md',
     Benchmarks: 'docs/BENCHMARKS.md',
-  },
-  'Look up': {
-    'Commands, options, metrics, functions': 'docs/REFERENCE.md',
-    HTTP: 'docs/HTTP.md',
-    Alerts: 'docs/TROUBLE.md#alerts',
-    Changes: 'CHANGELOG.md',
-  },
-  'Change Herald': {
     Contributing: 'CONTRIBUTING.md',
-    Architecture: 'ARCHITECTURE.md',
-    Decisions: 'docs/DECISIONS.md',
     Releasing: 'docs/RELEASING.md',
   },
 };
@@ -61,6 +59,8 @@ export const sections = {
 export const redirects = {
   '/alerts': 'docs/TROUBLE.md',
   '/comparison': 'docs/CHOOSE.md',
+  '/dns': 'docs/FOLLOW.md',
+  '/lead': 'docs/RUN.md',
   '/metrics': 'docs/REFERENCE.md',
   '/why': 'docs/CHOOSE.md',
   '/adr/': 'docs/DECISIONS.md',

@@ -26,7 +26,7 @@ const files = {
   'package.json': '{ "type": "module" }',
   'service.js': `
     import { setTimeout as delay } from 'node:timers/promises';
-    import { createElector } from 'herald';
+    import { createElector, leaderGuard } from 'herald';
     const [etcd, cluster, listen, servicePort] = process.argv.slice(2);
     const log = (msg) => console.log(JSON.stringify({ msg }));
     let isOpen = true;
@@ -38,7 +38,8 @@ const files = {
       return servicePort;
     }
     const elections = { payments: '127.0.0.1:' + port };
-    export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, insecure: true });`,
+    export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, insecure: true });
+    export const guarded = leaderGuard(elector, 'payments').middleware();`,
   'app.module.js': `
     import { Controller, Module, Post } from '@nestjs/common';
     import { database, pay } from './service.js';
@@ -49,11 +50,31 @@ const files = {
     Module({ controllers: [Payments] })(AppModule);`,
 };
 
-async function sampleOf(heading: string): Promise<string> {
-  const page = await readFile(join(root, 'docs/HANDOVER.md'), 'utf8');
-  const sample = page.split(`### ${heading}\n\n\`\`\`js\n`)[1]?.split('```')[0];
-  assert.ok(sample !== undefined, `the page has a sample for ${heading}`);
+const imports = {
+  NestJS: `import { NestFactory } from '@nestjs/core'; import { AppModule } from './app.module.js';`,
+  Express: `import express from 'express';`,
+  Fastify: `import Fastify from 'fastify';`,
+  'node:http': `import { createServer } from 'node:http';`,
+};
+
+const page = await readFile(join(root, 'docs/HANDOVER.md'), 'utf8');
+
+function sampleAfter(words: string): string {
+  const sample = page.split(words)[1]?.split('```js\n')[1]?.split('```')[0];
+  assert.ok(sample !== undefined, `the page has a sample after "${words}"`);
   return sample;
+}
+
+function samplesOf(heading: string, framework: string): Record<string, string> {
+  const shutdown = sampleAfter('This `shutdown.js`');
+  return {
+    // As the page advises, because a hook of AppModule closes the database.
+    'shutdown.js': heading === 'NestJS' ? shutdown.replace('await database.end();', '') : shutdown,
+    'main.js': `${framework}
+      import { guarded, pay, port } from './service.js';
+      import { shutDownOnSignal } from './shutdown.js';
+      ${sampleAfter(`### ${heading}\n`)}`,
+  };
 }
 
 let etcd: EtcdServer;
@@ -63,11 +84,11 @@ before(async () => {
 after(() => etcd[Symbol.asyncDispose]());
 
 describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
-  for (const [index, heading] of ['NestJS', 'Express', 'Fastify', 'node:http'].entries()) {
+  for (const [index, [heading, framework]] of Object.entries(imports).entries()) {
     test(`copies on ${heading} are replaced without a failed call`, async (t) => {
       await using folder = await temporaryFolder('herald-shutdown');
       await symlink(join(root, 'node_modules'), join(folder.path, 'node_modules'));
-      for (const [name, text] of Object.entries({ ...files, 'main.js': await sampleOf(heading) })) {
+      for (const [name, text] of Object.entries({ ...files, ...samplesOf(heading, framework) })) {
         await writeFile(join(folder.path, name), text);
       }
       const cluster = `samples-${index}`;
