@@ -65,23 +65,50 @@ function nestedOptionsOf(symbol) {
     .map((type) => type.symbol);
 }
 
-function rowsOf(symbol) {
-  const { Class, Interface, Variable } = ts.SymbolFlags;
-  if (symbol.flags & Variable) return [[symbol.name, aboutOf(symbol)]];
-  if (!(symbol.flags & (Class | Interface))) return [[textOf(symbol), aboutOf(symbol)]];
-  return membersOf(symbol).map((each) => [`${symbol.name}.${textOf(each)}`, aboutOf(each)]);
+const hasMembers = ({ flags }) => (flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface)) !== 0;
+
+/** For each member's declaration, the type to describe it under: the one that declares it, or else the first heir. */
+function homesIn(types) {
+  const homes = new Map();
+  for (const type of types) {
+    for (const { declarations } of membersOf(type)) {
+      const [member] = declarations;
+      if (!homes.has(member) || type.declarations.includes(member.parent)) homes.set(member, type);
+    }
+  }
+  return homes;
 }
 
-/** For each library: functions, constants and members of types, with their comments. Each type appears once. */
+function rowsOf(symbol, homes) {
+  if (symbol.flags & ts.SymbolFlags.Variable) return [[symbol.name, aboutOf(symbol)]];
+  if (!hasMembers(symbol)) return [[textOf(symbol), aboutOf(symbol)]];
+  const rows = [];
+  const inherited = new Map();
+  for (const member of membersOf(symbol)) {
+    const home = homes.get(member.declarations[0]);
+    if (home === symbol) rows.push([`${symbol.name}.${textOf(member)}`, aboutOf(member)]);
+    else inherited.set(home, [...(inherited.get(home) ?? []), member.name]);
+  }
+  for (const [home, names] of inherited)
+    rows.push([`${symbol.name}.${names.join(', .')}`, `See \`${home.name}\`.`]);
+  return rows;
+}
+
+/** For each library: functions, constants and members of types, with their comments. Each is described once. */
 export function describeLibraries() {
   const described = new Set();
-  return Object.entries(libraries).map(([library, file]) => {
+  const listed = Object.entries(libraries).map(([library, file]) => {
     const exported = exportsOf(file).filter((each) => !isErrorCode(each));
     const all = new Set([...exported, ...exported.flatMap(nestedOptionsOf)]);
     const symbols = [...all].filter((each) => !described.has(each));
     for (const symbol of symbols) described.add(symbol);
-    return [library, symbols.flatMap(rowsOf)];
+    return [library, symbols];
   });
+  const homes = homesIn([...described].filter(hasMembers));
+  return listed.map(([library, symbols]) => [
+    library,
+    symbols.flatMap((each) => rowsOf(each, homes)),
+  ]);
 }
 
 const isErrorCode = ({ name }) => name.endsWith('ErrorCode');
@@ -137,7 +164,7 @@ export function listDeclarations() {
 /** Members, overloads or the alternatives of a union, so that an addition changes no other line. */
 function partsOf(symbol) {
   const [{ type }] = symbol.declarations;
-  if (!(symbol.flags & (ts.SymbolFlags.Class | ts.SymbolFlags.Interface))) {
+  if (!hasMembers(symbol)) {
     if (symbol.flags & ts.SymbolFlags.Function) return symbol.declarations;
     if (type && ts.isUnionTypeNode(type)) return type.types;
     return type?.members ?? symbol.declarations;

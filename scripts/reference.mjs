@@ -45,9 +45,7 @@ export async function generate(metrics) {
   };
   for (const [library, members] of describeLibraries()) {
     const rows = members.map(([name, about]) => [code(name), inCell(about)]);
-    // Aligned to their longest row, these tables would make the page several times as large.
-    const unaligned = table(['function or member', 'meaning'], rows);
-    sections[`Library ${library}`] = `<!-- prettier-ignore -->\n${unaligned}`;
+    sections[`Library ${library}`] = unalignedTable(['function or member', 'meaning'], rows);
   }
   const parts = Object.entries(sections).map(([title, text]) =>
     [`## ${title}`, ...(notes[title] ?? []), text].join('\n\n'),
@@ -60,6 +58,9 @@ function table(header, rows) {
   const lines = [header, header.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
   return lines.join('\n');
 }
+
+/** Aligned to their longest row, long tables would make the page several times as large. */
+const unalignedTable = (header, rows) => `<!-- prettier-ignore -->\n${table(header, rows)}`;
 
 const inCell = (text) => text.replaceAll('|', '\\|').replaceAll(/\s+/g, ' ');
 const code = (text) => `\`${inCell(text)}\``;
@@ -77,18 +78,32 @@ async function options() {
     for (const option of Object.values(options)) {
       const { description, env, flag } = option;
       const fallback = [option.default ?? []].flat().join(',');
-      const about = [code(flag), env ? code(env) : '', fallback && code(fallback)];
+      const about = [code(flag), env ? code(env) : ''];
       const key = JSON.stringify([flagName(option), ...about, description]);
       const isList = option.repeatable === true && valueName(option) !== undefined;
       const meaning = inCell(description) + (isList ? ' (repeatable)' : '');
-      const entry = found.get(key) ?? { about, meaning, names: [] };
-      found.set(key, { ...entry, names: [...entry.names, name] });
+      if (!found.has(key)) found.set(key, { about, meaning, defaults: new Map() });
+      const { defaults } = found.get(key);
+      defaults.set(fallback, [...(defaults.get(fallback) ?? []), name]);
     }
   }
   const rows = [...found]
     .toSorted(([a], [b]) => a.localeCompare(b, 'en'))
-    .map(([, { about, meaning, names }]) => [...about, commandList(names), meaning]);
-  return table(['option', 'variable', 'default', 'commands', 'meaning'], rows);
+    .map(([, { about, meaning, defaults }]) => [
+      ...about,
+      defaultList(defaults),
+      commandList([...defaults.values()].flat()),
+      meaning,
+    ]);
+  return unalignedTable(['option', 'variable', 'default', 'commands', 'meaning'], rows);
+}
+
+/** An option's default, or each default with its commands if they differ. */
+function defaultList(defaults) {
+  return [...defaults]
+    .filter(([value]) => value !== '')
+    .map(([value, names]) => code(value) + (defaults.size > 1 ? ` (${names.join(', ')})` : ''))
+    .join(', ');
 }
 
 /** Lists the commands that have an option, or those that lack it if that list is shorter. */

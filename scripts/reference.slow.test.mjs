@@ -8,6 +8,7 @@ import { runCommandLine } from '@herald/program';
 import { showCluster } from '../integration-tests/dist/support/shown-cluster.js';
 import { overGrpc } from '../packages/cli/dist/ask/asking.js';
 import { createProgram } from '../packages/cli/dist/program.js';
+import { describeLibraries } from './reference-of-libraries.mjs';
 import { generate, parseMetrics } from './reference.mjs';
 
 const read = (path) => readFileSync(path, 'utf8');
@@ -107,11 +108,23 @@ describe('the reference', () => {
     await client.close();
     const page = read('docs/REFERENCE.md');
     const missing = Object.entries(fields)
-      .flatMap(([type, names]) => names.map((name) => `${type}.${name}`))
-      .filter((name) => !new RegExp(`^\\| \`${name}\\b`, 'm').test(page));
+      .flatMap(([type, names]) => names.map((name) => [type, name]))
+      .filter(
+        ([type, name]) => !new RegExp(`^\\| \`${type}(\\.\\w+, )*\\.${name}\\b`, 'm').test(page),
+      );
     assert.deepEqual(missing, []);
     assert.match(page, /`NO_LEADER` +\| HeraldClientError /);
     assert.doesNotMatch(page, /Candidacy\.(move|start)\(/);
+  });
+
+  it('describes each function and member, and an inherited one only once', () => {
+    const rows = describeLibraries().flatMap(([, members]) => members);
+    assert.deepEqual(
+      rows.filter(([, about]) => about === ''),
+      [],
+    );
+    assert.equal(rows.filter(([name]) => name.includes('.getLeader(')).length, 1);
+    assert.equal(rows.find(([name]) => /^Client\..*getLeader/.test(name))[1], 'See `Election`.');
   });
 
   it('lists only JSON fields that exist', () => {

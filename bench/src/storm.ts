@@ -62,7 +62,7 @@ export const storm = defineBenchmark({
         'CPU of etcd meanwhile': ({ cpuSeconds }) => withUnit(cpuSeconds, 2, 's'),
         'memory of etcd': ({ rssMiB }) => withUnit(rssMiB, 0, 'MiB'),
         'connections to etcd': ({ connections }) => grouped(connections),
-        'all nodes restart: peak of one, to its rest': ({ peak }) =>
+        'all nodes restart: peak load to normal load': ({ peak }) =>
           peak === undefined ? unknown : `${peak.toFixed(2)} to 1`,
       },
     );

@@ -7,7 +7,7 @@ const isThere = (source) => existsSync(source.split('#')[0]);
 
 export default defineConfig({
   title: 'Herald',
-  description: 'Tells every machine of a fleet who the leader is.',
+  description: 'Leader election on etcd, with leader discovery by gossip.',
   srcDir: 'generated/pages',
   outDir: 'dist',
   cacheDir: 'generated/cache',

@@ -42,6 +42,7 @@ const withoutAnswer = [
 export interface Attempt {
   /** `host:port` of the endpoint. For work, it is the address of the leader's service. */
   readonly endpoint: string;
+  /** The kind of request. `work` is a run of the function of `withLeader`. */
   readonly what:
     | ('lookup' | 'confirm' | 'members' | 'convergence' | 'work')
     | ('status' | 'step-down' | 'pause' | 'resume' | 'raise-lineage' | 'job' | 'forget-runs')

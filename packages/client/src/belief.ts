@@ -11,6 +11,7 @@ import type { Targets } from './targets.ts';
 export interface Source {
   /** `host:port` of the sender. */
   readonly endpoint: string;
+  /** The id of the member that answered. For a refusal, see `via`. */
   readonly nodeId: NodeId;
   /**
    * How the record arrived. `refusal` means that a service answered NOT_LEADER, and `nodeId` is then the elector that

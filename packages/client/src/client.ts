@@ -62,6 +62,7 @@ export interface Client extends Election, AsyncDisposable {
 /** The options of `createClientOver`. A transport and trusted keys replace the security options of gRPC. */
 export interface ClientOverOptions extends Omit<ClientOptions, keyof SecurityOptions> {
   readonly transport: Transport;
+  /** Checks the signatures of records. Without it, they are not checked. */
   readonly trustedKeys?: RecordCheck | undefined;
 }
 

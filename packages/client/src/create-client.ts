@@ -50,6 +50,7 @@ export function createClient(options: ClientOptions): Client {
   );
 }
 
+/** The elector to ask, with either a transport or the credentials to create one. */
 export type CreateOperatorOptions =
   OperatorOptions | (Omit<OperatorOptions, 'transport' | 'trustedKeys'> & SecurityOptions);
 

@@ -36,6 +36,7 @@ export interface EndpointInfo {
   readonly isSeed: boolean;
   /** Whether the client avoids it for now, after failures. */
   readonly ejected: boolean;
+  /** The measured round trip to it, in milliseconds; `undefined` until there is a measurement. */
   readonly roundTripMs: number | undefined;
 }
 

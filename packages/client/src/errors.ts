@@ -45,6 +45,7 @@ export class HeraldClientError extends Error {
     brandErrors(this, 'HeraldClientError', ['attempts', 'mayHaveRun']);
   }
 
+  /** The kind of the call's failure. Unlike the message, it is stable across releases. */
   readonly code: ClientErrorCode;
   /** The newest attempts of the call, oldest first; bounded by `clientLimits.attemptsKeptMax`. */
   readonly attempts: readonly Attempt[];

@@ -82,6 +82,7 @@ export interface JobOrderOptions extends JobOptions {
 }
 
 export interface Operator extends AsyncDisposable {
+  /** Returns the elector's state in its elections. */
   status(options?: StatusOptions): Promise<StatusResponse>;
   /**
    * Ends the elector's leadership, if it leads, and makes it the last standby. If `to` is given,

@@ -41,6 +41,7 @@ export interface LeaderFacts extends RecordFacts {
  * trusted.
  */
 export interface VacancyFacts extends RecordFacts {
+  /** Marks an election that has no leader to call. */
   readonly status: 'vacant';
   /**
    * True if the election is held by a candidate from outside Herald that the electors do not vouch
@@ -49,6 +50,7 @@ export interface VacancyFacts extends RecordFacts {
   readonly unknownHolder: boolean;
 }
 
+/** A leader or a vacancy. `status` tells them apart. */
 export type LeaderUpdate = LeaderFacts | VacancyFacts;
 
 export interface LeaderResult extends LeaderFacts {

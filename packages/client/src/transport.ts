@@ -32,7 +32,9 @@ export interface TransportCall {
 
 /** Asks for a sample: a few reachable nodes and electors, the member that answers, and the members at `addresses`. */
 export interface MemberSample {
+  /** How many reachable nodes to list at most. */
   readonly sampleSize: number;
+  /** Members at these addresses are listed too, even if they are unreachable. */
   readonly addresses?: readonly Address[];
   /** @internal For `herald status`. */
   readonly withCertificates?: true;
@@ -43,6 +45,7 @@ export interface MemberSample {
  * request and refused it, and otherwise `UNREACHABLE`. Any other error counts as `UNREACHABLE`.
  */
 export interface Transport extends AsyncDisposable {
+  /** Asks one member who leads. */
   lookup(endpoint: Address, request: GetLeaderRequest, call: TransportCall): Promise<LeaderAnswer>;
   /**
    * Streams a node's answers, at least about one a second if renewals are included. Ends or throws when the node or the
@@ -55,6 +58,7 @@ export interface Transport extends AsyncDisposable {
   ): AsyncIterable<LeaderAnswer>;
   /** Lists all members. If `sample` is given, the answer may contain only the requested sample. */
   members(endpoint: Address, call: TransportCall, sample?: MemberSample): Promise<MemberList>;
+  /** Asks one member to count the members that hold the newest change. */
   convergence(
     endpoint: Address,
     request: ConvergenceRequest,
@@ -72,17 +76,21 @@ export interface OwnTransport extends Transport {
 
 /** An operator's requests to an elector. */
 export interface OperatorTransport extends AsyncDisposable {
+  /** Carries `Operator.status`. */
   status(elector: Address, request: StatusRequest, call: TransportCall): Promise<StatusResponse>;
+  /** Carries `Operator.stepDown`. */
   stepDown(
     elector: Address,
     request: StepDownRequest,
     call: TransportCall,
   ): Promise<StepDownResponse>;
+  /** Carries `Operator.pause` and `resume`. */
   setPaused(
     elector: Address,
     request: SetPausedRequest,
     call: TransportCall,
   ): Promise<StatusResponse>;
+  /** Carries `Operator.raiseLineage`. */
   raiseLineage(
     elector: Address,
     request: RaiseLineageRequest,
@@ -90,7 +98,10 @@ export interface OperatorTransport extends AsyncDisposable {
   ): Promise<RaiseLineageResponse>;
   /** The methods for jobs are optional. Without them, the operator's calls about jobs fail with `REJECTED`. */
   getJob?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
+  /** Carries `Operator.forgetRuns`. */
   forgetRuns?(elector: Address, request: JobRequest, call: TransportCall): Promise<JobInfo>;
+  /** Carries `Operator.jobs`. */
   listJobs?(elector: Address, call: TransportCall): Promise<JobList>;
+  /** Carries `Operator.orderJob`. */
   orderJob?(elector: Address, request: JobOrderRequest, call: TransportCall): Promise<JobInfo>;
 }

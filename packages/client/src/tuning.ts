@@ -10,6 +10,7 @@ export interface Delays {
   readonly backoffCapMs: number;
 }
 
+/** The values of the client's options that a program leaves out. */
 export const defaults: Delays = {
   /**
    * How long a call may take. A leader that is killed is replaced after at most the TTL of its lease and one election;
@@ -38,6 +39,7 @@ export const defaults: Delays = {
   backoffCapMs: 500,
 };
 
+/** The bounds on a client's options, and on what it keeps in memory. */
 export const clientLimits = {
   /** Redirects followed per call. In practice, a chain of nodes that each know a little more is shorter than this. */
   redirectsMax: 5,

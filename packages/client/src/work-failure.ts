@@ -24,13 +24,17 @@ export interface NotLeaderDetails {
   readonly known?: CarriedRecord;
   /** The shortest delay before the next attempt, in milliseconds. Must be 0 or more. */
   readonly retryAfterMs?: number;
+  /** Becomes the `cause` of the error. */
   readonly cause?: unknown;
 }
 
 /** The head of an HTTP response, as `fetch`, `node:http` and most libraries give it. */
 export interface HttpResponseHead {
+  /** The HTTP status, as `fetch` and axios name it. */
   readonly status?: number | undefined;
+  /** The HTTP status, as `node:http`, undici and got name it. */
   readonly statusCode?: number | undefined;
+  /** The response's headers, as a `Headers` object or a plain one. */
   readonly headers: { get(name: string): unknown } | HttpHeaders;
 }
 
@@ -58,8 +62,11 @@ export class NotLeaderError extends Error {
     brandErrors(this, 'NotLeaderError', ['known', 'retryAfterMs']);
   }
 
+  /** The epoch that the refusal named, if any. */
   readonly epoch: bigint | undefined;
+  /** The leader record that came with the refusal, if any. */
   readonly known: CarriedRecord | undefined;
+  /** The delay that the refusal asked for, in milliseconds, or 0. */
   readonly retryAfterMs: number;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT` if `epoch` or `retryAfterMs` is invalid. */

@@ -47,6 +47,7 @@ export interface WorkContext {
   readonly attempt: number;
 }
 
+/** The function that `withLeader` runs. It sends its request to `leader.address`. */
 export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
 
 /** The work of `client.fetch`, which knows more about its request than a user's work can tell. */
@@ -175,6 +176,7 @@ function run<T>(
 
 /** A record that the program received from a source other than this client's own requests. */
 export interface HeardRecord {
+  /** The signed record, with its age and hops as the sender stated them. */
   readonly carried: CarriedRecord;
   /** `host:port` of the sender. */
   readonly endpoint: string;

@@ -22,7 +22,9 @@ export type WholeNumber = bigint | number | string;
 
 /** A token as it comes from a database, a header or the environment. */
 export interface TokenLike {
+  /** The part of a token that is compared first. */
   readonly lineage: WholeNumber;
+  /** Orders the tokens of one lineage. */
   readonly epoch: WholeNumber;
 }
 

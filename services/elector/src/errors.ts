@@ -48,6 +48,7 @@ export class ElectorError extends Error {
     brandErrors(this, 'ElectorError', ['code']);
   }
 
+  /** The kind of the elector's failure. Unlike the message, it is stable across releases. */
   readonly code: ElectorErrorCode;
 
   constructor(code: ElectorErrorCode, message: string, options?: { readonly cause?: unknown }) {

@@ -47,6 +47,7 @@ export interface LeaderChannelOptions {
 
 /** Options for the constructor of a stub; more can be added by spreading them. */
 export interface LeaderStubOptions extends GrpcClientOptions {
+  /** Herald's interceptors, which repeat refused calls. Add your own after them. */
   readonly interceptors: Interceptor[];
 }
 

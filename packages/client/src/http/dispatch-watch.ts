@@ -11,6 +11,7 @@
 
 /** What Node's `fetch` takes as its `dispatcher`, such as an `Agent` of undici. */
 export interface FetchDispatcher {
+  /** Sends one request, as in undici's `Dispatcher`. */
   dispatch(options: never, handler: never): boolean;
 }
 

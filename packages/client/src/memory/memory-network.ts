@@ -52,14 +52,20 @@ const unreachable: MemberStanding = {
 
 /** A request that an endpoint received. */
 export interface MemoryQuestion {
+  /** The method of the transport that was called. */
   readonly what: 'lookup' | 'watch' | 'members' | 'convergence' | 'confirm';
+  /** The address that was asked. */
   readonly endpoint: Address;
+  /** When the request was sent, by the network's clock. */
   readonly atMs: number;
+  /** The version that the request named, if any. */
   readonly version: Version | undefined;
 }
 
 export class MemoryEndpoint {
+  /** The `host:port` at which clients of its network reach this endpoint. */
   readonly address: Address;
+  /** Set it to make this endpoint hang, refuse or answer again. */
   behaviour: MemoryBehaviour = 'answers';
   /** How long this endpoint asks clients to wait when it is `busy`, in milliseconds. */
   pushbackMs = 1_000;
@@ -120,6 +126,7 @@ export class MemoryEndpoint {
     for (const wake of this.#watchers) wake();
   }
 
+  /** This endpoint's answer to a lookup. */
   answer(election: ElectionName, minVersion: Version | undefined): LeaderAnswer {
     const held = this.#held.get(election);
     const behind = isBehind(held?.sealed.record.version, minVersion);
@@ -132,6 +139,7 @@ export class MemoryEndpoint {
     return this.lie?.(honest) ?? honest;
   }
 
+  /** This endpoint's answer, as an elector, to a call with `verify`. */
   confirm(election: ElectionName, version: Version | undefined): ConfirmResponse {
     const leadingForMs = Math.max(0, this.leadsUntilMs - this.#clock.nowMs());
     const best = this.answer(election, version);
@@ -145,6 +153,7 @@ export class MemoryEndpoint {
     };
   }
 
+  /** This endpoint's answer to `listMembers`. */
   list(): MemberList {
     const nodes = new Set([this.address, ...this.members]);
     const electors = [...new Set(this.#electors())].filter((address) => !nodes.has(address));

@@ -34,6 +34,7 @@ export interface TestLeader {
   readonly address: string;
   /** The leader's id. Default: derived from the epoch. */
   readonly id?: string;
+  /** The metadata that clients receive with this leader. Default: none. */
   readonly metadata?: Readonly<Record<string, string>>;
   /** How long the leader's record is valid, in milliseconds. Default: one hour. */
   readonly validityMs?: number;

@@ -44,7 +44,7 @@ export const leaderReplySchema = z
     hops: wholeMs.describe('Links that it crossed to this process'),
     issuer: z.string().describe('The elector that issued it'),
   })
-  .describe('Who leads, since when, and how sure that is');
+  .describe('Who leads, how old that answer is, and for how long it is valid');
 
 /** The type of the reply before it is converted to JSON. */
 export type LeaderReply = Omit<z.output<typeof leaderReplySchema>, 'version'> & {

@@ -43,6 +43,7 @@ export class TlsKeeper {
     return this.#checked.expiresAtMs;
   }
 
+  /** The certificate, key and CAs that new connections use. */
   get material(): TlsMaterial {
     return this.#checked.material;
   }

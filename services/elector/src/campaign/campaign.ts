@@ -27,6 +27,7 @@ import type { Lease, OnEnd } from './lease.ts';
 import type { PauseKey } from './pause-key.ts';
 import { Publisher } from './publisher.ts';
 
+/** The state of a candidacy. `waiting` is standby, and `refusing` means that etcd lost its history. */
 export type CampaignState = 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
 
 /** The options and services that all parts of an elector share. */

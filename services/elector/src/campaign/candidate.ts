@@ -53,6 +53,7 @@ export function candidateKey(clusterPath: string, election: ElectionName, leaseI
 
 /** The data that a Herald candidate stores in its key. */
 export interface Profile {
+  /** The id of the candidate's elector. */
   readonly id: NodeId;
   /** The address of the service that the candidate campaigns for. */
   readonly address: string;
@@ -63,7 +64,9 @@ export interface Profile {
    * require one. Default: true.
    */
   readonly isMember?: boolean;
+  /** Entries that clients receive while this candidate leads. */
   readonly metadata: Readonly<Record<string, string>>;
+  /** The candidate's lease time, in seconds. */
   readonly ttlSeconds: number;
   /** A leader hands over to a candidate with a higher priority. */
   readonly priority: number;

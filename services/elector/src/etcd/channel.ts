@@ -30,6 +30,7 @@ export interface EtcdTls {
    * The client certificate, for an etcd that requires one. Give both `cert` and `key`, or neither.
    */
   readonly cert?: string | undefined;
+  /** The private key of the client certificate. */
   readonly key?: string | undefined;
 }
 

@@ -14,7 +14,9 @@ import { pace } from '../options/config.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
 export interface EtcdUser {
+  /** A user of etcd that may read and write below Herald's prefix. */
   readonly username: string;
+  /** That user's password. */
   readonly password: string;
 }
 

@@ -25,11 +25,15 @@ import type { GuardMiddleware, GuardMiddlewareOptions } from './middleware.ts';
 
 /** The part of an elector that a guard uses. `Elector` implements it. */
 export interface GuardedElector {
+  /** The id of the elector whose service is guarded. */
   readonly id: NodeId;
+  /** Returns the candidacy that decides whether calls are admitted. */
   election(name: string): GuardedCandidacy;
+  /** Provides the newest known leader, which a refusal names. */
   readonly member: Pick<Gossip, 'answer'>;
 }
 
+/** The part of a `Candidacy` that a guard reads. */
 export type GuardedCandidacy = Pick<
   Candidacy,
   'election' | 'version' | 'currentLeadership' | 'profile'
@@ -40,6 +44,7 @@ export type GuardedCandidacy = Pick<
  * metadata.
  */
 export interface CallerKnowledge extends FencingToken {
+  /** The election to which the caller's token belongs. */
   readonly election: string;
 }
 

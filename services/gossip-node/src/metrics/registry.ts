@@ -8,8 +8,11 @@ import type { Labels, Metric, Metrics } from './metrics.ts';
 
 /** A `Registry` of prom-client 14 or 15. */
 export interface MetricsRegistry {
+  /** Adds a metric, as in prom-client's `Registry`. */
   registerMetric(metric: never): void;
+  /** Returns the metric with this name, if one is registered. */
   getSingleMetric(name: string): unknown;
+  /** Removes the metric with this name. */
   removeSingleMetric(name: string): void;
 }
 
