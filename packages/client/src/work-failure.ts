@@ -133,6 +133,7 @@ function headerIn(headers: HttpResponseHead['headers'], name: string): string[] 
   return typeof value === 'string' ? [value] : [];
 }
 
+/** Why the work of `withLeader` failed. After `not-leader` and `not-sent` it did not run, and otherwise it may have. */
 export type WorkFailure =
   /** Refused before it ran: the server does not lead. */
   | {
