@@ -11,7 +11,8 @@ import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program
 import type { MovableMember } from '@herald/program/embedding';
 import { addNodeService, harmlessLogger } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
-import { onAnyPort } from './options/any-port.ts';
+import { onAnyPort, reserveIdForPortZero } from './options/any-port.ts';
+import type { ReservedId } from './options/any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
 import { closeOnSignal } from './term/signals.ts';
@@ -51,7 +52,9 @@ export async function startElector(
   const protection = openProtection(options, usesTls && etcdTls === undefined);
   let release = (): void => undefined;
   let unregister = (): void => undefined;
+  let reserved: ReservedId | undefined;
   const onClosed = (): void => {
+    reserved?.release();
     release();
     unregister();
     protection[Symbol.dispose]();
@@ -62,8 +65,11 @@ export async function startElector(
     const {
       handleSignals,
       lastWill,
+      listen,
       metrics: registry,
     } = checked(() => takeSettings(options, identity, warn));
+    const isNamed = (options.id ?? identity?.name) !== undefined;
+    if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     warnOfStateFolder(options, warn);
     if (lastWill) warnOfNoGuardian(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
@@ -74,7 +80,8 @@ export async function startElector(
       // first computation has already logged any warnings.
       const settings = checked(() => takeSettings(options, identity, undefined, port));
       const etcd = { ...settings.etcd, access: etcdAccess };
-      return joinGossip({ ...settings, etcd }, protection, allExtras, onClosed);
+      const { id } = reserved ?? settings;
+      return joinGossip({ ...settings, etcd, id }, protection, allExtras, onClosed);
     });
     warnOfTwin(elector, identity?.name !== undefined, warn);
     if (registry && meter) {
@@ -86,6 +93,7 @@ export async function startElector(
     if (handleSignals) release = closeOnSignal(elector);
     return elector;
   } catch (error) {
+    reserved?.release();
     protection[Symbol.dispose]();
     throw asElectorError(error);
   }

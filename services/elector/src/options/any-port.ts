@@ -2,7 +2,8 @@
  * Several electors with the same options on one machine. Each takes the lowest free port, so that it usually has the
  * same port after a restart, and the same default id.
  */
-import { MemberError } from '@herald/member';
+import type { NodeId } from '@herald/core';
+import { defaultNodeId, MemberError } from '@herald/member';
 import { electorPorts, isHostAlone } from '@herald/program/embedding';
 import type { GivenOptions } from './settings.ts';
 
@@ -27,4 +28,19 @@ export async function onAnyPort<Started>(
   }
   const range = `${electorPorts.at(0)} to ${electorPorts.at(-1)}`;
   throw new MemberError('ADDRESS_IN_USE', `all ports from ${range} are in use`);
+}
+
+export interface ReservedId {
+  readonly id: NodeId;
+  readonly release: () => void;
+}
+
+const takenOrdinals = new Set<number>();
+
+/** Reserves the lowest free default id for an elector that listens on port 0. */
+export function reserveIdForPortZero(): ReservedId {
+  let ordinal = 1;
+  while (takenOrdinals.has(ordinal)) ordinal++;
+  takenOrdinals.add(ordinal);
+  return { id: defaultNodeId(0, ordinal), release: () => void takenOrdinals.delete(ordinal) };
 }

@@ -47,7 +47,8 @@ export interface ElectorOptions extends ProtectionOptions {
   readonly elections: Readonly<Record<string, string>> | readonly (string | ElectionOptions)[];
   /**
    * The name of this elector. It must be unique in the cluster, and stay the same after a restart.
-   * Default: the name in its certificate, or else the host name and port.
+   * Default: the name in its certificate, or else the host name and port. With port 0, the process id
+   * replaces the port, and further electors of that process are numbered.
    */
   readonly id?: string;
   /**

@@ -136,8 +136,7 @@ export function takeSettings(
   const around = { insecure, listen, others };
   const advertise = takeAdvertised(options.advertise, 'advertise', around, warn);
   if (advertise !== undefined) others.push(advertise);
-  const id =
-    options.id ?? identity?.name ?? defaultNodeId(listen.port === 0 ? process.pid : listen.port);
+  const id = options.id ?? identity?.name ?? defaultNodeId(listen.port);
   const settings: ElectorSettings = {
     advertise,
     etcd,
