@@ -3,7 +3,7 @@ import ts from 'typescript';
 
 const libraries = {
   herald: 'packages/cli/dist/index.d.ts',
-  'herald/testing': 'packages/cli/dist/memory.d.ts',
+  'herald/testing': 'packages/cli/dist/testing.d.ts',
   '@herald/client': 'packages/client/dist/index.d.ts',
   '@herald/client/grpc': 'packages/client/dist/grpc-native/index.d.ts',
   '@herald/client/opentelemetry': 'packages/client/dist/opentelemetry.d.ts',

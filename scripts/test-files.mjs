@@ -14,6 +14,7 @@ const SLOW_TESTS = {
     '/earlier-elector.',
     'scripts/from-git.',
     'scripts/projects.',
+    'scripts/testing-page-runners.',
     'scripts/node-versions.',
   ],
 };

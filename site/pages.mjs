@@ -23,7 +23,7 @@ export const sections = {
     'Other languages': 'docs/FOLLOW.md',
     Jobs: 'docs/JOBS.md',
     Fencing: 'docs/FENCING.md',
-    Testing: 'packages/cli/README.md#test-your-program',
+    Testing: 'docs/TESTING.md',
   },
   Operate: {
     'Keys and etcd': 'docs/SETUP.md',

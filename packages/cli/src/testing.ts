@@ -1,3 +1,17 @@
-/** `herald/testing`: an elector in memory, for the tests of programs that lead. */
+/** `herald/testing`: an elector in memory and a real etcd, for the tests of programs that lead. */
+import type { TestEtcd, TestEtcdOptions } from '@herald/testbed/test-etcd';
+
 export { createTestElector } from '@herald/elector/memory';
 export type { TestElector, TestElectorOptions, TestRun } from '@herald/elector/memory';
+export type { TestEtcd, TestEtcdOptions };
+
+/**
+ * Starts a real, empty etcd on free ports of 127.0.0.1, and resolves when it answers. It takes the program from the
+ * PATH, or downloads it once as `herald dev` does. It never uses an etcd that is already running. The etcd keeps no
+ * process alive, and is removed with its data when this process or its test runner ends, even by SIGKILL.
+ */
+export async function startTestEtcd(options?: TestEtcdOptions): Promise<TestEtcd> {
+  // Loaded on demand, so that tests with the elector in memory do not pay for it.
+  const testbed = await import('@herald/testbed/test-etcd');
+  return testbed.startTestEtcd(options);
+}

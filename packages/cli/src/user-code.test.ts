@@ -13,7 +13,7 @@ import { createGossipNode } from '@herald/gossip-node';
 import { createLogger } from '@herald/program/log';
 import { eventually, startEtcd } from '@herald/testbed';
 import { createElector, fence, leaderGuard } from './index.ts';
-import { createTestElector } from './memory.ts';
+import { createTestElector } from './testing.ts';
 
 function fail(): never {
   throw new Error('a trap');

@@ -17,6 +17,7 @@ export {
   totalUsage,
 } from './program/processes.ts';
 export type { ProcessUsage } from './program/processes.ts';
+export { npmLaunchers, whenAnyEnds } from './program/launchers.ts';
 export { runProgram, startProgram } from './program/program.ts';
 export { readFlags } from './program/read-flags.ts';
 export { signalGroup } from './program/signal-group.ts';
@@ -34,9 +35,11 @@ export type { EtcdMember } from './etcd/etcd-member.ts';
 export { startEtcd } from './etcd/etcd-server.ts';
 export type { EtcdServer, StartEtcdOptions } from './etcd/etcd-server.ts';
 export { etcdctl } from './etcd/etcdctl.ts';
-export { findEtcd, putEtcdOnPath } from './etcd/find-etcd.ts';
+export { findEtcd, findImage, putEtcdOnPath } from './etcd/find-etcd.ts';
 export type { EtcdSource } from './etcd/find-etcd.ts';
 export { openEtcd } from './etcd/open-etcd.ts';
+export { startTestEtcd } from './etcd/test-etcd.ts';
+export type { TestEtcd } from './etcd/test-etcd.ts';
 
 export { countHandshakes } from './network/count-handshakes.ts';
 export { setCutOff, watchConnections } from './network/cut-off.ts';

@@ -1,9 +1,17 @@
 /** `herald dev` as a process: what it reports, and that nothing is left of it however it ends. */
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { eventually, runHerald, runProgram, startHerald, temporaryFolder } from '@herald/testbed';
+import {
+  eventually,
+  heraldProgram,
+  runHerald,
+  runProgram,
+  startHerald,
+  startProgram,
+  temporaryFolder,
+} from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 
 const skip = process.platform === 'linux' ? false : 'finds processes through /proc';
@@ -18,17 +26,38 @@ async function untilPrinted(dev: Program, text: string): Promise<void> {
 }
 
 describe('herald dev', { skip }, () => {
-  it('--etcd-only serves electors with the default --etcd, and refuses a port that is taken', async () => {
-    await using dev = startDev('--etcd-only');
+  it('--etcd-only serves electors with the default --etcd, warns of options that it ignores, and refuses a port that is taken', async () => {
+    await using dev = startDev('--etcd-only', '--etcd', 'http://127.0.0.1:1');
     await untilPrinted(dev, 'at http://127.0.0.1:2379');
     const words = ['run', '--election', 'a', '--listen', '127.0.0.1:0', '--id', 'a', '--no-wait'];
     assert.match((await runHerald([...words, '--', 'echo', 'I lead'])).stdout, /^I lead$/m);
+    assert.deepEqual(dev.stderr.match(/--\S+(?=.* is ignored)/g), ['--etcd', '--nodes', '--ttl']);
     const second = await runHerald(['dev', '--etcd-only']);
+    assert.doesNotMatch(second.stderr, /is ignored/);
     assert.equal(second.exit, 3);
     assert.match(second.stderr, /port 2379 is taken/);
     dev.signal('SIGINT');
     assert.equal(await dev.ended(), 0, dev.stdout + dev.stderr);
   });
+
+  for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
+    it(`stops its etcd when its npx gets ${signal}`, async () => {
+      await using folder = await temporaryFolder('herald-npx');
+      const bin = join(folder.path, 'node_modules/.bin');
+      await mkdir(bin, { recursive: true });
+      await symlink(heraldProgram(), join(bin, 'herald'));
+      const words = ['npx', '--no', '--offline', '--', 'herald', 'dev', '--nodes', '1'];
+      const env = { ...process.env, TMPDIR: folder.path };
+      await using npx = startProgram(words, { cwd: folder.path, env });
+      const hasEtcd = async (): Promise<boolean> =>
+        (await readdir(folder.path)).some((name) => name.startsWith('herald-etcd'));
+      await eventually('the data folder of etcd', hasEtcd);
+      npx.signal(signal);
+      // `herald dev` holds the output of npx open for as long as it runs.
+      await eventually('herald dev to end', () => !npx.isRunning);
+      await eventually('the data of etcd to be deleted', async () => !(await hasEtcd()));
+    });
+  }
 
   it('--once shows the main job, writes the report, and ends with 0', async () => {
     await using folder = await temporaryFolder('herald-dev-report');

@@ -13,8 +13,8 @@ import {
   wholeNumber,
 } from '@herald/program';
 import type { LogLevel } from '@herald/program/log';
-import type { ProcessErrorCode } from '@herald/program';
-import { TestbedError } from '@herald/testbed';
+import type { ParsedOptions, ProcessErrorCode } from '@herald/program';
+import { npmLaunchers, TestbedError, whenAnyEnds } from '@herald/testbed';
 import type { TestbedErrorCode } from '@herald/testbed';
 import { whyNoReportIn, writeJsonFile } from '../json-file.ts';
 import { labDefaults, startLab } from '../lab.ts';
@@ -118,18 +118,21 @@ export const devCommand = defineCommand({
         ]
       : []),
   ],
-  run: async ({
-    options: { nodes, electors, ttl, etcd, etcdOnly, insecure, once, json, loseNodes },
-    logger,
-    own,
-    signal,
-  }) => {
+  run: async ({ options: given, logger, note, own, signal }) => {
+    const { nodes, electors, ttl, etcd, etcdOnly, insecure, once, json, loseNodes } = given;
+    // npm passes a signal only to its shell, which ends without passing it on.
+    whenAnyEnds(await npmLaunchers(), signal, () => process.kill(process.pid, 'SIGTERM'));
     const problem = json === undefined ? undefined : whyNoReportIn(json);
     if (problem !== undefined) throw new ProcessError('BAD_CONFIGURATION', `--json: ${problem}`);
     const terminal = new Terminal(process.stdout);
     const ttlSeconds = ttl / 1_000;
     try {
       if (etcdOnly) {
+        for (const flag of clusterFlagsIn(given)) {
+          note(
+            `herald dev: ${flag} is ignored, because --etcd-only only starts a new etcd at 127.0.0.1:2379\n`,
+          );
+        }
         await serveEtcd(terminal, signal);
         return;
       }
@@ -190,6 +193,19 @@ export const devCommand = defineCommand({
     }
   },
 });
+
+/** The options that differ from their defaults, and apply only to a whole cluster. */
+function clusterFlagsIn(given: ParsedOptions<typeof options>): readonly string[] {
+  const changes = {
+    '--etcd (or HERALD_ETCD)': given.etcd.length > 0,
+    '--nodes': given.nodes !== labDefaults.nodes,
+    '--electors': given.electors !== labDefaults.electors,
+    '--ttl': given.ttl !== labDefaults.ttlSeconds * 1_000,
+    '--json': given.json !== undefined,
+    '--lose-nodes': given.loseNodes !== options.loseNodes.default,
+  };
+  return Object.entries(changes).flatMap(([flag, isChanged]) => (isChanged ? [flag] : []));
+}
 
 /** The environment in which an etcd is looked for. */
 function environmentWith(endpoints: readonly string[]): NodeJS.ProcessEnv {

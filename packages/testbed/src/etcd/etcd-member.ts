@@ -54,6 +54,11 @@ export class EtcdMember {
     await this.#program?.stop({ signal });
   }
 
+  /** Lets this process exit while the member runs. It applies until the member's next start. */
+  unref(): void {
+    this.#program?.unref();
+  }
+
   /** Freezes the process. Its connections stay open, but it answers nothing. */
   pause(): void {
     this.#program?.pause();

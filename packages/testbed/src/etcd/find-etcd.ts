@@ -23,8 +23,9 @@ export interface FindEtcdOptions extends Pick<DownloadOptions, 'releaseUrl'> {
   /**
    * If true, only the local programs `etcd` and `etcdctl` will do, and neither an external etcd nor
    * a container. Tests need this, because they stop, kill and damage the etcd that they use.
+   * With `server`, the program `etcd` is enough.
    */
-  readonly programs?: boolean;
+  readonly programs?: boolean | 'server';
   /** Called before each slow step. */
   readonly log?: ((line: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -43,7 +44,7 @@ export async function findEtcd(
   options: FindEtcdOptions = {},
 ): Promise<EtcdSource> {
   const search = { ...options, env };
-  const isNamed = options.programs !== true && (env['HERALD_ETCD'] ?? '').trim() !== '';
+  const isNamed = !options.programs && (env['HERALD_ETCD'] ?? '').trim() !== '';
   if (isNamed) return useEndpoints(search);
   const places: readonly EtcdFinder[] = [
     findOnPath,
@@ -164,7 +165,10 @@ async function checkPrograms(search: FinderOptions, folder = ''): Promise<string
   return version;
 }
 
-async function findImage(search: FinderOptions): Promise<EtcdSource | string> {
+/** Pulls etcd's image if Docker lacks it. Resolves with the reason if there is no Docker or no image. */
+export async function findImage(
+  search: FinderOptions,
+): Promise<Extract<EtcdSource, { kind: 'docker' }> | string> {
   const { ETCD_IMAGE: wanted = '' } = search.env;
   const image = wanted === '' ? defaultImage : wanted;
   try {

@@ -42,7 +42,7 @@ export async function openEtcd(options: OpenEtcdOptions = {}): Promise<EtcdClust
  * Throws if the port is taken. Otherwise another etcd on that port would answer, and be mistaken
  * for ours.
  */
-async function assertFree(port: number): Promise<void> {
+export async function assertFree(port: number): Promise<void> {
   const server = createServer().listen(port, '127.0.0.1');
   await once(server, 'listening').catch((cause: unknown) => {
     const message = `port ${port} is taken; if an etcd runs there, use that one, or stop it`;

@@ -148,16 +148,31 @@ export async function childrenOf(parentPid: number): Promise<readonly ChildProce
   const found = pids.map(async (pid) => {
     const status = (await read(`/proc/${pid}/status`)) ?? '';
     const isIts = status.includes(`\nPPid:\t${parentPid}\n`) && !/^State:\tZ/m.test(status);
-    const command = ((await read(`/proc/${pid}/cmdline`)) ?? '').replaceAll('\0', ' ');
-    return isIts ? [{ pid: Number(pid), command }] : [];
+    return isIts ? [{ pid: Number(pid), command: await commandOf(pid) }] : [];
   });
   return (await Promise.all(found)).flat();
+}
+
+export interface ListedProcess extends ChildProcess {
+  readonly parent: number;
+}
+
+/** Undefined if there is no such process. */
+export async function findProcess(pid: number): Promise<ListedProcess | undefined> {
+  if (process.platform !== 'linux') return (await askPs()).find((each) => each.pid === pid);
+  const parent = /^PPid:\t(\d+)$/m.exec((await read(`/proc/${pid}/status`)) ?? '')?.[1];
+  if (parent === undefined) return undefined;
+  return { pid, parent: Number(parent), command: await commandOf(pid) };
+}
+
+async function commandOf(pid: number | string): Promise<string> {
+  return ((await read(`/proc/${pid}/cmdline`)) ?? '').replaceAll('\0', ' ');
 }
 
 const psFlags = ['-A', '-ww', '-o', 'pid=', '-o', 'ppid=', '-o', 'state=', '-o', 'command='];
 
 /** All processes, except zombies and `ps` itself. */
-async function askPs(): Promise<readonly (ChildProcess & { readonly parent: number })[]> {
+async function askPs(): Promise<readonly ListedProcess[]> {
   const rows = (await run({}, 'ps', ...psFlags)).matchAll(/^ *(\d+) +(\d+) +[^Z\s]\S* +(.*)$/gm);
   return Array.from(rows, ([, pid, parent, command = '']) => ({
     pid: Number(pid),

@@ -7,6 +7,7 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
@@ -99,6 +100,12 @@ export class Program extends Output implements AsyncDisposable {
   /** Resolves when the program has ended and all its output has been read. */
   ended(): Promise<ProgramExit> {
     return this.#ended;
+  }
+
+  /** Lets this process exit while the program runs. The watchdog then kills the program. */
+  unref(): void {
+    this.#child.unref();
+    for (const pipe of this.#child.stdio) if (pipe instanceof Socket) pipe.unref();
   }
 
   send(message: object): void {
