@@ -22,6 +22,8 @@ export interface Source {
 
 export interface KnownRecord extends HeldRecord {
   readonly source: Source;
+  /** Where this client reaches the leader's service, after `addressMap`. */
+  readonly address?: string | undefined;
 }
 
 /** A record that arrived. */
@@ -56,6 +58,8 @@ export interface BeliefParts {
 export class Belief {
   /** The record whose leader has refused work and named a later epoch. That is only a hint, because it is not signed. */
   disowned: KnownRecord | undefined;
+  /** The advertised address at which the last `verify` has failed. */
+  unreachedElector: string | undefined;
   readonly #election: ElectionName;
   readonly #parts: BeliefParts;
   readonly #listeners = new Set<() => void>();
@@ -145,7 +149,10 @@ export class Belief {
     const version = withJson(sealed.record.version);
     if (known !== undefined && known.lineage !== version.lineage) this.#beforeRaise = known;
     const ageAtApplyMs = carried.ageMs + transitMs;
-    this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source };
+    const { record } = sealed;
+    const address =
+      record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
+    this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
     this.#confirmedAtMs = receivedAtMs;
     this.#notifyListeners();
     return 'newer';

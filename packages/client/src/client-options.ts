@@ -13,6 +13,7 @@ import {
   takeYesNo,
 } from '@herald/core';
 import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
+import type { AddressMap } from './address-map.ts';
 import type { Requirement } from './belief.ts';
 import type { Clock } from './clock.ts';
 import { checked, invalid } from './errors.ts';
@@ -61,6 +62,12 @@ export interface ClientOptions extends SecurityOptions {
    * leader's elector is a member.
    */
   readonly allowTargets?: AllowTargets;
+  /**
+   * For a caller outside the cluster's network: from an advertised `host:port` to the one that is dialled, such as
+   * `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the `address`
+   * of a leader. If it names a member, the client watches only its seeds and the members in the map. Default: none.
+   */
+  readonly addressMap?: AddressMap | undefined;
   /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
   readonly http?: HttpOptions;
   /** Callbacks for calls, attempts and changes of leader, for metrics and traces. */

@@ -2,6 +2,7 @@
 import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
+import { parseAddressMap } from './address-map.ts';
 import { parseCall, parseDelays, parseElection, parseSeeds } from './client-options.ts';
 import type { CallOptions, ClientOptions } from './client-options.ts';
 import { systemClock } from './clock.ts';
@@ -167,7 +168,11 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
     pace: new Pace(delays, options, random),
     endpoints: new EndpointPool(seeds, random),
-    targets: new Targets(seeds, parseAllowTargets(options.allowTargets)),
+    targets: new Targets(
+      seeds,
+      parseAllowTargets(options.allowTargets),
+      parseAddressMap(options.addressMap),
+    ),
     counters: new ClientCounters(),
     hooks: harmlessHooks(options.hooks),
     http: parseHttpOptions(options.http),

@@ -3,7 +3,8 @@
  * answers that it leads. If the elector does not lead and sends a newer record, the call follows
  * that record. In other cases the call asks again later.
  */
-import { isSameChange } from '@herald/core';
+import { isSameChange, parseAddress } from '@herald/core';
+import type { Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
 import { retry } from './retry-policy.ts';
 import type { Retry } from './retry-policy.ts';
@@ -33,7 +34,9 @@ export async function confirm(
   const { record } = known.sealed;
   const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
   if (elector === undefined) throw foreignLeader(known, call);
-  const facts = { endpoint: elector, what: 'confirm' } as const;
+  const detour = belief.unreachedElector === elector ? detourTo(known) : undefined;
+  const endpoint = detour ?? parts.targets.mapped(elector);
+  const facts = { endpoint, what: 'confirm' } as const;
   const isListed = await call.waitFor(lists.mayAsk(elector, known.source.endpoint));
   if (isListed === undefined) return retry;
   if (!isListed) {
@@ -49,12 +52,15 @@ export async function confirm(
     signal: call.signal,
     log: call.log,
     ask: async (sent) => {
-      const answer = await transport.confirm(elector, { election, version }, sent);
+      const answer = await transport.confirm(endpoint, { election, version }, sent);
       checkTrusted(answer.best, trust);
       return answer;
     },
     judge: ({ leading }) => (leading ? 'leading' : 'not-leading'),
   });
+  // The two addresses take turns until one works. A balancer may lead the detour to another elector.
+  if (detour === undefined) belief.unreachedElector = end.kind === 'failed' ? elector : undefined;
+  else if (end.kind === 'failed' || !end.answer.leading) belief.unreachedElector = undefined;
   if (end.kind === 'failed') {
     const { retryAfterMs } = end.error;
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
@@ -62,7 +68,7 @@ export async function confirm(
   const { answer, roundTripMs } = end;
   const { carried } = answer.best;
   if (carried !== undefined) {
-    const source = { endpoint: elector, nodeId: answer.electorId, via: 'confirm' } as const;
+    const source = { endpoint, nodeId: answer.electorId, via: 'confirm' } as const;
     const receivedAtMs = clock.nowMs();
     belief.observe({ carried, receivedAtMs, transitMs: transitMs(roundTripMs, 0), source });
   }
@@ -77,6 +83,12 @@ export async function confirm(
   return answer.leading && isAboutNewest && isEnough && leadingForMs > 0
     ? { kind: 'confirmed', known: newest, leadingForMs }
     : { kind: 'retry', retryAfterMs: answer.retryAfterMs, isPushback: false };
+}
+
+/** The address at which the leader's own elector has sent the record, for example a forwarded port. */
+function detourTo({ sealed: { record }, source }: KnownRecord): Address | undefined {
+  const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;
+  return isOwn && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;
 }
 
 /** @throws HeraldClientError `UNTRUSTED` when the answer carries a record that no trusted key has signed. */

@@ -23,6 +23,7 @@ export type {
 export type { FetchDispatcher } from './http/dispatch-watch.ts';
 export type { HttpOptions } from './http/http-options.ts';
 export type { LeaderFetch, LeaderRequestInit } from './http/request.ts';
+export type { AddressMap } from './address-map.ts';
 export type { AllowTargets } from './targets.ts';
 export type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
 export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './results.ts';

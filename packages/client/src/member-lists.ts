@@ -101,9 +101,12 @@ export class MemberLists {
     // A seed can be another name of the member that answers.
     const own = members.filter(({ self }) => self).slice(0, 1);
     endpoints.learn([
-      ...reachable.map(({ contact }) => contact),
+      ...reachable.flatMap(({ contact }) => {
+        const address = targets.routeTo(contact.address);
+        return address === undefined ? [] : { address, role: contact.role };
+      }),
       ...own
-        .filter(({ contact }) => contact.address !== endpoint)
+        .filter(({ contact }) => targets.routeTo(contact.address) !== endpoint)
         .map(({ contact }) => ({ address: endpoint, role: contact.role })),
     ]);
   }

@@ -36,6 +36,7 @@ export const checkNames = {
     backoffBaseMs: true,
     backoffCapMs: true,
     allowTargets: true,
+    addressMap: true,
     http: true,
     hooks: true,
     readFailure: true,
@@ -44,7 +45,10 @@ export const checkNames = {
     random: true,
   }),
   http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
-  transport: optionCheck<SecurityOptions>('createGrpcTransport', securityNames),
+  transport: optionCheck<SecurityOptions & { pinnedTo: string }>('createGrpcTransport', {
+    ...securityNames,
+    pinnedTo: true,
+  }),
   getLeader: optionCheck<GetLeaderOptions>('getLeader', leaderNames),
   withLeader: optionCheck<WithLeaderOptions>('withLeader', { ...leaderNames, idempotent: true }),
   watchLeader: optionCheck<WatchLeaderOptions>('watchLeader', {

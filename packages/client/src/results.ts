@@ -26,7 +26,7 @@ export interface LeaderFacts extends RecordFacts {
   readonly status: 'current' | 'expired';
   /** Id of the elector that leads. */
   readonly leaderId: NodeId;
-  /** Where the service that leads is reached: Herald's electors publish `host:port`. */
+  /** Where the service that leads is reached: Herald's electors publish `host:port`, which `addressMap` may replace. */
   readonly address: string;
   /** The address of the leader's elector; `undefined` for a leader that is not Herald's. */
   readonly electorAddress: Address | undefined;
@@ -108,7 +108,7 @@ class Leader implements LeaderResult {
     this.validForMs = Math.max(0, record.validityMs - this.ageMs);
     this.status = this.validForMs > 0 ? 'current' : 'expired';
     this.leaderId = leader.id;
-    this.address = leader.address;
+    this.address = known.address ?? leader.address;
     this.electorAddress = leader.electorAddress;
     this.metadata = leader.metadata;
     this.epoch = version.epoch;

@@ -253,7 +253,7 @@ export class Search {
       this.#hasRoom &&
       this.log.redirects < this.#plan.redirectsMax &&
       !this.#asked.includes(address);
-    const hints = named.filter(mayFollow);
+    const hints = named.flatMap((address) => targets.routeTo(address) ?? []).filter(mayFollow);
     const hint =
       hints.find((address) => endpoints.isConnected(address)) ??
       hints.find((address) => targets.mayAsk(address)) ??

@@ -18,18 +18,39 @@ export type AllowTargets = readonly string[] | ((address: string) => boolean);
 type Predicate = (address: string) => boolean;
 
 export class Targets {
-  readonly #seeds: ReadonlySet<string>;
+  /** The addresses that the user has given to dial. */
+  readonly #chosen: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
+  readonly #map: ReadonlyMap<string, Address>;
   #members: Set<string> | undefined;
+  /** The map names a member, so the client is outside the members' network. */
+  #isOutside = false;
 
-  constructor(seeds: readonly Address[], isAllowed?: Predicate) {
-    this.#seeds = new Set(seeds);
+  constructor(
+    seeds: readonly Address[],
+    isAllowed?: Predicate,
+    map: ReadonlyMap<string, Address> = new Map(),
+  ) {
+    this.#chosen = new Set([...seeds, ...map.values()]);
+    this.#map = map;
     this.#isAllowed = isAllowed;
   }
 
   /** Replaces the list of members. */
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
+    this.#isOutside ||= members.some((address) => this.#map.has(address));
+  }
+
+  /** The address to dial for an advertised one. */
+  mapped<Given extends string>(address: Given): Given | Address {
+    return this.#map.get(address) ?? address;
+  }
+
+  /** The address to dial for a member, or `undefined` if the client has no route to it. */
+  routeTo(address: Address): Address | undefined {
+    const mapped = this.mapped(address);
+    return this.#isOutside && !this.#chosen.has(mapped) ? undefined : mapped;
   }
 
   /** Adds a member that was missing from the sample, after a member has confirmed it. */
@@ -40,12 +61,17 @@ export class Targets {
   /** Whether the client may contact `address`, which a node named. Until there is a list, any address is allowed. */
   mayAsk(address: string): boolean {
     if (this.#members === undefined || this.#members.has(address)) return true;
-    return this.#seeds.has(address) || this.allows(address);
+    return this.#chosen.has(address) || this.allows(address);
   }
 
   /** Whether `allowTargets` is set and allows `address`. */
   allows(address: string): boolean {
     return this.#isAllowed?.(address) === true;
+  }
+
+  /** Whether `allowTargets` is set. Every leader that the client has accepted is then allowed by it. */
+  get hasAllowList(): boolean {
+    return this.#isAllowed !== undefined;
   }
 
   /** Whether records of a leader at `address` are accepted. */

@@ -205,7 +205,7 @@ async function isListed(
   const { lists, targets } = parts;
   // A leader from outside Herald has no elector whose membership could be checked.
   if (electorAddress === undefined || targets.mayAsk(electorAddress)) return true;
-  if (targets.allows(address)) return true;
+  if (targets.hasAllowList) return true;
   const isMember = await call.waitFor(lists.mayAsk(electorAddress, source.endpoint));
   // The leader may have been replaced meanwhile, and the work would never hear of that.
   if (isMember !== false) return isMember === true && isSameLeadership(belief.known, version);

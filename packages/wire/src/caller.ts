@@ -24,6 +24,9 @@ export interface Caller {
 /** Headers of a request as Node's HTTP servers give them, in lower case. */
 export type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
+/** The metadata in which an operator's request names the only elector that may carry it out. */
+export const addresseeKey = 'herald-addressee';
+
 const keys = {
   election: 'herald-election',
   lineage: 'herald-lineage',

@@ -12,13 +12,14 @@ import type {
   Transport,
   TrustSet,
 } from '@herald/client';
-import { parseElectionName, takeDestination } from '@herald/core';
+import { parseAddress, parseElectionName, takeDestination } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import {
   defineOptions,
   durationMs,
   exitCodes,
   keysOption,
+  keyValues,
   listOf,
   onOff,
   openKeyFiles,
@@ -44,7 +45,9 @@ import { findLocalMember, openElectorPorts } from './local-member.ts';
 
 /** How commands reach the cluster and show its answers. Tests substitute their own implementation. */
 export interface Asking {
-  readonly transport: (security: SecurityOptions) => Transport & OperatorTransport;
+  readonly transport: (
+    options: SecurityOptions & { pinnedTo?: string },
+  ) => Transport & OperatorTransport;
   /** Finds other addresses on this machine at which an elector may listen. Default: none. */
   readonly openPorts?: () => Promise<readonly string[]>;
   /** Such as `12:03:04`. */
@@ -67,6 +70,7 @@ export const address = parsedBy((given: string) =>
   takeDestination(given, 'address', { isLocal: true, warn: () => undefined }),
 );
 const timeoutMsMax = 3_600_000;
+const mappedAddressesMax = 256;
 
 /** Where a node and an elector of this machine listen by default. */
 export const usualMembers: readonly string[] = ['127.0.0.1:7410', '127.0.0.1:7400'];
@@ -147,8 +151,20 @@ export const json = {
   description: 'Print one line of JSON',
 } as const;
 
-/** The options for a command's certificate, and for the signing keys that it trusts. */
+/** The options for a command's access: its routes, its certificate, and the signing keys that it trusts. */
 export const security = defineOptions({
+  addressMap: {
+    flag: '--address-map <from=to>',
+    env: 'HERALD_ADDRESS_MAP',
+    repeatable: true,
+    schema: keyValues({
+      max: mappedAddressesMax,
+      parseKey: parseAddress,
+      parseValue: parseAddress,
+    }),
+    description:
+      'Dial another host:port in place of an advertised one, such as elector-1:7400=127.0.0.1:7401',
+  },
   keys: keysOption,
   trustedKeys: trustedKeysOption,
   ...tlsOptions,
@@ -163,12 +179,22 @@ export interface Connection {
    */
   readonly tls: TlsKeeper | undefined;
   readonly trustedKeys: TrustSet | undefined;
+  readonly addressMap?: Readonly<Record<string, string>>;
+  /** Opens a transport of one connection, whose requests only this elector carries out. */
+  readonly pinnedTo: (electorId: string) => Transport & OperatorTransport;
 }
 
 /** @throws ProcessError `BAD_CONFIGURATION`, whose message names the file and the remedy. */
 export function connect({ transport }: Asking, options: SecurityChoice): Connection {
   const { tls, trust: trustedKeys } = openKeyFiles(options);
-  return { transport: transport({ insecure: options.insecure, tls }), tls, trustedKeys };
+  const { addressMap, insecure } = options;
+  return {
+    transport: transport({ insecure, tls }),
+    tls,
+    trustedKeys,
+    addressMap,
+    pinnedTo: (pinnedTo) => transport({ insecure, tls, pinnedTo }),
+  };
 }
 
 interface ClientChoice extends SecurityChoice {
@@ -208,7 +234,8 @@ export async function openClient(
 ): Promise<Client> {
   const { election = 'any', join: named } = options;
   const seeds = named.length > 0 ? named : await localMembers(asking, options, connection);
-  return createClient({ seeds, election, ...connection });
+  const { addressMap, transport, trustedKeys } = connection;
+  return createClient({ seeds, election, addressMap, transport, trustedKeys });
 }
 
 const processErrors: Readonly<Record<ClientErrorCode, ProcessErrorCode>> = {

@@ -2,7 +2,6 @@
  * The commands by which an operator controls an elector: `herald step-down`, `herald pause` and
  * `herald resume`.
  */
-import { createOperator } from '@herald/client';
 import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
@@ -22,11 +21,13 @@ import {
   security,
   timeout,
 } from './asking.ts';
-import type { Asking } from './asking.ts';
+import type { Asking, Connection } from './asking.ts';
 import { awaitHandOver } from './await-hand-over.ts';
 import { findMember } from './members.ts';
+import { reachElector, seedsOf } from './reach.ts';
+import type { Addressee } from './reach.ts';
 import { clusterAt, formatRoute, routeTo } from './route.ts';
-import type { Addressee, Route } from './route.ts';
+import type { Route } from './route.ts';
 import { awaitSuccessor } from './successor.ts';
 
 /**
@@ -84,15 +85,19 @@ export const stepDownCommand = (asking: Asking) =>
     examples: ['herald step-down --election payments --to elector-2 --keys keys/operator'],
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs.stepDown, to } = options;
+      const connection = connect(asking, options);
+      await using _transport = connection.transport;
       const addressee =
         options.elector === undefined
-          ? await leadingElector(asking, options, signal)
+          ? await leadingElector(asking, options, connection, signal)
           : { address: options.elector };
-      const asked = addressee.address;
-      const connection = connect(asking, options);
-      await using operator = createOperator({ elector: asked, ...connection });
-      const status = await operator.status({ election, signal, timeoutMs });
-      const route = await routeTo(addressee, status, connection, { signal, timeoutMs });
+      await using reached = await reachElector(addressee, connection, {
+        election,
+        signal,
+        timeoutMs,
+      });
+      const { address: asked, operator, status } = reached;
+      const route = await routeTo(addressee, reached, connection, { signal, timeoutMs });
       const standbys = standbysIn(status);
       // Only a leader is checked here. An elector that does not lead reports that itself, in its
       // answer to the step-down request.
@@ -163,15 +168,15 @@ function describeNext(
 async function leadingElector(
   asking: Asking,
   options: ParsedOptions<typeof stepDownOptions>,
+  connection: Connection,
   signal: AbortSignal,
 ): Promise<Addressee> {
-  const connection = connect(asking, options);
   await using client = await openClient(asking, options, connection);
   const { timeoutMs = silenceMs.stepDown } = options;
   const { electorAddress, leaderId, source } = await client.getLeader({ signal, timeoutMs });
   if (electorAddress !== undefined) {
     const cluster = await clusterAt(source.endpoint, connection, { signal, timeoutMs });
-    return { address: electorAddress, id: leaderId, cluster };
+    return { address: electorAddress, id: leaderId, cluster, seeds: seedsOf(client) };
   }
   const message = `${leaderId} leads, but is not a Herald elector: it cannot be asked to step down`;
   throw new ProcessError('FAILED', message);
@@ -224,19 +229,16 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
       // `timeoutMs` is undefined for `pause` without --timeout. The cast is needed because the type
       // that `pause` and `resume` share does not show that.
       const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
-      const { cluster, contact } = await findMember(
-        id,
-        asking,
-        { ...options, timeoutMs },
-        signal,
-        'elector',
-      );
-      const elector = contact.address;
-      const connection = connect(asking, options);
-      await using operator = createOperator({ elector, ...connection });
       const call = { signal, timeoutMs };
-      const before = await operator.status(call);
-      const route = await routeTo({ address: elector, cluster, id }, before, connection, call);
+      const connection = connect(asking, options);
+      await using _transport = connection.transport;
+      await using client = await openClient(asking, { ...options, timeoutMs }, connection);
+      const list = await client.listMembers(call);
+      const { address } = findMember(id, list, 'elector').contact;
+      const addressee = { address, cluster: list.cluster, id, seeds: seedsOf(client) };
+      await using reached = await reachElector(addressee, connection, call);
+      const { address: elector, operator } = reached;
+      const route = await routeTo(addressee, reached, connection, call);
       const status =
         name === 'resume'
           ? await operator.resume(call)

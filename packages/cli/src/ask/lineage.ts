@@ -27,6 +27,7 @@ import {
 } from './asking.ts';
 import type { Asking } from './asking.ts';
 import { standingOf } from './members.ts';
+import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, throughElector } from './route.ts';
 
 /** Added to the remaining validity of a leader's record, so that the record has certainly expired after the wait. */
@@ -104,15 +105,15 @@ export const raiseLineageCommand = (asking: Asking) =>
             'checked: name a member with --join, or give --alone if none is left',
         );
       }
-      const connection = connect(asking, options);
-      await using operator = createOperator({ elector: asked, ...connection });
+      const { transport, trustedKeys } = connect(asking, options);
+      await using operator = createOperator({ elector: asked, transport, trustedKeys });
       const status = await operator.status({ signal, timeoutMs });
       const elections = status.elections.map((each) => each.election);
       const call = {
         signal,
         timeoutMs,
         dryRun: !yes,
-        knownLineage: await highestLineage(connection.transport, endpoints, elections, signal),
+        knownLineage: await highestLineage(transport, endpoints, elections, signal),
         ...(atLeast !== undefined && { atLeast }),
       };
       const found = await raiseWhenFree(note, () => operator.raiseLineage(call), yes, signal);
@@ -162,15 +163,15 @@ async function chooseElector(
     return found ?? usualElector;
   }
   await using client = await openClient(asking, options, connection);
-  const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+  const { cluster, members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
   const answers = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) !== 'left')
-    .map(async ({ contact: { address, nodeId } }) => {
-      // This operator client shares the connections of `client`, so it must not be disposed of
-      // here.
-      const operator = createOperator({ elector: address, ...connection });
-      const status = await operator.status({ signal, timeoutMs: answerMs }).catch(() => undefined);
-      if (status?.electorId !== nodeId) return [];
+    .map(async ({ contact: { address: advertised, nodeId: id } }) => {
+      const addressee = { address: advertised, cluster, id, seeds: seedsOf(client) };
+      const call = { signal, timeoutMs: answerMs };
+      await using reached = await reachElector(addressee, connection, call).catch(() => undefined);
+      if (reached?.status.electorId !== id) return [];
+      const { address, status } = reached;
       return { address, isRefusing: status.elections.some(({ state }) => state === 'refusing') };
     });
   const electors = (await Promise.all(answers)).flat();

@@ -5,11 +5,11 @@
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
 import { ProcessError } from '@herald/program';
-import type { ParsedOptions } from '@herald/program';
 import { formatSpan, formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, join, json, openClient, security, timeout } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { mapped } from './reach.ts';
 
 const memberOptions = { join, timeoutMs: timeout('5s'), json, ...security } as const;
 
@@ -42,10 +42,14 @@ export const linksCommand = (asking: Asking) =>
     examples: ['herald links --insecure', 'herald links node-7 --keys keys/client'],
     run: async ({ operands: [id, ...more], options, print, signal }) => {
       if (more.length > 0) throw new ProcessError('BAD_CONFIGURATION', 'name one member at most');
-      const asked = id === undefined ? undefined : await findMember(id, asking, options, signal);
-      const at = asked === undefined ? options : { ...options, join: [asked.contact.address] };
-      await using client = await openClient(asking, at);
-      const { members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+      const listAt = async (join: readonly string[]): Promise<MemberList> => {
+        await using client = await openClient(asking, { ...options, join });
+        return await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+      };
+      const first = await listAt(options.join);
+      const asked = id === undefined ? undefined : findMember(id, first);
+      const { members } =
+        asked?.self === false ? await listAt([mapped(asked.contact.address, options)]) : first;
       const own = members.find(({ self }) => self)?.contact.nodeId ?? id ?? 'the member';
       const links = members.filter(({ linked }) => linked).sort(byId);
       print(
@@ -62,18 +66,10 @@ export const linksCommand = (asking: Asking) =>
  * @param role Default: any.
  * @throws ProcessError `FAILED` if there is none. The message lists the known ids.
  */
-export async function findMember(
-  id: string,
-  asking: Asking,
-  options: ParsedOptions<typeof memberOptions>,
-  signal: AbortSignal,
-  role?: 'elector',
-): Promise<MemberInfo & Pick<MemberList, 'cluster'>> {
-  await using client = await openClient(asking, options);
-  const { cluster, members } = await client.listMembers({ signal, timeoutMs: options.timeoutMs });
+export function findMember(id: string, { members }: MemberList, role?: 'elector'): MemberInfo {
   const candidates = members.filter(({ contact }) => role === undefined || contact.role === role);
   const found = candidates.find(({ contact }) => contact.nodeId === id);
-  if (found !== undefined) return { ...found, cluster };
+  if (found !== undefined) return found;
   const known = candidates.map(({ contact }) => contact.nodeId);
   const what = role ?? 'member';
   throw new ProcessError(

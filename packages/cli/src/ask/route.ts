@@ -2,8 +2,8 @@
 import { parseAddress } from '@herald/core';
 import { ProcessError, visibleText } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
-import type { StatusResponse } from '@herald/wire';
 import type { Connection } from './asking.ts';
+import type { Addressee, Reached } from './reach.ts';
 
 /**
  * The cluster and the process that received an operator's request. `--json` prints these fields.
@@ -14,13 +14,6 @@ export interface Route {
    */
   readonly cluster: string | undefined;
   readonly via: { readonly kind: 'elector' | 'etcd'; readonly address: string };
-}
-
-/** An elector that is about to be asked, and what the cluster has reported of it. */
-export interface Addressee {
-  readonly address: string;
-  readonly id?: string | undefined;
-  readonly cluster?: string | undefined;
 }
 
 interface Call {
@@ -47,12 +40,11 @@ export function throughElector(cluster: string | undefined, address: string): Ro
  * address such as 127.0.0.1:7400 can reach another process, even an elector of another cluster that
  * has the same id.
  *
- * @param status The answer from that address.
  * @throws ProcessError `FAILED`
  */
 export async function routeTo(
-  { address, cluster, id }: Addressee,
-  { electorId }: StatusResponse,
+  { address: advertised, cluster, id }: Addressee,
+  { address, status: { electorId } }: Reached,
   connection: Connection,
   call: Call,
 ): Promise<Route> {
@@ -62,8 +54,10 @@ export async function routeTo(
     return throughElector(found, address);
   const other = isSameCluster ? electorId : `${electorId} of cluster ${found}`;
   const message =
-    `${other} answers at ${address}, the address that ${id} advertises: nothing was changed. ` +
-    `Start ${id} with an --advertise of its own`;
+    address === advertised
+      ? `${other} answers at ${address}, the address that ${id} advertises: nothing was changed. ` +
+        `Start ${id} with an --advertise of its own`
+      : `${other} answers at ${address} in place of ${id}: nothing was changed. Correct --address-map for ${advertised}`;
   throw new ProcessError('FAILED', message);
 }
 

@@ -3,7 +3,7 @@
  * job. Any elector of the cluster can answer. If no elector runs, as with `herald once`, the
  * command asks etcd directly.
  */
-import { createOperator, HeraldClientError } from '@herald/client';
+import { HeraldClientError } from '@herald/client';
 import { messageOf, parseClusterName, parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { askEtcdAboutJobs, etcdOptions, etcdProblems } from '@herald/elector/command';
@@ -27,6 +27,7 @@ import type { Asking } from './asking.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { standingOf } from './members.ts';
+import { reachElector, seedsOf } from './reach.ts';
 import { formatRoute, routeTo } from './route.ts';
 import type { Route } from './route.ts';
 
@@ -231,23 +232,24 @@ async function askElectors<Answer>(
   const electors = members
     .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
     // Try the newest build first, because an earlier build reports neither holds nor manual runs.
-    .sort((a, b) =>
-      (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }),
+    // Within a build, the member that has just answered comes first, because it can be reached.
+    .sort(
+      (a, b) =>
+        (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }) ||
+        Number(b.self) - Number(a.self),
     );
   let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
   for (const { contact } of electors) {
     const { address, nodeId: id } = contact;
-    // This operator client shares the connections of `client`, so it must not be disposed of here.
-    const operator = createOperator({ elector: address, ...connection });
+    const addressee = { address, cluster, id, seeds: seedsOf(client) };
     try {
-      const status = await operator.status(call);
-      const route = await routeTo({ address, cluster, id }, status, connection, call).catch(
-        (error: unknown) => {
-          // Another process answered at this address. Nothing has been requested of it yet, so it
-          // is safe to try the next elector.
-          throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
-        },
-      );
+      await using reached = await reachElector(addressee, connection, call);
+      const { operator } = reached;
+      const route = await routeTo(addressee, reached, connection, call).catch((error: unknown) => {
+        // Another process answered at this address. Nothing has been requested of it yet, so it
+        // is safe to try the next elector.
+        throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
+      });
       const answer = await question({
         jobs: async () => (await operator.jobs(call)).jobs,
         job: (election) => operator.job({ election, ...call }),

@@ -1,10 +1,13 @@
 /** Asks members when their certificates expire. */
+import type { Client } from '@herald/client';
 import { messageOf, pickSome } from '@herald/core';
+import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
 import { expiriesOf } from '@herald/wire';
-import type { CertificateExpiry, MemberInfo } from '@herald/wire';
+import type { CertificateExpiry, MemberInfo, MemberList } from '@herald/wire';
 import type { Connection } from '../ask/asking.ts';
 import { standingOf } from '../ask/members.ts';
+import { mapped, seedsOf } from '../ask/reach.ts';
 
 /**
  * The command asks only a sample of the nodes, because each node costs a TLS handshake. Nodes
@@ -27,6 +30,7 @@ export interface HeldExpiry extends CertificateExpiry {
 }
 
 interface Question {
+  readonly client: Client;
   readonly connection: Connection;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
@@ -40,7 +44,7 @@ interface Question {
  */
 export async function askCertificates(
   members: readonly MemberInfo[],
-  { before, connection, signal, timeoutMs }: Question,
+  { before, client, connection, signal, timeoutMs }: Question,
 ): Promise<CertificatesState | undefined> {
   const askedAtMs = new Date().getTime();
   const last = before?.certificates;
@@ -49,14 +53,28 @@ export async function askCertificates(
   const live = members.filter((each) => !['left', 'unreachable'].includes(standingOf(each)));
   const withRole = (role: string) => live.filter(({ contact }) => contact.role === role);
   const nodesMax = connection.tls === undefined ? 0 : nodesAskedMax;
-  const asked = [...withRole('elector'), ...pickSome(withRole('node'), nodesMax, Math.random)];
+  // A command that needs a map for one member has no route to the nodes that the map lacks.
+  const isMapped = ({ contact: { address } }: MemberInfo): boolean =>
+    mapped(address, connection) !== address;
+  const isOutside = live.some(isMapped);
+  const nodes = withRole('node').filter((each) => !isOutside || each.self || isMapped(each));
+  const asked = [...withRole('elector'), ...pickSome(nodes, nodesMax, Math.random)];
   const expiries = expiriesOf(connection).map((each) => ({ holder: 'this command', ...each }));
   const expiredNodes: string[] = [];
   using limit = timeLimit(timeoutMs, signal);
-  const ask = async ({ contact: { address, nodeId, role } }: MemberInfo): Promise<void> => {
+  const ask = async ({ contact: { address, nodeId, role }, self }: MemberInfo): Promise<void> => {
+    const askAt = (at: Address): Promise<MemberList> =>
+      connection.transport.members(at, limit, { sampleSize: 1, withCertificates: true });
+    const askAtSeed = async (seed: Address): Promise<MemberList> => {
+      const list = await askAt(seed);
+      if (list.members.some((each) => each.self && each.contact.nodeId === nodeId)) return list;
+      throw new Error(`another member answers at ${seed}`);
+    };
     try {
-      const question = { sampleSize: 1, withCertificates: true } as const;
-      const answer = await connection.transport.members(address, limit, question);
+      // The member that has listed the others is asked where it did so.
+      const answer = await Promise.any(self ? seedsOf(client).map(askAtSeed) : []).catch(() =>
+        askAt(mapped(address, connection)),
+      );
       for (const each of answer.certificates ?? []) expiries.push({ holder: nodeId, ...each });
     } catch (error) {
       // Other checks report members that do not answer, but give the cause only for electors. So a

@@ -3,8 +3,8 @@
  * answers differ, the leader's own answer counts, or else the newest record.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createOperator, HeraldClientError } from '@herald/client';
-import type { Client, Operator } from '@herald/client';
+import { HeraldClientError } from '@herald/client';
+import type { Client } from '@herald/client';
 import { compareVersions, limits, messageOf } from '@herald/core';
 import type { LeaderClaim, Vacancy } from '@herald/core';
 import { visibleText } from '@herald/program';
@@ -18,6 +18,7 @@ import type {
 import type { Connection } from '../ask/asking.ts';
 import { membersState, standingOf } from '../ask/members.ts';
 import type { MembersState } from '../ask/members.ts';
+import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
 import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
 
@@ -147,7 +148,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     (member) => member.contact.role === 'elector' && standingOf(member) !== 'left',
   );
   const [answers, certificates] = await Promise.all([
-    Promise.all(asked.map((elector) => askElector(elector, look))),
+    Promise.all(asked.map((elector) => askElector(elector, list.cluster, look))),
     askCertificates(reported, look),
   ]);
   const statuses = answers.flatMap(({ status }) => status ?? []);
@@ -201,13 +202,17 @@ interface ElectorAnswer {
   readonly state: ElectorState;
 }
 
-async function askElector({ contact }: MemberInfo, look: Look): Promise<ElectorAnswer> {
-  const { connection, signal, timeoutMs } = look;
+async function askElector(
+  { contact }: MemberInfo,
+  cluster: string,
+  look: Look,
+): Promise<ElectorAnswer> {
+  const { client, connection, signal, timeoutMs } = look;
   const { address, nodeId: electorId } = contact;
-  // This operator client uses the shared connections, so it must not be disposed of here.
-  const operator: Operator = createOperator({ elector: address, ...connection });
+  const addressee = { address, cluster, id: electorId, seeds: seedsOf(client) };
   try {
-    const status = await operator.status({ signal, timeoutMs });
+    await using reached = await reachElector(addressee, connection, { signal, timeoutMs });
+    const { status } = reached;
     if (status.electorId === electorId)
       return { status, state: electorState(address, status, look.election) };
     const silence = `does not answer; ${status.electorId} answers at that address`;
@@ -215,7 +220,13 @@ async function askElector({ contact }: MemberInfo, look: Look): Promise<ElectorA
   } catch (error) {
     signal.throwIfAborted();
     const message = messageOf(error);
-    const silence = visibleText(message.replace(`the elector at ${address} `, ''));
+    const dialled = mapped(address, connection);
+    const silence = visibleText(
+      message.replace(
+        `the elector at ${dialled} `,
+        dialled === address ? '' : `(dialled at ${dialled}) `,
+      ),
+    );
     return silent({ electorId, address, silence, answeredBy: undefined });
   }
 }

@@ -255,11 +255,14 @@ function silentElectors({ electors, members }: ClusterState): readonly Problem[]
   const shared = new Set(members.sharedAddresses.map(({ address }) => address));
   return electors.flatMap(({ address, answeredBy, electorId, silence }) => {
     if (silence === undefined || (answeredBy !== undefined && shared.has(address))) return [];
+    const orOutside = members.unreachable.includes(electorId)
+      ? ''
+      : 'from outside its network, check --address-map. Otherwise ';
     return {
       problem: `${electorId} at ${address} ${silence}`,
       remedy:
         answeredBy === undefined
-          ? `check whether it runs, and find the cause: herald doctor --join ${address}`
+          ? `${orOutside}check whether it runs, and find the cause: herald doctor --join ${address}`
           : `start ${electorId} with an --advertise at which it can be reached`,
     };
   });

@@ -23,7 +23,13 @@ import { ChannelPool } from './channel-pool.ts';
 import { fromServiceError } from './grpc-errors.ts';
 import { openSecurity } from './grpc-security.ts';
 import type { SecurityOptions } from './grpc-security.ts';
+import { addressedTo, closeWithFirstConnection } from './pinned-channel.ts';
 import { checkNames } from '../option-names.ts';
+
+export interface TransportOptions extends SecurityOptions {
+  /** @internal For the commands: the id of the only elector that this transport may reach. */
+  readonly pinnedTo?: string;
+}
 
 /**
  * Creates a transport that several clients can share. The caller disposes of it, and the folder `keys` is reloaded
@@ -31,9 +37,9 @@ import { checkNames } from '../option-names.ts';
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` unless `keys` or `tls` is given, or `insecure` is true.
  */
-export function createGrpcTransport(options: SecurityOptions): Transport & OperatorTransport {
+export function createGrpcTransport(options: TransportOptions): Transport & OperatorTransport {
   checkNames.transport(checked(() => takeObject(options, 'options')));
-  const transport = createGrpcTransportOver(openSecurity(options, false));
+  const transport = createGrpcTransportOver(openSecurity(options, false), options.pinnedTo);
   // The connection that one client no longer needs may be the spare of another.
   delete transport.keepOnly;
   return transport;
@@ -42,7 +48,10 @@ export function createGrpcTransport(options: SecurityOptions): Transport & Opera
 /**
  * Creates a transport that owns `security`: disposing of the transport also disposes of `security`.
  */
-export function createGrpcTransportOver(security: Credentials): OwnTransport & OperatorTransport {
+export function createGrpcTransportOver(
+  security: Credentials,
+  pinnedTo?: string,
+): OwnTransport & OperatorTransport {
   const plain = insecureChannel();
   // Each channel has its own subchannel pool, so closing it closes its connection at once instead of after 10 s.
   const channel = { ...channelOptions.query, 'grpc.use_local_subchannel_pool': 1 };
@@ -52,7 +61,13 @@ export function createGrpcTransportOver(security: Credentials): OwnTransport & O
   );
   const electors = new ChannelPool(
     () => security.tls?.channel('elector') ?? plain,
-    (address, credentials) => new ElectorClient(address, credentials, channel),
+    (address, credentials) => {
+      if (pinnedTo === undefined) return new ElectorClient(address, credentials, channel);
+      const interceptors = [addressedTo(pinnedTo)];
+      const stub = new ElectorClient(address, credentials, { ...channel, interceptors });
+      closeWithFirstConnection(stub.getChannel());
+      return stub;
+    },
   );
   return {
     lookup: (endpoint, request, call) =>

@@ -1,0 +1,118 @@
+/**
+ * Reaches an elector that the cluster has named. A caller outside the network has no route to the
+ * address that the elector advertises, but may reach it through a forwarded port in `--join`.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createOperator } from '@herald/client';
+import type { Client, Operator } from '@herald/client';
+import { parseAddress } from '@herald/core';
+import type { Address } from '@herald/core';
+import { timeLimit } from '@herald/program/clock';
+import type { StatusResponse } from '@herald/wire';
+import type { Connection } from './asking.ts';
+
+/** The advertised address gets this head start, because an address in `--join` may be a balancer. */
+const headStartMs = 500;
+/** A balancer leads each connection to another member. */
+const connectionsMax = 8;
+
+/** An elector that is about to be asked, and what the cluster has reported of it. */
+export interface Addressee {
+  readonly address: string;
+  readonly id?: string | undefined;
+  readonly cluster?: string | undefined;
+  /** The addresses that the command began with. */
+  readonly seeds?: readonly Address[];
+}
+
+export interface Reached extends AsyncDisposable {
+  /** Where the elector has answered. */
+  readonly address: string;
+  readonly operator: Operator;
+  readonly status: StatusResponse;
+}
+
+interface Call {
+  readonly election?: string;
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+export function seedsOf(client: Client): readonly Address[] {
+  return client.stats().endpoints.flatMap(({ address, isSeed }) => (isSeed ? [address] : []));
+}
+
+/** The address to dial for an advertised one. */
+export function mapped(address: string, { addressMap }: Pick<Connection, 'addressMap'>): Address {
+  return parseAddress(addressMap?.[address] ?? address);
+}
+
+/**
+ * Asks the elector for its status. Another elector may answer at the advertised address, which `routeTo` checks.
+ *
+ * @throws HeraldClientError the failure at the advertised address
+ */
+export async function reachElector(
+  addressee: Addressee,
+  connection: Connection,
+  call: Call,
+): Promise<Reached> {
+  const { id, seeds = [] } = addressee;
+  const address = id === undefined ? addressee.address : mapped(addressee.address, connection);
+  const race = new AbortController();
+  using limit = timeLimit(call.timeoutMs, call.signal);
+  const signal = AbortSignal.any([limit.signal, race.signal]);
+  const direct = askAt(address, connection, call);
+  const attempts = seeds
+    .filter((seed) => seed !== address)
+    .map(async (seed) => {
+      const headStart = sleep(Math.min(headStartMs, call.timeoutMs / 2), undefined, { signal });
+      await Promise.race([
+        headStart,
+        direct.then(
+          () => headStart,
+          () => undefined,
+        ),
+      ]);
+      return askAtSeed(seed, addressee, connection, { ...call, signal });
+    });
+  const reached = await Promise.any([direct, ...attempts]).catch(() => direct);
+  race.abort();
+  for (const other of await Promise.allSettled(attempts)) {
+    if (other.status === 'fulfilled' && other.value !== reached)
+      await other.value[Symbol.asyncDispose]();
+  }
+  return reached;
+}
+
+/** The result shares the connections of the command, so it has nothing to dispose of. */
+async function askAt(
+  address: string,
+  { transport, trustedKeys }: Connection,
+  call: Call,
+): Promise<Reached> {
+  const operator = createOperator({ elector: address, transport, trustedKeys });
+  const status = await operator.status(call);
+  return { address, operator, status, [Symbol.asyncDispose]: () => Promise.resolve() };
+}
+
+/** K3: the result keeps the one connection on which the elector has given its id. */
+async function askAtSeed(
+  seed: Address,
+  { cluster, id = '' }: Addressee,
+  connection: Connection,
+  call: Call,
+): Promise<Reached> {
+  const list = await connection.transport.members(seed, call, { sampleSize: 1 });
+  const isThere =
+    list.cluster === (cluster ?? list.cluster) &&
+    list.members.some(({ contact, self }) => self && contact.nodeId === id);
+  for (let count = 0; isThere && count < connectionsMax && !call.signal.aborted; count++) {
+    const transport = connection.pinnedTo(id);
+    const close = (): PromiseLike<void> => transport[Symbol.asyncDispose]();
+    const reached = await askAt(seed, { ...connection, transport }, call).catch(() => undefined);
+    if (reached?.status.electorId === id) return { ...reached, [Symbol.asyncDispose]: close };
+    await close();
+  }
+  throw new Error(`${id} does not answer at ${seed}`);
+}
