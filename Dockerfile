@@ -24,8 +24,9 @@ FROM ${NODE_IMAGE}
 COPY --from=build /node_modules /herald/node_modules
 COPY --from=build /package /herald
 # A new volume takes the owner of the folder that it is mounted on. These are the mount points of docker-compose.yml.
+# A volume on /certs itself takes the folders of further electors.
 RUN ln -s /herald/bin/herald.js /usr/local/bin/herald \
- && ln -s /herald/bin/herald-init /usr/local/bin/herald-init && mkdir /certs && cd /certs \
+ && ln -s /herald/bin/herald-init /usr/local/bin/herald-init && install -d -o 1000 -g 1000 /certs && cd /certs \
  && install -d -o 1000 -g 1000 -m 700 /keys authority node client operator \
       elector-1 elector-2 elector-3 etcd-1 etcd-2 etcd-3
 # The user is numeric, so that an orchestrator can verify that it is not root.

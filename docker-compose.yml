@@ -1,7 +1,9 @@
-# A Herald cluster on one machine, in containers: etcd of three members, three electors, ten gossip nodes
-# and one more that is published. For `docker compose` and for docker-compose 1.29.
+# A Herald cluster on one machine, in containers: etcd of three members, three electors with a copy of a small service
+# each, HAProxy in front of the copies, ten gossip nodes and one more that is published. For `docker compose` and for
+# docker-compose 1.29. docs/COMPOSE.md shows what to do with it.
 #
 #   docker compose up --build --detach
+#   curl http://127.0.0.1:17480/payments/1
 #   docker compose run --rm herald leader --timeout 30s
 #   docker compose up --detach --scale node=50
 #   docker compose down --volumes
@@ -10,10 +12,11 @@
 # before anything else starts, and each service gets its files in its own volume.
 # Running `docker compose up --detach` again renews certificates that expire soon. They are valid for a year.
 #
-#   NODE_IMAGE         what the image is built on (node:24-bookworm-slim)
-#   ETCD_IMAGE         any etcd from 3.4 on (an official 3.6)
-#   HERALD_PORT        where the published node answers gRPC on this machine (7410)
-#   HERALD_HTTP_PORT   where it answers /readyz and /metrics on this machine (9410)
+#   NODE_IMAGE           what the images are built on (node:24-bookworm-slim)
+#   ETCD_IMAGE           any etcd from 3.4 on (an official 3.6)
+#   HERALD_PORT          where the published node answers gRPC on this machine (7410)
+#   HERALD_HTTP_PORT     where it serves the page, /readyz and /metrics on this machine (9410)
+#   HERALD_PORT_PREFIX   all but the last two digits of the other ports on this machine (174)
 
 # Each container gets minimal privileges and limited resources. It is restarted when it fails, but not after it was
 # stopped by hand.
@@ -100,7 +103,7 @@ x-elector: &elector
   <<: *member
   command: elector
   # An elector waits for etcd only for a limited time, so it is started when etcd has a quorum.
-  depends_on:
+  depends_on: &elector-dependencies
     certs: { condition: service_completed_successfully }
     etcd-1: { condition: service_healthy }
     etcd-2: { condition: service_healthy }
@@ -109,13 +112,29 @@ x-elector: &elector
 
 x-elector-environment: &elector-environment
   HERALD_KEYS: /keys
-  # For a service of yours: payments=HOST:PORT. The elector leads only while the service answers there.
-  HERALD_ELECTION: payments
+  # In a planned change, the service has this long to finish its calls. It refuses new ones meanwhile.
+  HERALD_STOP_DELAY: 2s
   # More than the default of 3 s: two dozen containers may share the cores of a laptop.
   HERALD_TTL: 5s
   HERALD_ETCD: https://etcd-1:2379,https://etcd-2:2379,https://etcd-3:2379
   HERALD_HTTP_LISTEN: 0.0.0.0:9400
   HERALD_JOIN: &join elector-1:7400,elector-2:7400,elector-3:7400,node:7410,published-node:7410
+
+x-port-check: &port-check
+  test: [CMD, node, --eval, "net.connect(8080, '127.0.0.1', process.exit)"]
+  interval: 30s
+  timeout: 10s
+  start_period: 30s
+
+# The service needs only Node from Herald's image, and no keys.
+x-payments: &payments
+  <<: *herald
+  entrypoint: [node, /service/payments.js]
+  volumes: ['./examples/compose:/service:ro,z']
+  depends_on:
+    certs: { condition: service_completed_successfully }
+  healthcheck: *port-check
+  mem_limit: 128m
 
 x-node: &node
   <<: *member
@@ -149,7 +168,9 @@ services:
   # issue any certificate, so no other service mounts it.
   certs:
     <<: *herald
-    build: { context: ., args: { NODE_IMAGE: '${NODE_IMAGE:-node:24-bookworm-slim}' } }
+    build:
+      context: .
+      args: &build-arguments { NODE_IMAGE: '${NODE_IMAGE:-node:24-bookworm-slim}' }
     restart: 'no'
     network_mode: none
     command: >-
@@ -200,21 +221,65 @@ services:
     environment:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-1:7400
+      # The elector leads only while the service answers at this address.
+      HERALD_ELECTION: payments=payments-1:8080
     volumes: ['elector-1:/keys:ro']
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}01:7400']
+    depends_on:
+      <<: *elector-dependencies
+      payments-1: { condition: service_started }
 
   elector-2:
     <<: *elector
     environment:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-2:7400
+      HERALD_ELECTION: payments=payments-2:8080
     volumes: ['elector-2:/keys:ro']
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}02:7400']
+    depends_on:
+      <<: *elector-dependencies
+      payments-2: { condition: service_started }
 
   elector-3:
     <<: *elector
     environment:
       <<: *elector-environment
       HERALD_ADVERTISE: elector-3:7400
+      HERALD_ELECTION: payments=payments-3:8080
     volumes: ['elector-3:/keys:ro']
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}03:7400']
+    depends_on:
+      <<: *elector-dependencies
+      payments-3: { condition: service_started }
+
+  payments-1:
+    <<: *payments
+    environment: { NAME: payments-1, ELECTOR: elector-1 }
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}81:8080']
+
+  payments-2:
+    <<: *payments
+    environment: { NAME: payments-2, ELECTOR: elector-2 }
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}82:8080']
+
+  payments-3:
+    <<: *payments
+    environment: { NAME: payments-3, ELECTOR: elector-3 }
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}83:8080']
+
+  # One address that leads to the leading copy of the service.
+  haproxy:
+    <<: *container
+    image: herald-haproxy:local
+    pull_policy: never
+    build: { context: deploy/haproxy, args: *build-arguments }
+    ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}80:8080']
+    depends_on: [elector-1, elector-2, elector-3]
+    healthcheck: *port-check
+    mem_limit: 256m
+    cpus: 1.0
+    pids_limit: 64
 
   # Can be scaled to any number. Each node is named after its container, and advertises the container's address.
   node:
@@ -238,6 +303,13 @@ services:
   operator:
     <<: *command
     volumes: ['operator:/keys:ro']
+
+  # Prints an archive of the keys for programs on this machine: `docker compose run --rm -T keys | tar -xf -`.
+  keys:
+    <<: *command
+    entrypoint: [tar, -cC, /, keys/compose]
+    network_mode: none
+    volumes: ['client:/keys/compose/client:ro', 'operator:/keys/compose/operator:ro']
 
 # Each holder of secrets has its own volume, so that no service can read those of another. The volumes of etcd's
 # members also hold their data.

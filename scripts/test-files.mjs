@@ -10,6 +10,8 @@ const SLOW_TESTS = {
   kubernetes: ['/deploy/kubernetes/'],
   release: [
     '/deploy/systemd/',
+    '/compose-2.',
+    '/compose-upgrade.',
     '/upgrade-older.',
     '/earlier-elector.',
     'scripts/from-git.',

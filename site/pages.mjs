@@ -8,7 +8,7 @@ export const sections = {
   Start: {
     'What it is': 'README.md',
     Install: 'docs/INSTALL.md',
-    Compose: 'docs/INSTALL.md#docker-compose',
+    Compose: 'docs/COMPOSE.md',
     'Concepts and walkthrough': 'docs/START.md',
     'Failover example': 'examples/three-replicas/README.md',
     Alternatives: 'docs/CHOOSE.md',

@@ -1,24 +1,18 @@
-/** Starts the unmodified docker-compose.yml, and controls it with the commands that a user would type. */
-import { execFile, execFileSync, spawnSync } from 'node:child_process';
+/** A user's shell in a copy of this clone, where docker-compose.yml has a project name and ports of its own. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
-import { DockerComposeEnvironment } from 'testcontainers';
-import { takeFreePorts, temporaryFolder } from '@herald/testbed';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { startProgram, takeFreePorts, temporaryFolder } from '@herald/testbed';
+import type { EndedProgram, Program } from '@herald/testbed';
+import { ownBuild } from '../deploy/earlier-build.ts';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
+/** The time limit of any command, with room for building the images on a busy machine. */
+const commandMs = 15 * 60_000;
 
-/** The time limit of any command, with room for a busy machine. */
-const commandMs = 180_000;
-
-/** The time limit for all containers to start after the image is built. */
-const startMs = 120_000;
-
-export interface Outcome {
-  readonly exitCode: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+/** The commands that may be Compose. `.ci/release` installs the last one. */
+const composePrograms = ['docker-compose', 'docker compose', 'docker-compose-2'];
 
 /** The fields of `docker inspect` that the tests read. */
 export interface Container {
@@ -34,88 +28,121 @@ export interface Container {
     readonly Memory: number;
     readonly NanoCpus: number;
     readonly NetworkMode: string;
+    readonly PortBindings: Readonly<Record<string, readonly { readonly HostIp: string }[]>> | null;
     readonly ReadonlyRootfs: boolean;
     readonly SecurityOpt: readonly string[];
   };
 }
 
 export interface ComposeCluster extends AsyncDisposable {
-  /** Where the published node answers clients on this machine. */
-  readonly address: string;
-  /** Where it answers HTTP. */
-  readonly httpAddress: string;
-  /** A client's folder of keys, taken out of its volume. */
-  readonly keys: string;
-  /** Runs `docker compose ARGS` to its end, and does not throw on a non-zero exit code. */
-  readonly compose: (...args: readonly string[]) => Promise<Outcome>;
+  /** The copy of the clone. */
+  readonly folder: string;
+  /** Replaces the default ports on 127.0.0.1 in a text with those of this cluster. */
+  readonly withOwnPorts: (text: string) => string;
+  /** Starts a line of bash. Its variables remain for later lines, if it succeeds. */
+  readonly start: (line: string) => Program;
+  /** Runs a line to its end, and does not throw on a non-zero exit code. */
+  readonly run: (line: string) => Promise<EndedProgram>;
+  /** Runs a line that must end with 0, and returns its standard output. */
+  readonly succeed: (line: string) => Promise<string>;
+  /** Runs `docker compose ARGS`, as `run` does. */
+  readonly compose: (...args: readonly string[]) => Promise<EndedProgram>;
   /** Docker's state of each container, including those that have exited. */
   readonly inspect: () => Promise<readonly Container[]>;
+  /** The hosts that the shell's Node programs have dialled or looked up. */
+  readonly dialledHosts: () => Promise<readonly string[]>;
 }
 
-/** Builds the image and brings everything up; takes two minutes where nothing is cached. */
-export async function startCompose(): Promise<ComposeCluster> {
-  const hasPlugin = spawnSync('docker', ['compose', 'version']).status === 0;
-  const words = hasPlugin ? ['docker', 'compose'] : ['docker-compose'];
+/** The first Compose on this machine that has at least this major version. */
+export function findCompose(majorMin: number): { program: string; version: string } {
+  for (const program of composePrograms) {
+    const { stdout } = spawnSync(`${program} version --short`, { shell: true, encoding: 'utf8' });
+    const version = stdout.trim().replace(/^v/, '');
+    if (Number.parseInt(version, 10) >= majorMin) return { program, version };
+  }
+  throw new Error(`none of ${composePrograms.join(', ')} is Compose ${majorMin} or later`);
+}
+
+/** Starts no container. In its shell, `docker compose` stands for `program`. */
+export async function prepareCompose(program: string): Promise<ComposeCluster> {
   const project = `herald-test-${randomBytes(4).toString('hex')}`;
-  const [port, httpPort] = await takeFreePorts(2);
+  const prefix = await takePortPrefix();
+  const folder = await temporaryFolder('herald-compose');
+  const dialsFile = join(folder.path, 'dials.log');
   const env = {
     ...process.env,
+    CLONE: ownBuild.folder,
     COMPOSE_PROJECT_NAME: project,
-    HERALD_PORT: String(port),
-    HERALD_HTTP_PORT: String(httpPort),
+    COMPOSE_HTTP_TIMEOUT: String(commandMs / 1_000),
+    HERALD_PORT: `${prefix}10`,
+    HERALD_HTTP_PORT: `${prefix}11`,
+    HERALD_PORT_PREFIX: prefix,
+    XDG_CONFIG_HOME: folder.path,
+    NODE_OPTIONS: `--import=${import.meta.resolve('./compose-dials.js')}`,
+    DIALS_FILE: dialsFile,
   };
-  const run = (...command: readonly string[]): Promise<Outcome> => runCommand(command, env);
+  const start = (line: string, ...args: readonly string[]): Program => {
+    const script = `
+      docker() { if [[ $1 == compose ]]; then command ${program} "\${@:2}"; else command docker "$@"; fi; }
+      set -o allexport -o errexit -o pipefail
+      [[ ! -e variables ]] || . ./variables
+      ${line}
+      export -p >variables`;
+    const options = { name: line, cwd: folder.path, env };
+    return startProgram(['bash', '-c', script, 'bash', ...args], options);
+  };
+  const run = async (line: string, ...args: readonly string[]): Promise<EndedProgram> => {
+    await using started = start(line, ...args);
+    const limit = setTimeout(() => void started.kill(), commandMs);
+    await started.ended();
+    clearTimeout(limit);
+    return started;
+  };
+  const succeed = async (line: string): Promise<string> => {
+    const { exit, stdout, stderr } = await run(line);
+    assert.equal(exit, 0, `${line}\n${stdout}\n${stderr}`);
+    return stdout;
+  };
+  const ofProject = `--quiet --filter label=com.docker.compose.project=${project}`;
 
-  // The published node is published on loopback. testcontainers would look for it at the bridge's gateway where
-  // tests and engine run in a container themselves.
-  process.env['TESTCONTAINERS_HOST_OVERRIDE'] ??= '127.0.0.1';
-  const environment = await new DockerComposeEnvironment(root, 'docker-compose.yml')
-    .withProjectName(project)
-    .withEnvironment({ HERALD_PORT: String(port), HERALD_HTTP_PORT: String(httpPort) })
-    .withBuild()
-    .withClientOptions(hasPlugin ? {} : { executable: { standalone: true } })
-    .withStartupTimeout(startMs)
-    .up();
-  const folder = await temporaryFolder('herald-compose');
+  // The page writes keys, which must not replace those of a developer's own cluster.
+  await succeed(`
+    git -C "$CLONE" ls-files --cached --others --exclude-standard | tar -cC "$CLONE" --ignore-failed-read -T - | tar -x
+    chmod -R a+rX examples/compose
+    ln -s "$CLONE/node_modules" .`);
 
-  const cluster: ComposeCluster = {
-    address: `127.0.0.1:${port}`,
-    httpAddress: `127.0.0.1:${httpPort}`,
-    keys: folder.path,
-    compose: (...args) => run(...words, ...args),
+  return {
+    folder: folder.path,
+    withOwnPorts: (text) =>
+      text
+        .replaceAll(/(?<=127\.0\.0\.1:)174(?=\d\d)/g, prefix)
+        .replaceAll('127.0.0.1:7410', `127.0.0.1:${env.HERALD_PORT}`)
+        .replaceAll('127.0.0.1:9410', `127.0.0.1:${env.HERALD_HTTP_PORT}`),
+    start,
+    run,
+    succeed,
+    compose: (...args) => run('docker compose "$@"', ...args),
     inspect: async () => {
-      const label = `label=com.docker.compose.project=${project}`;
-      const { stdout: ids } = await run('docker', 'ps', '--all', '--quiet', '--filter', label);
-      const { stdout } = await run('docker', 'inspect', ...ids.trim().split('\n'));
-      return JSON.parse(stdout) as readonly Container[];
+      const all = `docker ps --all ${ofProject} | xargs -r docker inspect --format '{{json .}}'`;
+      const lines = (await succeed(all)).split('\n').filter((line) => line !== '');
+      return lines.map((line) => JSON.parse(line) as Container);
     },
+    dialledHosts: async () => [...new Set((await readFile(dialsFile, 'utf8')).trim().split('\n'))],
     [Symbol.asyncDispose]: async () => {
+      await succeed(`
+        docker ps --all ${ofProject} | xargs -r docker rm --force
+        for kind in volume network; do docker $kind ls ${ofProject} | xargs -r docker $kind rm; done`);
       await folder[Symbol.asyncDispose]();
-      await environment.down({ removeVolumes: true, timeout: 2_000 });
     },
   };
-
-  try {
-    const packing = ['--entrypoint', 'tar', 'herald', '-cC', '/keys', '.'];
-    const { stdout: archive } = await cluster.compose('run', '--rm', '-T', ...packing);
-    execFileSync('tar', ['-xoC', folder.path], { input: archive });
-    return cluster;
-  } catch (error) {
-    await cluster[Symbol.asyncDispose]();
-    throw error;
-  }
 }
 
-async function runCommand(
-  [file = '', ...args]: readonly string[],
-  env: NodeJS.ProcessEnv,
-): Promise<Outcome> {
-  try {
-    const options = { cwd: root, env, timeout: commandMs };
-    return { exitCode: 0, ...(await promisify(execFile)(file, args, options)) };
-  } catch (error) {
-    const { code, stdout, stderr } = error as { code?: unknown } & Partial<Outcome>;
-    if (typeof code !== 'number' || stdout === undefined || stderr === undefined) throw error;
-    return { exitCode: code, stdout, stderr };
+/** Finds a hundred free ports that differ only in their last two digits. */
+async function takePortPrefix(): Promise<string> {
+  for (let prefix = 175; prefix < 240; prefix++) {
+    const ports = await takeFreePorts(100, '127.0.0.1', prefix * 100);
+    if (ports.at(-1) === prefix * 100 + 99) return String(prefix);
+    prefix++; // The search has reserved some ports of the next hundred.
   }
+  throw new Error('no hundred ports in a row are free');
 }

@@ -1,13 +1,15 @@
 /**
- * Tests the unmodified compose environment: it elects a leader that all members know, each container has only the
- * access that it needs, and the cluster recovers from a crash and a restart. Faults are tested in `faults/`.
+ * Tests the unmodified compose environment: docs/COMPOSE.md holds, each container has only the access that it needs,
+ * and the cluster recovers from a restart. Faults are tested in `faults/`.
  */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { createClient, HeraldClientError } from '@herald/client';
 import { eventually } from '@herald/testbed';
-import { startCompose } from './compose-cluster.ts';
+import { findCompose, prepareCompose } from './compose-cluster.ts';
 import type { Container } from './compose-cluster.ts';
+import { openPage } from './compose-page.ts';
 
 const election = 'payments';
 /** Three electors, ten nodes and the published one. */
@@ -22,8 +24,18 @@ interface KnownLeader {
 }
 
 test('docker-compose.yml', async (t) => {
-  await using cluster = await startCompose();
-  const { address, compose, httpAddress, inspect, keys } = cluster;
+  const { program, version } = findCompose(1);
+  t.diagnostic(`Compose ${version}`);
+  await using cluster = await prepareCompose(program);
+  const { compose, inspect, succeed, withOwnPorts } = cluster;
+  // Fifty nodes take minutes on two cores, so only compose-2.slow.test.ts starts them all.
+  await using page = await openPage(t, cluster, (text) =>
+    text.replace('node=50', 'node=12').replaceAll(/\b54\b/g, '16'),
+  );
+  await page.runUntil('More nodes');
+
+  const address = withOwnPorts('127.0.0.1:7410');
+  const keys = join(cluster.folder, 'keys/compose/client');
   await using client = createClient({ keys, seeds: [address], election, cacheMs: 0 });
 
   const herald = (...args: readonly string[]) => compose('run', '--rm', '-T', 'herald', ...args);
@@ -59,10 +71,14 @@ test('docker-compose.yml', async (t) => {
   await t.test('starts, and elects a leader that all members know', async () => {
     const { id, epoch } = await untilKnown(memberCount);
     const asked = await herald('leader', '--verify', '--timeout', '30s', '--json');
-    assert.equal(asked.exitCode, 0, asked.stderr);
+    assert.equal(asked.exit, 0, asked.stderr);
     const { leaderId, epoch: told, verified } = JSON.parse(asked.stdout) as Record<string, unknown>;
     assert.deepEqual([leaderId, told, verified], [id, String(epoch), true]);
-    assert.equal((await fetch(`http://${httpAddress}/readyz`)).status, 200);
+    assert.match(
+      await (await fetch(withOwnPorts('http://127.0.0.1:9410'))).text(),
+      /<title>Herald/,
+    );
+    assert.equal((await fetch(withOwnPorts('http://127.0.0.1:9410/readyz'))).status, 200);
   });
 
   await t.test('gives no container more than it needs', async () => {
@@ -112,8 +128,8 @@ test('docker-compose.yml', async (t) => {
     for (const { stderr } of [asClient, asNode]) {
       assert.match(stderr, /PERMISSION_DENIED: .* operator is needed/);
     }
-    const { exitCode, stderr } = await operator('step-down', '--timeout', '30s');
-    assert.equal(exitCode, 0, stderr);
+    const { exit, stderr } = await operator('step-down', '--timeout', '30s');
+    assert.equal(exit, 0, stderr);
     assert.notEqual((await untilKnown(memberCount, first.epoch)).id, first.id);
   });
 
@@ -142,37 +158,59 @@ test('docker-compose.yml', async (t) => {
     assert.match(await askEtcd('published-node'), /alert/);
   });
 
-  await t.test('grows when it is asked for more nodes', async () => {
-    const { exitCode, stderr } = await compose('up', '--detach', '--scale', 'node=12');
-    assert.equal(exitCode, 0, stderr);
-    await untilKnown(memberCount + 2);
-  });
-
-  await t.test('replaces a leader that is killed, and lets it rejoin', async () => {
-    const first = await untilKnown(memberCount + 2);
-    await compose('kill', first.id);
-    assert.notEqual((await untilKnown(memberCount + 1, first.epoch)).id, first.id);
-    await compose('start', first.id);
-    await untilKnown(memberCount + 2, first.epoch);
+  await t.test('fails no POST in a planned change, through HAProxy or the client', async () => {
+    const first = await untilKnown(memberCount);
+    const addressMap = (await succeed('echo "$HERALD_ADDRESS_MAP"')).trim();
+    await using mapped = createClient({ keys, seeds: [address], election, addressMap });
+    const method = 'POST';
+    let isStopped = false;
+    const keepCalling = async (call: () => Promise<Response>): Promise<void> => {
+      const hasMoved = async (): Promise<boolean> => {
+        const response = await call();
+        const text = await response.text();
+        assert.equal(response.status, 200, text);
+        return isStopped && !text.includes(first.id.replace('elector', 'payments'));
+      };
+      await eventually('the successor to answer', hasMoved, { timeoutMs: patienceMs, pollMs: 10 });
+    };
+    await Promise.all([
+      keepCalling(() => fetch(withOwnPorts('http://127.0.0.1:17480/payments'), { method })),
+      keepCalling(() => mapped.fetch('/payments', { method, timeoutMs: patienceMs })),
+      succeed(`docker compose stop ${first.id}`).then(() => (isStopped = true)),
+    ]);
   });
 
   await t.test('recovers after every container was stopped and started', async () => {
-    const first = await untilKnown(memberCount + 2);
+    const first = await untilKnown(memberCount - 1);
     // `restart` is avoided, because Docker miscounts the containers in a network when some stop while others start, and
     // then refuses to remove the network.
     for (const command of [['stop'], ['up', '--detach']]) {
-      const { exitCode, stderr } = await compose(...command);
-      assert.equal(exitCode, 0, stderr);
+      const { exit, stderr } = await compose(...command);
+      assert.equal(exit, 0, stderr);
     }
     await untilKnown(memberCount, first.epoch);
+    // The containers may have other addresses now.
+    await until('HAProxy to find the leader', async () => {
+      const { exit } = await cluster.run(withOwnPorts('curl -f http://127.0.0.1:17480/payments/1'));
+      return exit === 0;
+    });
+  });
+
+  // The first health checks take half a minute, so the page goes on meanwhile.
+  const restarted = (await inspect()).filter((container) => serviceOf(container) !== 'certs');
+  await page.runUntil('Clean up');
+
+  await t.test('reports every restarted container as healthy', async () => {
     await until('every container to be healthy', async () => {
-      const members = (await inspect()).filter((container) => serviceOf(container) !== 'certs');
-      return members.every(({ State }) => State.Health?.Status === 'healthy');
+      const healthy = (await inspect()).filter(({ State }) => State.Health?.Status === 'healthy');
+      return restarted.every(({ Name }) => healthy.some((each) => each.Name === Name));
     });
     for (const { Name, State } of await inspect()) {
       assert.equal(State.OOMKilled, false, `${Name} has memory enough`);
     }
   });
+
+  await page.runToEnd();
 });
 
 function serviceOf({ Config }: Container): string | undefined {

@@ -1,0 +1,14 @@
+# HAProxy for docker-compose.yml. It is built on the same image as Herald, so that the cluster needs no third one.
+ARG NODE_IMAGE=node:24-bookworm-slim
+FROM ${NODE_IMAGE}
+RUN if command -v apk; then apk add --no-cache haproxy; else \
+      apt-get update -o Acquire::Languages=none && apt-get install --yes --no-install-recommends haproxy \
+      && rm -rf /var/lib/apt/lists/*; fi
+COPY --chown=1000:1000 haproxy-http.cfg compose.cfg /config/
+# Replaces the example addresses. Each copy of the service takes the state of its elector, which compose.cfg checks.
+RUN sed -Ei 's|(payments-([0-9])) [0-9.]+:8080|\1 \1:8080 resolvers docker init-addr none no-check track electors/elector-\2|' \
+      /config/haproxy-http.cfg
+USER 1000:1000
+# Lets calls in flight finish.
+STOPSIGNAL SIGUSR1
+ENTRYPOINT ["haproxy", "-f", "/config/haproxy-http.cfg", "-f", "/config/compose.cfg"]
