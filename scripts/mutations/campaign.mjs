@@ -83,6 +83,18 @@ export const campaign = [
       'pace.hedgeMs',
     ],
   ]),
+  editsOf(
+    'etcd/hedge.ts',
+    ['etcd/hedge'],
+    [
+      [
+        'P15.2',
+        'endpoints are dialled in turn after a failure',
+        'attempts.forEach(startNext)',
+        'startNext()',
+      ],
+    ],
+  ),
   editsOf('etcd/hedge.ts', steadiness, [
     ['P15.3', 'a pause of the process counts against etcd', 'turnsMin = 4', 'turnsMin = 1'],
   ]),

@@ -12,7 +12,8 @@ export interface Hedging {
 }
 
 /**
- * Starts each attempt when the one before it is late, or when one has failed.
+ * Starts each attempt when the one before it is late, and all of them when one has failed. A busy
+ * process that dialled them in turn could follow a rolling restart from one member to the next.
  *
  * @throws a final error, or else that of the first attempt once all have failed
  */
@@ -44,7 +45,7 @@ export function hedge<Answer>(
         () => endWith(attempt),
         (error: unknown) => {
           if (isFinal(error, index)) endWith(attempt);
-          else if (++failedCount < attempts.length) startNext();
+          else if (++failedCount < attempts.length) attempts.forEach(startNext);
           else endWith(started[0] ?? attempt);
         },
       );
