@@ -154,3 +154,12 @@ test('if learnt endpoints have failed, a seed is asked', () => {
   assert.equal(pool.pick(0, undefined, undefined, 1), 'a:1');
   assert.notEqual(pool.pick(0, new Set([address('a:1')]), undefined, 1), undefined);
 });
+
+test('P13.2: a seed that has answered is asked again, even if it is neither home nor spare', () => {
+  const [seed, home, spare] = addresses(3) as [Address, Address, Address];
+  const pool = new EndpointPool([seed], seededRandom(1));
+  pool.learn([...nodes([home, spare]), { address: seed, role: 'elector' }]);
+  for (const each of [home, spare, seed]) pool.answered(each, 1);
+  assert.deepEqual(pool.standing, [home, spare]);
+  assert.equal(pool.pickSeedAgain(0, new Set()), seed);
+});

@@ -112,14 +112,15 @@ export class EndpointPool {
   }
 
   /**
-   * Picks a seed to ask again: one that answers, or one that has failed, even if it is still ejected.
-   * All elections together retry at most two failed seeds in `seedAgainMs`.
+   * Picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
+   * All elections together retry at most two seeds without a connection in `seedAgainMs`.
    */
   pickSeedAgain(nowMs: number, exclude: ReadonlySet<string>): Address | undefined {
     const isDue = nowMs >= this.#seedRetryAtMs;
     if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs / 2;
-    return this.#best(nowMs, ({ address, failures, isSeed }) => {
-      const isWorthAsking = this.isConnected(address) || (failures > 0 && isDue);
+    return this.#best(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
+      const wasAsked = failures > 0 || roundTripMs !== undefined;
+      const isWorthAsking = this.isConnected(address) || (wasAsked && isDue);
       return isSeed && isWorthAsking && !exclude.has(address) ? 0 : undefined;
     });
   }
