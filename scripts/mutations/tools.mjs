@@ -44,6 +44,16 @@ export const tools = [
     ],
   ),
   editsOf(
+    'service.ts',
+    ['packages/cli/src/ask/reach'],
+    [['K3', 'an elector takes the order of another', 'id !== this.#id', 'false']],
+  ),
+  editsOf(
+    'packages/client/src/grpc/pinned-channel.ts',
+    ['packages/cli/src/ask/reach'],
+    [['K3', 'an order dials a balancer again', 'channel.close();', 'return;']],
+  ),
+  editsOf(
     'packages/cli/src/ask/asking.ts',
     ['packages/cli/src/ask/targets'],
     [

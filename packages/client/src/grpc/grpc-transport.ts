@@ -26,8 +26,9 @@ import type { SecurityOptions } from './grpc-security.ts';
 import { addressedTo, closeWithFirstConnection } from './pinned-channel.ts';
 import { checkNames } from '../option-names.ts';
 
-export interface TransportOptions extends SecurityOptions {
-  /** @internal For the commands: the id of the only elector that this transport may reach. */
+/** What the `herald` command may add. It is not part of the public interface. */
+interface CommandOptions extends SecurityOptions {
+  /** The id of the only elector that this transport may reach. */
   readonly pinnedTo?: string;
 }
 
@@ -37,9 +38,10 @@ export interface TransportOptions extends SecurityOptions {
  *
  * @throws HeraldClientError `INVALID_ARGUMENT` unless `keys` or `tls` is given, or `insecure` is true.
  */
-export function createGrpcTransport(options: TransportOptions): Transport & OperatorTransport {
+export function createGrpcTransport(options: SecurityOptions): Transport & OperatorTransport {
   checkNames.transport(checked(() => takeObject(options, 'options')));
-  const transport = createGrpcTransportOver(openSecurity(options, false), options.pinnedTo);
+  const { pinnedTo }: CommandOptions = options;
+  const transport = createGrpcTransportOver(openSecurity(options, false), pinnedTo);
   // The connection that one client no longer needs may be the spare of another.
   delete transport.keepOnly;
   return transport;
