@@ -5,13 +5,22 @@ import type { NodeId } from '@herald/core';
 
 /**
  * The id of a member without a configured one: host name and port, so that it stays the same after a restart.
- * Port 0 does not tell members apart, so the process and its thread take the port's place.
- *
- * @param ordinal counts the members of this thread that listen on port 0
  */
-export function defaultNodeId(port?: number, ordinal = 1): NodeId {
+export function defaultNodeId(port?: number): NodeId {
+  return idOnThisHost(port);
+}
+
+/**
+ * The default id of an elector on port 0, where the process and its thread take the port's place.
+ *
+ * @param ordinal counts the electors of this thread that listen on port 0
+ */
+export function processNodeId(ordinal = 1): NodeId {
   const thread = isMainThread ? '' : `.${threadId}`;
-  const place = port === 0 ? `${process.pid}${thread}${ordinal > 1 ? `-${ordinal}` : ''}` : port;
+  return idOnThisHost(`${process.pid}${thread}${ordinal > 1 ? `-${ordinal}` : ''}`);
+}
+
+function idOnThisHost(place: number | string | undefined): NodeId {
   const suffix = place === undefined ? '' : `-${place}`;
   const host = hostname()
     .replace(/[^A-Za-z0-9._-]/g, '-')

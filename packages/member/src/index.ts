@@ -4,7 +4,7 @@ export { systemClock } from './clock.ts';
 export type { LeaseClock } from './clock.ts';
 export { createMember } from './create-member.ts';
 export type { MemberOptions } from './create-member.ts';
-export { defaultNodeId } from './default-id.ts';
+export { defaultNodeId, processNodeId } from './default-id.ts';
 export { Member } from './member.ts';
 export type { MemberLogger, MemberObserver } from './options.ts';
 export { dropOldest } from './oldest.ts';

@@ -3,7 +3,7 @@
  * same port after a restart, and the same default id.
  */
 import type { NodeId } from '@herald/core';
-import { defaultNodeId, MemberError } from '@herald/member';
+import { MemberError, processNodeId } from '@herald/member';
 import { electorPorts, isHostAlone } from '@herald/program/embedding';
 import type { GivenOptions } from './settings.ts';
 
@@ -42,5 +42,5 @@ export function reserveIdForPortZero(): ReservedId {
   let ordinal = 1;
   while (takenOrdinals.has(ordinal)) ordinal++;
   takenOrdinals.add(ordinal);
-  return { id: defaultNodeId(0, ordinal), release: () => void takenOrdinals.delete(ordinal) };
+  return { id: processNodeId(ordinal), release: () => void takenOrdinals.delete(ordinal) };
 }

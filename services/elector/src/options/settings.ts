@@ -28,7 +28,7 @@ import {
 } from '@herald/core';
 import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
 import { registryMethods } from '@herald/gossip-node/metrics';
-import { defaultNodeId } from '@herald/member';
+import { defaultNodeId, processNodeId } from '@herald/member';
 import {
   parseListenAddress,
   silentLogger,
@@ -136,7 +136,10 @@ export function takeSettings(
   const around = { insecure, listen, others };
   const advertise = takeAdvertised(options.advertise, 'advertise', around, warn);
   if (advertise !== undefined) others.push(advertise);
-  const id = options.id ?? identity?.name ?? defaultNodeId(listen.port);
+  const id =
+    options.id ??
+    identity?.name ??
+    (listen.port === 0 ? processNodeId() : defaultNodeId(listen.port));
   const settings: ElectorSettings = {
     advertise,
     etcd,
