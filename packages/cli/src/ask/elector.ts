@@ -86,7 +86,6 @@ export const stepDownCommand = (asking: Asking) =>
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs.stepDown, to } = options;
       const connection = connect(asking, options);
-      await using _transport = connection.transport;
       const addressee =
         options.elector === undefined
           ? await leadingElector(asking, options, connection, signal)
@@ -231,7 +230,6 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
       const timeoutMs = (options.timeoutMs as number | undefined) ?? silenceMs.pause;
       const call = { signal, timeoutMs };
       const connection = connect(asking, options);
-      await using _transport = connection.transport;
       await using client = await openClient(asking, { ...options, timeoutMs }, connection);
       const list = await client.listMembers(call);
       const { address } = findMember(id, list, 'elector').contact;

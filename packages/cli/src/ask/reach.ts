@@ -2,6 +2,7 @@
  * Reaches an elector that the cluster has named. A caller outside the network has no route to the
  * address that the elector advertises, but may reach it through a forwarded port in `--join`.
  */
+import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator } from '@herald/client';
 import type { Client, Operator } from '@herald/client';
@@ -59,25 +60,28 @@ export async function reachElector(
 ): Promise<Reached> {
   const { id, seeds = [] } = addressee;
   const address = id === undefined ? addressee.address : mapped(addressee.address, connection);
+  call.signal.throwIfAborted();
+  // Not `AbortSignal.any`, because on Node 20 it leaks on the long-lived signal of `herald top`.
   const race = new AbortController();
-  using limit = timeLimit(call.timeoutMs, call.signal);
-  const signal = AbortSignal.any([limit.signal, race.signal]);
-  const direct = askAt(address, connection, call);
-  const attempts = seeds
-    .filter((seed) => seed !== address)
-    .map(async (seed) => {
-      const headStart = sleep(Math.min(headStartMs, call.timeoutMs / 2), undefined, { signal });
-      await Promise.race([
-        headStart,
-        direct.then(
-          () => headStart,
-          () => undefined,
-        ),
-      ]);
-      return askAtSeed(seed, addressee, connection, { ...call, signal });
-    });
-  const reached = await Promise.any([direct, ...attempts]).catch(() => direct);
-  race.abort();
+  const end = (): void => {
+    call.signal.removeEventListener('abort', end);
+    race.abort();
+  };
+  setMaxListeners(0, call.signal);
+  call.signal.addEventListener('abort', end);
+  using limit = timeLimit(call.timeoutMs, race.signal);
+  const { signal } = limit;
+
+  const direct = askAt(address, connection, { ...call, signal: race.signal });
+  const headStart = sleep(Math.min(headStartMs, call.timeoutMs / 2), undefined, { signal });
+  const early = Promise.race([direct, headStart]).catch(() => undefined);
+  const others = seeds.filter((seed) => seed !== address);
+  const attempts = others.map(
+    async (seed) => (await early) ?? askAtSeed(seed, addressee, connection, { ...call, signal }),
+  );
+  const reached = await Promise.any([direct, ...attempts])
+    .catch(() => direct)
+    .finally(end);
   for (const other of await Promise.allSettled(attempts)) {
     if (other.status === 'fulfilled' && other.value !== reached)
       await other.value[Symbol.asyncDispose]();
