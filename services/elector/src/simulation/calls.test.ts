@@ -4,17 +4,16 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { ITxnRequest } from 'etcd3';
 import { Application } from './application.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
-import type { Call, Fate } from './network.ts';
+import type { Fate } from './network.ts';
 import {
   candidacyOf,
   election,
   join,
-  reads,
+  readsJob,
   restore,
   threeInLine,
   untilLeads,
@@ -29,11 +28,6 @@ function disturbNextWrite({ network }: Machine, fate: Fate): void {
     end();
     return fate;
   });
-}
-
-function readsJob(call: Call): boolean {
-  const key = (call.request as ITxnRequest).success?.[0]?.request_range?.key;
-  return reads(call) && String(key).includes('.jobs');
 }
 
 describe('proclaim', () => {

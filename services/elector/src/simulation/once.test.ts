@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Application } from './application.ts';
 import { Crontab } from './crontab.ts';
 import { lost } from './network.ts';
-import { candidacyOf, election, join, restore, untilLeads, writes } from './scene.ts';
+import { candidacyOf, election, join, readsJob, restore, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
 const waitMs = 5_000;
@@ -129,6 +129,8 @@ test('P11.7: it does not begin its run again if etcd is restored before the resu
   await untilLeads(world, x.machine);
   const backup = world.etcd.model.snapshot();
   await world.until('x begins its run', () => x.runs.length === 1);
+  // If the job read first, it would record its run again and exit, before the elector notices the restore.
+  x.machine.network.disturb((call) => (readsJob(call) ? lost : undefined), 1_000);
   await restore(world, backup, x.machine);
   assert.deepEqual([await exitOf(world, x), x.runs.length], ['ran', 1]);
 });

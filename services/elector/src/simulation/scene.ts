@@ -1,4 +1,5 @@
 /** For tests that script what happens: electors in one election, queued in the order of their names. */
+import type { ITxnRequest } from 'etcd3';
 import { assert, parseElectionName, recordStatus } from '@herald/core';
 import type { Candidacy } from '../candidacy.ts';
 import type { GivenOptions } from '../options/settings.ts';
@@ -72,4 +73,9 @@ export function reads({ method, request }: Call): boolean {
 
 export function writes(call: Call): boolean {
   return call.method === 'txn' && !reads(call);
+}
+
+export function readsJob(call: Call): boolean {
+  const key = (call.request as ITxnRequest).success?.[0]?.request_range?.key;
+  return reads(call) && String(key).includes('.jobs');
 }
