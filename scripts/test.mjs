@@ -40,7 +40,7 @@ const GROUPS = [
   elector('campaign', 'term', 'guard', 'http'),
   elector('command', 'etcd'),
   elector('.', 'jobs'),
-  elector('history', 'simulation'),
+  elector('history', 'lineage', 'simulation'),
   ['packages/member', 'services/gossip-node'],
   elector('last-will', 'run'),
   ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],

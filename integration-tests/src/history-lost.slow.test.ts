@@ -1,7 +1,7 @@
 /**
  * P2, P2.4: etcd comes back empty. Electors refuse to lead until one command raises the lineage, and no elector, node
  * or client ever returns to an older version. Other kinds of lost history are tested in
- * `services/elector/src/history/`.
+ * `services/elector/src/lineage/`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -241,8 +241,8 @@ export const campaign = [
     ],
   ),
   editsOf(
-    'history/judge.ts',
-    ['history/judge'],
+    'lineage/judge.ts',
+    ['lineage/judge'],
     [
       ['P2.4', 'a revision that went back is accepted', 'revision < last.revision', 'false'],
       [
@@ -389,7 +389,7 @@ export const campaign = [
   ]),
   editsOf(
     'campaign/campaign.ts',
-    [...simulation, 'history/remember'],
+    [...simulation, 'lineage/remember'],
     [
       [
         'P4.3',
@@ -420,8 +420,8 @@ export const campaign = [
     ],
   ]),
   editsOf(
-    'history/history.ts',
-    [...simulation, 'history/history'],
+    'lineage/etcd-history.ts',
+    [...simulation, 'lineage/etcd-history'],
     [
       [
         'P2.4',

@@ -8,7 +8,7 @@ import type { Candidacy, GracefulOptions } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
-import type { History } from './history/index.ts';
+import type { EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
 import { ownManner, planned } from './term/manner.ts';
 import type { Manner } from './term/manner.ts';
@@ -63,7 +63,7 @@ export class Elector implements AsyncDisposable {
   }
 
   /** The lineage of etcd's history and, if this elector refuses that history, the reason. */
-  get history(): Pick<History, 'lineage' | 'refusal'> {
+  get history(): Pick<EtcdHistory, 'lineage' | 'refusal'> {
     return this.#runtime.history;
   }
 

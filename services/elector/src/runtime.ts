@@ -14,8 +14,8 @@ import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './time/clock.ts';
 import { defaults } from './options/config.ts';
 import { Etcd } from './etcd/etcd.ts';
-import { History, raiseLineage } from './history/index.ts';
-import type { RaiseAnswer } from './history/index.ts';
+import { EtcdHistory, raiseLineage } from './lineage/index.ts';
+import type { RaiseAnswer } from './lineage/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
@@ -59,7 +59,7 @@ export class ElectorRuntime implements AsyncDisposable {
     for (const candidacy of this.candidacies.values()) candidacy.start();
   }
 
-  get history(): Pick<History, 'lineage' | 'refusal' | 'refusedLineage'> {
+  get history(): Pick<EtcdHistory, 'lineage' | 'refusal' | 'refusedLineage'> {
     return this.#options.history;
   }
 
@@ -194,7 +194,7 @@ export async function startRuntime(
     },
   });
   const clusterPath = formatClusterPath(prefix, cluster);
-  const history: History = new History({
+  const history: EtcdHistory = new EtcdHistory({
     clusterPath,
     electorAddress,
     elections: [...elections.keys()],

@@ -12,7 +12,7 @@ import { pace } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { History } from '../history/index.ts';
+import type { EtcdHistory } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
 import { Term } from '../term/term.ts';
 import { Changes, Turns } from '../time/wait.ts';
@@ -39,7 +39,7 @@ export interface CampaignOptions {
   readonly stopTimeoutMs: number;
   readonly etcd: Pick<Etcd, 'change' | 'getAll' | 'putIf' | 'remove' | typeof Symbol.dispose>;
   readonly history: Pick<
-    History,
+    EtcdHistory,
     'accepted' | 'lineage' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
   >;
   readonly pauseKey: PauseKey;
@@ -54,7 +54,7 @@ export interface CampaignOptions {
 /** The control loop and its helpers use all of etcd and its history. `herald/testing` has no such loop. */
 export interface LoopOptions extends CampaignOptions {
   readonly etcd: Etcd;
-  readonly history: History;
+  readonly history: EtcdHistory;
 }
 
 /** The part of the control loop that campaigns use. */

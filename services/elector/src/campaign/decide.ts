@@ -20,7 +20,7 @@
  * because another elector may have read later. But the record that the tier held before the read
  * began came from a committed state of the same etcd, so the read must show that or something
  * newer. If it does not, etcd was wiped, or restored from a backup. A stale read does not get here,
- * because `history/` discards a read whose lineage or revision is behind the tier's.
+ * because `lineage/` discards a read whose lineage or revision is behind the tier's.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {

@@ -7,7 +7,7 @@ import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import type { History } from '../history/index.ts';
+import type { EtcdHistory } from '../lineage/index.ts';
 import { Turns } from '../time/wait.ts';
 
 export interface PauseKeyOptions {
@@ -15,7 +15,7 @@ export interface PauseKeyOptions {
   readonly clusterPath: string;
   readonly id: NodeId;
   readonly etcd: Pick<Etcd, 'create' | 'get' | 'remove'>;
-  readonly history: Pick<History, 'mark' | 'refusal'>;
+  readonly history: Pick<EtcdHistory, 'mark' | 'refusal'>;
   readonly logger: Logger;
 }
 

@@ -7,14 +7,14 @@ import { formatVersion, isSameChange } from '@herald/core';
 import type { ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
-import type { History } from '../history/index.ts';
+import type { EtcdHistory } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
 import { renewalOf } from './decide.ts';
 import type { ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
   readonly gossip: Pick<Gossip, 'leader' | 'publish'>;
-  readonly history: Pick<History, 'refusal'>;
+  readonly history: Pick<EtcdHistory, 'refusal'>;
   readonly logger: Logger;
 }
 

@@ -25,7 +25,7 @@ import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
 import { planned } from '../term/manner.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { markKey } from '../history/index.ts';
+import { markKey } from '../lineage/index.ts';
 import {
   describeHold,
   formatTime,

@@ -34,7 +34,7 @@ export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 export interface HistoryRead {
   readonly clusterId: string;
   readonly revision: bigint;
-  /** The mark, which is the key that identifies etcd's history (`history/judge.ts`). */
+  /** The mark, which is the key that identifies etcd's history (`lineage/judge.ts`). */
   readonly markKey: EtcdKey | undefined;
   /** The raft log when the connection was opened; undefined if etcd did not report it. */
   readonly raftLog?: RaftLog | undefined;

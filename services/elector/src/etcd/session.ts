@@ -44,7 +44,7 @@ export interface EtcdSessionOptions {
    * The id of the etcd cluster that every answer must come from; undefined while the id is not
    * known. etcd derives its cluster id from the initial members and the token, so a replaced or
    * restored etcd usually has a new id. One that was wiped and started with the same flags has the
-   * same id, and is detected by its mark and revision (`history/`).
+   * same id, and is detected by its mark and revision (`lineage/`).
    */
   readonly clusterId?: () => string | undefined;
   /** The longest that any call may take, in milliseconds. Default: it adapts to etcd's answers. */

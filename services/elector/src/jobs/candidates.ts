@@ -4,7 +4,7 @@ import { candidatesPrefix, readProposal } from '../campaign/candidate.ts';
 import type { Proposal } from '../campaign/candidate.ts';
 import { CandidateValues } from '../campaign/candidate-values.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
-import { markKey } from '../history/index.ts';
+import { markKey } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 
 export async function readCandidates({ clusterPath, election, etcd }: AskedJob): Promise<{

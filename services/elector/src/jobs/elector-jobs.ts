@@ -6,7 +6,7 @@ import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
 import { ElectorError } from '../errors.ts';
-import type { History } from '../history/index.ts';
+import type { EtcdHistory } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { ElectionJob } from './election-job.ts';
 import { forgetRuns, giveOrder } from './give-order.ts';
@@ -17,7 +17,7 @@ import { OrderWatch } from './order-watch.ts';
 
 export interface ElectorJobsOptions
   extends Omit<AskedJob, 'election'>, Pick<JobSurroundings, 'clock' | 'logger'> {
-  readonly history: Pick<History, 'refusal'>;
+  readonly history: Pick<EtcdHistory, 'refusal'>;
 }
 
 export class ElectorJobs {

@@ -7,7 +7,7 @@
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { History } from '../history/index.ts';
+import type { EtcdHistory } from '../lineage/index.ts';
 import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
@@ -30,7 +30,7 @@ export interface EtcdJobStoreOptions {
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
-  readonly history: Pick<History, 'accepted' | 'markKey'>;
+  readonly history: Pick<EtcdHistory, 'accepted' | 'markKey'>;
   /** All known candidates. */
   readonly line: () => readonly Pick<EtcdKey, 'createRevision' | 'key'>[];
 }

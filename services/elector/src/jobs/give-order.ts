@@ -8,7 +8,7 @@ import type { JobInfo, JobOrderRequest } from '@herald/wire';
 import type { Proposal } from '../campaign/candidate.ts';
 import { ElectorError } from '../errors.ts';
 import type { Condition, EtcdKey } from '../etcd/etcd.ts';
-import { markKey, readMark } from '../history/index.ts';
+import { markKey, readMark } from '../lineage/index.ts';
 import { findOlder, isElector, readCandidates } from './candidates.ts';
 import { readHeldJob } from './etcd-job-store.ts';
 import { noJob, readJobInfo } from './job-info.ts';

@@ -8,7 +8,7 @@ import { wireBounds } from '@herald/wire';
 import type { JobInfo, ListedJob } from '@herald/wire';
 import { candidatesPrefix, directlyBelow } from '../campaign/candidate.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
-import { markKey } from '../history/index.ts';
+import { markKey } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
 import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';

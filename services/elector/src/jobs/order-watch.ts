@@ -8,7 +8,7 @@ import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../options/config.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import { markKey } from '../history/index.ts';
+import { markKey } from '../lineage/index.ts';
 import { isAborted } from '../time/wait.ts';
 import { ordersKey, ordersPrefix } from './orders.ts';
 

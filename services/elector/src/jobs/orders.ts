@@ -7,7 +7,7 @@
 import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { printableText } from '@herald/wire';
-import { lineageMax } from '../history/index.ts';
+import { lineageMax } from '../lineage/index.ts';
 import { readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { formatRuns, formatTime, readRun, valueBytesMax } from './record.ts';
 import type { Run } from './record.ts';

@@ -5,7 +5,7 @@
 import { limits, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
 import { printableText } from '@herald/wire';
-import { lineageMax } from '../history/index.ts';
+import { lineageMax } from '../lineage/index.ts';
 import { readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
 
 /** `cut-off`: its elector lost the leadership or died, perhaps before the run began. */

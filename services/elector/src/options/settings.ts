@@ -47,7 +47,7 @@ import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts'
 import { describeTrouble } from '../errors.ts';
 import type { OpenChannel } from '../etcd/channel.ts';
 import type { EtcdAccess } from '../etcd/connection.ts';
-import type { StateDisk } from '../history/index.ts';
+import type { StateDisk } from '../lineage/index.ts';
 import type { Meter } from '../report/meter.ts';
 import { isPlainObject } from '../etcd/stored-json.ts';
 import { checkOptionNames } from './option-names.ts';

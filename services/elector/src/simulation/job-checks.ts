@@ -1,7 +1,7 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import { markKey, readMark } from '../history/index.ts';
+import { markKey, readMark } from '../lineage/index.ts';
 import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '../jobs/index.ts';
 import type { DueRun, Order, Orders, Run } from '../jobs/index.ts';
 import { clusterPath } from './lines.ts';

@@ -1,6 +1,6 @@
 /** An outside view of the candidates in etcd, and of the keys that a fault has removed. */
 import type { ElectionName, FencingToken } from '@herald/core';
-import { markKey, readMark } from '../history/index.ts';
+import { markKey, readMark } from '../lineage/index.ts';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
 
 export const clusterPath = 'herald/default';

@@ -1,6 +1,6 @@
 /** A machine's state folder. A write takes time, and is lost if its process dies before it ends. */
 import { join } from 'node:path';
-import type { StateDisk } from '../history/index.ts';
+import type { StateDisk } from '../lineage/index.ts';
 import type { VirtualProcess } from './virtual-process.ts';
 
 export class VirtualDisk {

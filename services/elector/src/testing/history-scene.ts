@@ -4,7 +4,7 @@ import { compareVersions, parseNodeId } from '@herald/core';
 import type { Version } from '@herald/core';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import type { RaiseAnswer } from '../history/index.ts';
+import type { RaiseAnswer } from '../lineage/index.ts';
 import { election, newContestant } from './contest.ts';
 import type { Contestant, ContestantOptions } from './contest.ts';
 import { MemoryGossip } from './memory-gossip.ts';

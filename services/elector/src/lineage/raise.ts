@@ -12,11 +12,11 @@ import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, HistoryRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import type { History } from './history.ts';
+import type { EtcdHistory } from './etcd-history.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {
-  readonly history: History;
+  readonly history: EtcdHistory;
   readonly etcd: Etcd;
   readonly gossip: Pick<Gossip, 'leader' | 'nowMs'>;
   readonly logger: Logger;

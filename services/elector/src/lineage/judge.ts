@@ -19,7 +19,7 @@
  * revision can notice the loss. The first elector that notices writes the loss into the mark for
  * all others.
  *
- * A stale read looks like a loss too, so `history.ts` confirms the verdict before it acts.
+ * A stale read looks like a loss too, so `etcd-history.ts` confirms the verdict before it acts.
  *
  * An elector leaves an accepted history only for a higher lineage, which only an operator can
  * write. The elections are checked as well: `campaign/decide.ts` compares the tier's record of each

@@ -29,7 +29,7 @@ import type { AcceptedHistory, HistoryVerdict, KnownBefore, KnownHistory } from 
 import type { StateDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 
-export interface HistoryOptions {
+export interface EtcdHistoryOptions {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   /** Shown in the command that the refusal suggests. */
@@ -55,10 +55,10 @@ interface HistoryLoss {
   readonly lineage: number;
 }
 
-export class History {
+export class EtcdHistory {
   readonly markKey: string;
   readonly elections: readonly ElectionName[];
-  readonly #options: HistoryOptions;
+  readonly #options: EtcdHistoryOptions;
   readonly #stateFile: StateFile | undefined;
   readonly #listeners = new Set<() => void>();
   /**
@@ -79,7 +79,7 @@ export class History {
   #isMarking = false;
   #hasWarnedOfStatus = false;
 
-  constructor(options: HistoryOptions) {
+  constructor(options: EtcdHistoryOptions) {
     const {
       clock,
       clusterPath,
