@@ -66,7 +66,7 @@ const rooms = {
   'packages/client': ['grpc-native', 'memory'],
   'packages/member': ['tls'],
   'services/gossip-node': ['dns', 'http', 'metrics', 'page', 'xds'],
-  'services/elector': ['guard', 'http', 'jobs', 'last-will', 'lineage', 'memory', 'run'],
+  'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'lineage', 'memory', 'run'],
 };
 
 /** Enforces `rooms`. Tests may import the inner files. */
@@ -269,7 +269,7 @@ export default defineConfig([
   },
   {
     // The simulator runs these in virtual time.
-    files: ['services/elector/src/{campaign,etcd,jobs,lineage,term}/*.ts'],
+    files: ['services/elector/src/{campaign,etcd,history,jobs,lineage,term}/*.ts'],
     ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts', '**/other-listeners.ts'],
     rules: {
       'no-restricted-globals': [

@@ -8,11 +8,12 @@ import { campaign } from './mutations/campaign.mjs';
 import { client } from './mutations/client.mjs';
 import { gossip } from './mutations/gossip.mjs';
 import { handOver } from './mutations/hand-over.mjs';
+import { history } from './mutations/history.mjs';
 import { jobs } from './mutations/jobs.mjs';
 import { tools } from './mutations/tools.mjs';
 import { wiring } from './mutations/wiring.mjs';
 
-export const mutations = [campaign, client, gossip, handOver, jobs, tools, wiring].flat();
+export const mutations = [campaign, client, gossip, handOver, history, jobs, tools, wiring].flat();
 
 /** @returns the source of the file with the edit */
 export function mutate({ rule, name, file, from, to }) {

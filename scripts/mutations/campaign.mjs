@@ -290,8 +290,8 @@ export const campaign = [
       [
         'P1.5',
         'a key that was changed since is deleted',
-        "isAt(edit.key.key, 'Mod', edit.key.modRevision)",
-        "isAt('none', 'Mod', 0n)",
+        "isAt(name, 'Mod', edit.key.modRevision)], deletion",
+        "isAt('none', 'Mod', 0n)], deletion",
       ],
       ['P1.9', 'a key is removed without its condition', '[stands(other)]', '[]'],
       [
@@ -303,7 +303,7 @@ export const campaign = [
       [
         'P1.5',
         'a creation overwrites a key that is there',
-        "isAt(edit.key.key, 'Create', 0n)",
+        "isAt(name, 'Create', 0n)",
         "isAt('none', 'Create', 0n)",
       ],
       [

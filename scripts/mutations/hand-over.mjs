@@ -21,7 +21,7 @@ export const handOver = [
       [
         'P12.1',
         'StepDown makes an unplanned change',
-        'handOver(why, planned, to)',
+        'handOver(why, { ...planned, cause }, to)',
         "handOver(why, { patience: 'none' }, to)",
       ],
       [
@@ -544,7 +544,12 @@ export const handOver = [
     ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
   ]),
   editsOf('term/leadership-loops.ts', handOvers, [
-    ['P12.3', 'the body of a loop is no work', 'left = term;', 'left = term; work.end();'],
+    [
+      'P12.3',
+      'the body of a loop is no work',
+      'loop.term = term;',
+      'loop.term = term; work.end();',
+    ],
   ]),
   editsOf('term/term.ts', handOvers, [
     [

@@ -3,7 +3,7 @@ import { editsOf } from './edits-of.mjs';
 
 export const tools = [
   editsOf(
-    'packages/cli/src/ask/runs.ts',
+    'packages/cli/src/ask/stored.ts',
     ['packages/cli/src/ask/targets'],
     [
       [

@@ -7,8 +7,9 @@
  * because the other build would take that for a lost history.
  */
 import { Leaderships } from '@herald/lab';
-import { eventually, startEtcd, startHerald, takeFreePorts } from '@herald/testbed';
+import { eventually, runHerald, startEtcd, startHerald, takeFreePorts } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
+import type { History } from '@herald/wire';
 import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
 import { commitOf } from './releases.ts';
@@ -76,6 +77,8 @@ export async function rollMixedFleet(
     await fleet.putStray('mail');
     if (fleet.has(after)) await fleet.untilGone('mail');
   }
+  await fleet.untilInHistory('payments', after);
+  say(`the history lists each leadership of ${after.name}`);
   return fleet.judge();
 }
 
@@ -84,7 +87,8 @@ class Fleet implements AsyncDisposable {
   readonly #etcd: EtcdServer;
   readonly #running = new Map<ElectorSlot, { readonly build: Build; readonly program: Program }>();
   /** All processes that ever ran, with their ids. */
-  readonly #programs: { readonly id: string; readonly program: Program }[] = [];
+  readonly #programs: { readonly id: string; readonly build: Build; readonly program: Program }[] =
+    [];
 
   private constructor(etcd: EtcdServer, places: readonly ElectorSlot[]) {
     this.#etcd = etcd;
@@ -116,7 +120,7 @@ class Fleet implements AsyncDisposable {
     ];
     const program = startHerald(words, {}, { program: programOf(build) });
     this.#running.set(place, { build, program });
-    this.#programs.push({ id: place.id, program });
+    this.#programs.push({ id: place.id, build, program });
     await program.logged('elector ready');
   }
 
@@ -155,6 +159,25 @@ class Fleet implements AsyncDisposable {
         [...this.#running.keys()].map((each) => ask(each, election)),
       );
       return answers.every((each) => each?.leader?.id === leaderId);
+    });
+  }
+
+  /** Waits until the history has each leadership of this build, and claims no cause for any other. */
+  async untilInHistory(election: SharedElection, own: Build): Promise<void> {
+    await eventually(`the history of ${election} to be right`, async () => {
+      const words = ['history', election, '--json', '--etcd', this.#etcd.endpoint];
+      const { leaderships } = JSON.parse((await runHerald(words)).stdout) as History;
+      const led = this.#programs
+        .filter(({ build }) => build === own)
+        .flatMap(({ program }) => program.lines)
+        .filter((line) => line['election'] === election && line.msg === 'leadership started')
+        .map((line) => String(line['epoch']));
+      const listed = new Map(leaderships.map(({ end, epoch }) => [String(epoch), end?.cause]));
+      const isRight = ([epoch, cause]: [string, string | undefined]): boolean =>
+        cause === undefined || cause === (led.includes(epoch) ? 'shutdown' : 'unknown');
+      return (
+        led.length > 0 && led.every((epoch) => listed.has(epoch)) && [...listed].every(isRight)
+      );
     });
   }
 

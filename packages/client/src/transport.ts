@@ -9,6 +9,8 @@ import type {
   ConvergenceAnswer,
   ConvergenceRequest,
   GetLeaderRequest,
+  History,
+  HistoryRequest,
   JobInfo,
   JobList,
   JobOrderRequest,
@@ -104,4 +106,6 @@ export interface OperatorTransport extends AsyncDisposable {
   listJobs?(elector: Address, call: TransportCall): Promise<JobList>;
   /** Carries `Operator.orderJob`. */
   orderJob?(elector: Address, request: JobOrderRequest, call: TransportCall): Promise<JobInfo>;
+  /** @internal For `herald history`. */
+  getHistory?(elector: Address, request: HistoryRequest, call: TransportCall): Promise<History>;
 }

@@ -94,6 +94,8 @@ export const limits = {
    * cover as little as an hour or as much as most of a month.
    */
   jobRunsMax: 20,
+  /** How many leaderships of an election are kept and reported. */
+  leadershipsMax: 20,
   /** Hops a record can claim; a tree over 20 000 members is far shallower. */
   hopsMax: 255,
   /** No lease lives longer than a day without a renewal. */

@@ -31,6 +31,8 @@ export const wireBounds = {
    * schedule, and two operator orders (a hold and a manual run).
    */
   jobBytesMax: limits.jobRunsMax * (limits.detailBytesMax + 384) + 2048,
+  /** The history of one election: each leadership has two texts, three names and numbers. */
+  historyBytesMax: limits.leadershipsMax * (2 * limits.detailBytesMax + 512),
   /** The most jobs in one list. At 2.6 kB each, they fit into `answerBytesMax`. */
   jobsMax: 5_000,
   /** Members in one list: the largest fleet that is planned for. */

@@ -51,7 +51,7 @@ export const statusRequest = message({
 });
 export type StatusRequest = ValueOf<typeof statusRequest>;
 
-const optionalTime = converted<number | undefined, number>(
+export const optionalTime = converted<number | undefined, number>(
   counter,
   (ms) => ms ?? 0,
   (ms) => (ms === 0 ? undefined : ms),
@@ -183,6 +183,8 @@ const electionStatus = sparse(
     checksPortOnly: asIs<boolean | undefined>(),
     /** Present while the leader waits for its work before it hands over. `state` is still `leading`. */
     handOver: optional(handOver),
+    /** Why this leader does no work although it leads; `undefined` if nothing shows that. */
+    idleBecause: optional(detail, ''),
   }),
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;

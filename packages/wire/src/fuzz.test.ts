@@ -93,6 +93,7 @@ const subjects = [
   ...method(elector.forgetRuns, electors.jobRequest, electors.job),
   ...method(elector.listJobs, fc.constant({}), electors.jobList),
   ...method(elector.orderJob, electors.jobOrderRequest, electors.job),
+  ...method(elector.getHistory, electors.jobRequest, electors.history),
 ];
 
 /** Edits that keep most of a valid message, so that the fault is deep inside it. */

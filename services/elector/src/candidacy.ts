@@ -100,7 +100,9 @@ export class Candidacy {
       options.clock,
     );
     this.#job = options.jobs.add(campaign, options);
-    this.#loops = new LeadershipLoops(options.clock, (text) => options.warn(election, text));
+    this.#loops = new LeadershipLoops(campaign, options.clock, (text) =>
+      options.warn(election, text),
+    );
   }
 
   /** `leading` (also while it hands over), `waiting` (on standby), or the reason why it is neither. */
@@ -194,7 +196,7 @@ export class Candidacy {
     const signal = checked(() =>
       ifAny(checkNames.leadership(options).signal, 'signal', takeSignal),
     );
-    return this.#loops.over(this.#campaign.terms(signal));
+    return this.#loops.over(signal);
   }
 
   /**

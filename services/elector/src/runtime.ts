@@ -3,7 +3,13 @@
  * no more than this, and `elector.ts` adds the member.
  */
 import type { Address, ElectionName } from '@herald/core';
-import type { JobInfo, JobOrderRequest, ListedJob, RaiseLineageRequest } from '@herald/wire';
+import type {
+  History,
+  JobInfo,
+  JobOrderRequest,
+  ListedJob,
+  RaiseLineageRequest,
+} from '@herald/wire';
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Campaign } from './campaign/campaign.ts';
 import { Candidacy } from './candidacy.ts';
@@ -16,6 +22,7 @@ import { defaults } from './options/config.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { EtcdHistory, raiseLineage } from './lineage/index.ts';
 import type { RaiseAnswer } from './lineage/index.ts';
+import { HistoryWriter, readHistory } from './history/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
@@ -33,6 +40,8 @@ type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
 export interface RuntimeOptions extends CandidacyOptions {
   /** See `ElectorRuntime.raiseLineage`. */
   readonly raise: (request: RaiseLineageRequest, by?: string) => Promise<RaiseAnswer>;
+  readonly readHistory: (election: ElectionName) => Promise<History>;
+  readonly recorder?: HistoryWriter | undefined;
 }
 
 export class ElectorRuntime implements AsyncDisposable {
@@ -70,7 +79,8 @@ export class ElectorRuntime implements AsyncDisposable {
   /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
   async pause(by?: string, manner: Manner = planned): Promise<void> {
     await this.#options.pauseKey.write(true, by);
-    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, manner)));
+    const stated: Manner = { ...manner, cause: { code: 'pause', by } };
+    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, stated)));
   }
 
   /** See `Elector.resume`. */
@@ -86,6 +96,11 @@ export class ElectorRuntime implements AsyncDisposable {
    */
   raiseLineage(request: RaiseLineageRequest, by?: string): Promise<RaiseAnswer> {
     return this.#options.raise(request, by);
+  }
+
+  /** The last leaderships of any election of the cluster. */
+  leaderships(election: ElectionName): Promise<History> {
+    return this.#options.readHistory(election);
   }
 
   /** This method and the next three work on any job of the cluster. See `ElectorJobs`. */
@@ -219,27 +234,28 @@ export async function startRuntime(
     await lastWill?.[Symbol.asyncDispose]();
     throw error;
   }
+  const { changeLevel, isMember } = extras;
+  const renewal = (): Promise<unknown> | undefined => loop.renewal;
+  const shared = { changeLevel, clock, clusterPath, etcd, gossip, history, logger, meter, random };
   const options: ControlLoopOptions & RuntimeOptions = {
+    ...shared,
     allowForeign: settings.allowForeign,
-    clock,
-    clusterPath,
-    etcd,
     health: settings.health,
-    history,
-    jobs: new ElectorJobs({ clock, clusterPath, etcd, history, logger }, () => loop.renewal),
+    jobs: new ElectorJobs(shared, renewal),
     leaseObserver: extras.leaseObserver ?? lastWill,
-    logger,
-    meter,
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
     raise: (request, by) => raiseLineage({ etcd, gossip, history, logger }, request, by),
-    random,
-    gossip,
+    readHistory: (election) => readHistory({ clusterPath, election, etcd }, clock.dayMs()),
+    // Each run of `herald once` is a leadership, and the job's record already lists those.
+    recorder:
+      isMember === false
+        ? undefined
+        : new HistoryWriter([...elections.keys()], { ...shared, id, renewal }),
     stopTimeoutMs: settings.stopTimeoutMs,
     ttlSeconds,
     warn: extras.warn ?? ((field, text) => logger.warn(`${field}: ${text}`)),
   };
-  const { isMember } = extras;
   const profile = {
     id,
     electorAddress,

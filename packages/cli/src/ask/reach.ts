@@ -5,7 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createOperator } from '@herald/client';
-import type { Client, Operator } from '@herald/client';
+import type { Client, Operator, OperatorTransport } from '@herald/client';
 import { parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import { timeLimit } from '@herald/program/clock';
@@ -30,6 +30,7 @@ export interface Reached extends AsyncDisposable {
   /** Where the elector has answered. */
   readonly address: string;
   readonly operator: Operator;
+  readonly transport: OperatorTransport;
   readonly status: StatusResponse;
 }
 
@@ -97,7 +98,7 @@ async function askAt(
 ): Promise<Reached> {
   const operator = createOperator({ elector: address, transport, trustedKeys });
   const status = await operator.status(call);
-  return { address, operator, status, [Symbol.asyncDispose]: () => Promise.resolve() };
+  return { address, operator, status, transport, [Symbol.asyncDispose]: () => Promise.resolve() };
 }
 
 /** K3: the result keeps the one connection on which the elector has given its id. */

@@ -1,37 +1,19 @@
-/**
- * `herald runs` lists jobs, shows the last runs of a job, and sends an operator's requests about a
- * job. Any elector of the cluster can answer. If no elector runs, as with `herald once`, the
- * command asks etcd directly.
- */
+/** `herald runs` lists jobs, shows the last runs of a job, and sends an operator's requests about a job. */
 import { HeraldClientError } from '@herald/client';
-import { messageOf, parseClusterName, parseElectionName } from '@herald/core';
+import { parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { askEtcdAboutJobs, etcdOptions, etcdProblems } from '@herald/elector/command';
-import type { JobsInEtcd } from '@herald/elector/command';
-import { exitCodes, httpEndpoint, listOf, onOff, parsedBy, ProcessError } from '@herald/program';
+import { etcdProblems } from '@herald/elector/command';
+import type { StoredInEtcd } from '@herald/elector/command';
+import { exitCodes, onOff, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';
 import { toLine } from '../output.ts';
-import {
-  askCommand,
-  connect,
-  describeClientError,
-  join,
-  joinOverrides,
-  json,
-  openClient,
-  security,
-  timeout,
-} from './asking.ts';
+import { askCommand, describeClientError } from './asking.ts';
 import type { Asking } from './asking.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
-import { standingOf } from './members.ts';
-import { reachElector, seedsOf } from './reach.ts';
-import { formatRoute, routeTo } from './route.ts';
-import type { Route } from './route.ts';
-
-const endpointsMax = 16;
+import { formatRoute } from './route.ts';
+import { askStored, storedOptions, storedVariables } from './stored.ts';
 
 const runsOptions = {
   now: {
@@ -56,26 +38,7 @@ const runsOptions = {
     description:
       'Forget all runs, for example one that a wrong clock has dated in the future, and count due times from now on',
   },
-  join,
-  timeoutMs: timeout('5s'),
-  json,
-  ...security,
-  ...etcdOptions,
-  etcd: {
-    ...etcdOptions.etcd,
-    schema: listOf(httpEndpoint(), { max: endpointsMax }),
-    default: [],
-    description: `Ask this member of etcd instead of an elector; default: ${etcdOptions.etcd.default[0]}, if no member is named and no elector answers`,
-    group: 'etcd',
-  },
-  cluster: {
-    flag: '--cluster <name>',
-    env: 'HERALD_CLUSTER',
-    schema: parsedBy(parseClusterName),
-    optional: true,
-    description: 'Cluster to ask; default in etcd: from the certificate, or else "default"',
-    group: 'etcd',
-  },
+  ...storedOptions,
 } as const;
 
 type RunsContext = CommandContext<typeof runsOptions>;
@@ -91,7 +54,7 @@ export const runsCommand = (asking: Asking) =>
       'Shows the last 20 runs of a job: when it was due, where it ran, for how long, and how it ended. Without a name it ' +
       'lists all jobs, and ends with 5 if one is overdue or has failed. Changes need the certificate of an operator.',
     options: runsOptions,
-    variables: joinOverrides('--etcd', runsOptions.etcd.env, runsOptions.cluster.env),
+    variables: storedVariables,
     operands: '[election]',
     examples: [
       'herald runs --insecure',
@@ -115,7 +78,7 @@ export const runsCommand = (asking: Asking) =>
       }
       if (name === undefined) return list(asking, context);
       const election = parseElectionName(name);
-      const { answer: job, route } = await ask(asking, context, (jobs) =>
+      const { answer: job, route } = await askStored(asking, context, (jobs) =>
         act(jobs, election, change),
       );
       const nowMs = new Date().getTime();
@@ -132,7 +95,7 @@ export const runsCommand = (asking: Asking) =>
 
 async function list(asking: Asking, context: RunsContext): Promise<number> {
   const { options, print } = context;
-  const { answer: listed, route } = await ask(asking, context, (jobs) => jobs.jobs());
+  const { answer: listed, route } = await askStored(asking, context, (jobs) => jobs.jobs());
   const nowMs = new Date().getTime();
   const isWell = !listed.some((each) => isUnwell(each, nowMs));
   const jobs = listed.map(({ election, job, trouble }) => ({
@@ -157,7 +120,7 @@ function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
   return trouble !== '' || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
 }
 
-async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): Promise<JobInfo> {
+async function act(jobs: StoredInEtcd, election: ElectionName, change?: Change): Promise<JobInfo> {
   if (change === undefined) return jobs.job(election);
   if (change === 'forget') return jobs.forgetRuns(election);
   if (change !== 'now') return jobs.orderJob({ election, order: change });
@@ -169,104 +132,4 @@ async function act(jobs: JobsInEtcd, election: ElectionName, change?: Change): P
     const message = `${describeClientError(error)}; the run may have been ordered, so check "herald runs ${election}" first`;
     throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause: error });
   });
-}
-
-type Question<Answer> = (jobs: JobsInEtcd) => Promise<Answer>;
-
-interface Answered<Answer> {
-  readonly answer: Answer;
-  readonly route: Route;
-}
-
-/**
- * Asks the etcd or the members that the user named. If the user named neither, asks the electors on
- * this machine, and if none answers, the etcd on this machine.
- */
-async function ask<Answer>(
-  asking: Asking,
-  context: RunsContext,
-  question: Question<Answer>,
-): Promise<Answered<Answer>> {
-  const { options } = context;
-  if (options.etcd.length > 0) return askEtcd(options, question);
-  if (options.join.length > 0) return askElectors(asking, context, question);
-  try {
-    return await askElectors(asking, context, question);
-  } catch (error) {
-    // If an elector has refused the request, do not bypass it through etcd.
-    const isAway = error instanceof HeraldClientError && !isRefusal(error);
-    if (!isAway || context.signal.aborted) throw error;
-    const etcd = etcdOptions.etcd.default;
-    return askEtcd({ ...options, etcd }, question).catch((cause: unknown) => {
-      if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
-      const message = `${describeClientError(error)}; nor is there an etcd: name it with --etcd`;
-      throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
-    });
-  }
-}
-
-function askEtcd<Answer>(
-  options: RunsContext['options'],
-  question: Question<Answer>,
-): Promise<Answered<Answer>> {
-  return askEtcdAboutJobs(options, async (jobs, cluster) => ({
-    answer: await question(jobs),
-    route: { cluster, via: { kind: 'etcd', address: options.etcd.join(',') } },
-  }));
-}
-
-/** Tries the live electors in turn, and returns the first answer. */
-async function askElectors<Answer>(
-  asking: Asking,
-  { options, signal }: RunsContext,
-  question: Question<Answer>,
-): Promise<Answered<Answer>> {
-  const call = { signal, timeoutMs: options.timeoutMs };
-  const connection = connect(asking, options);
-  await using client = await openClient(asking, options, connection);
-  const { cluster, members } = await client.listMembers(call);
-  if (options.cluster !== undefined && options.cluster !== cluster) {
-    const message = `the member that answered is of cluster ${cluster}, and --cluster names ${options.cluster}`;
-    throw new HeraldClientError('UNREACHABLE', message);
-  }
-  const electors = members
-    .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
-    // Try the newest build first, because an earlier build reports neither holds nor manual runs.
-    // Within a build, the member that has just answered comes first, because it can be reached.
-    .sort(
-      (a, b) =>
-        (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }) ||
-        Number(b.self) - Number(a.self),
-    );
-  let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
-  for (const { contact } of electors) {
-    const { address, nodeId: id } = contact;
-    const addressee = { address, cluster, id, seeds: seedsOf(client) };
-    try {
-      await using reached = await reachElector(addressee, connection, call);
-      const { operator } = reached;
-      const route = await routeTo(addressee, reached, connection, call).catch((error: unknown) => {
-        // Another process answered at this address. Nothing has been requested of it yet, so it
-        // is safe to try the next elector.
-        throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
-      });
-      const answer = await question({
-        jobs: async () => (await operator.jobs(call)).jobs,
-        job: (election) => operator.job({ election, ...call }),
-        forgetRuns: (election) => operator.forgetRuns({ election, ...call }),
-        orderJob: (request) => operator.orderJob({ ...request, ...call }),
-      });
-      return { answer, route };
-    } catch (error) {
-      if (error instanceof ProcessError) throw error;
-      last = HeraldClientError.from(error);
-      if (isRefusal(last)) throw last;
-    }
-  }
-  throw last;
-}
-
-/** UNIMPLEMENTED does not count as a refusal, because it only means that the elector is of an earlier build. */
-function isRefusal({ code, message }: HeraldClientError): boolean {
-  return code === 'REJECTED' && !message.includes('UNIMPLEMENTED');
 }

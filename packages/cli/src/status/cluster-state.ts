@@ -119,7 +119,14 @@ export interface ElectorState {
 
 export type CandidacyState = Pick<
   ElectionStatus,
-  'election' | 'state' | 'place' | 'trouble' | 'candidates' | 'checksPortOnly' | 'handOver'
+  | 'election'
+  | 'state'
+  | 'place'
+  | 'trouble'
+  | 'candidates'
+  | 'checksPortOnly'
+  | 'handOver'
+  | 'idleBecause'
 >;
 
 export interface Look {
@@ -247,7 +254,7 @@ export function electorState(
     silence: undefined,
     answeredBy: undefined,
     elections: chosen.map(
-      ({ candidates, checksPortOnly, election, handOver, place, state, trouble }) => ({
+      ({ candidates, checksPortOnly, election, handOver, idleBecause, place, state, trouble }) => ({
         election,
         state,
         place,
@@ -255,6 +262,7 @@ export function electorState(
         candidates,
         checksPortOnly,
         handOver,
+        idleBecause,
       }),
     ),
   };

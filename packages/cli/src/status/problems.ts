@@ -44,7 +44,21 @@ export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): r
 
 /** Facts that are worth knowing, but are not problems. */
 export function notesOf(state: ClusterState, nowMs = new Date().getTime()): readonly string[] {
-  return [...handOversOf(state), ...laxChecksOf(state), ...expiringCertificates(state, nowMs)];
+  return [
+    ...idleLeadersOf(state),
+    ...handOversOf(state),
+    ...laxChecksOf(state),
+    ...expiringCertificates(state, nowMs),
+  ];
+}
+
+function idleLeadersOf(state: ClusterState): readonly string[] {
+  return standingsIn(state).flatMap(({ election, elector, idleBecause }) =>
+    idleBecause === undefined
+      ? []
+      : `${elector.electorId} leads ${election}, but may do no work: ${idleBecause}; ` +
+        `to let a standby lead: herald step-down --election ${election}`,
+  );
 }
 
 export function handOversOf({ electors }: ClusterState): readonly string[] {

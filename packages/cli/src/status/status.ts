@@ -192,7 +192,14 @@ function formatMembers({ members }: ClusterState): string {
 
 function formatProblems(state: ClusterState, { tone }: Screen): string {
   const problems = problemsOf(state);
-  if (problems.length === 0) return `${tone('All is well.', 'good')}\n`;
+  if (problems.length === 0) {
+    const isIdle = state.electors.some(({ elections }) =>
+      elections.some((each) => each.idleBecause),
+    );
+    return isIdle
+      ? 'Herald works, but a leader may do no work.\n'
+      : `${tone('All is well.', 'good')}\n`;
+  }
   const lines = problems.map(({ problem, remedy }) => `  ${problem}\n    -> ${remedy}\n`);
   return `${tone('What is wrong:', 'bad')}\n${lines.join('')}`;
 }

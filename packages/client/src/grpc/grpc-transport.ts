@@ -99,6 +99,8 @@ export function createGrpcTransportOver(
       askOnce(electors, elector, call, (stub, done) => stub.listJobs({}, done)),
     orderJob: (elector, request, call) =>
       askOnce(electors, elector, call, (stub, done) => stub.orderJob(request, done)),
+    getHistory: (elector, request, call) =>
+      askOnce(electors, elector, call, (stub, done) => stub.getHistory(request, done)),
     [Symbol.asyncDispose]: () => {
       nodes.close();
       electors.close();

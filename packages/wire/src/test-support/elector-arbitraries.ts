@@ -69,7 +69,32 @@ export const jobOrderRequest = plain({
   order: fc.constantFrom('run', 'hold', 'release'),
 });
 
+const leadershipEnd = plain({
+  cause: fc.constantFrom('shutdown', 'vanished', 'of-a-later-version'),
+  summary: printable(limits.detailBytesMax),
+  by: optional(operator),
+  detail: printable(limits.detailBytesMax),
+  exitCode: optional(fc.integer({ min: 0, max: 255 })),
+  earliestMs: optional(time),
+  latestMs: time,
+  gap: optional(plain({ minMs: fc.nat(), maxMs: time })),
+});
+
+export const history = plain({
+  leaderships: fc.array(
+    plain({
+      lineage: uint32,
+      epoch: revision,
+      leaderId: optional(nodeId),
+      beganMs: optional(time),
+      end: optional(leadershipEnd),
+    }),
+    { maxLength: 3 },
+  ),
+});
+
 const electionStatus = plain({
+  idleBecause: optional(fc.constant('its command has not passed its --check yet')),
   election: electionName,
   state: fc.constantFrom('joining', 'waiting', 'leading', 'paused', 'refusing', 'stopped'),
   epoch: revision,

@@ -25,6 +25,7 @@ const rolesByPath = new Map<string, readonly PeerRole[]>([
   [electorService.forgetRuns.path, operators],
   [electorService.listJobs.path, peerRoles],
   [electorService.orderJob.path, operators],
+  [electorService.getHistory.path, peerRoles],
 ]);
 
 /**

@@ -123,6 +123,7 @@ describe('P10: access by role', () => {
     assert.equal(may(electorService.forgetRuns.path), 'operator');
     assert.equal(may(electorService.orderJob.path), 'operator');
     assert.equal(may(electorService.listJobs.path), may(electorService.getJob.path));
+    assert.equal(may(electorService.getHistory.path), may(electorService.getJob.path));
     assert.equal(may('/grpc.health.v1.Health/Check'), peerRoles.join(' '));
     assert.equal(may('/herald.v1.Elector/Forget'), 'operator');
     assert.equal(may('/evil/grpc.health.v1.Health/Check'), 'operator');

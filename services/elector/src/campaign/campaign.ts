@@ -4,7 +4,7 @@
  * the lease keeper creates and releases the campaign's key. The campaign leads once the reconciler
  * has seen that this key is the lowest.
  */
-import type { ElectionName, Leader, Random } from '@herald/core';
+import type { ElectionName, Leader, NodeId, Random } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
@@ -14,6 +14,7 @@ import type { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
 import type { EtcdHistory } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
+import { describeCause } from '../term/cause.ts';
 import { Term } from '../term/term.ts';
 import { Changes, Turns } from '../time/wait.ts';
 import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
@@ -46,9 +47,20 @@ export interface CampaignOptions {
   readonly gossip: Gossip;
   /** If set, a campaign becomes a candidate only after the check has passed. */
   readonly health: HealthCheck | undefined;
+  /** `herald once` and `herald/testing` keep no history of leaderships. */
+  readonly recorder?: LeadershipRecorder | undefined;
+  /** The level of the log lines about a takeover and about the end of a leadership. Default: info. */
+  readonly changeLevel?: 'info' | 'warn' | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+}
+
+/** Is told of this elector's leaderships, and must not wait for anything. `HistoryWriter` implements it. */
+export interface LeadershipRecorder {
+  /** @returns the former leader, if this elector has seen it lead */
+  began(election: ElectionName, ticket: Ticket): NodeId | undefined;
+  ended(election: ElectionName, ticket: Ticket): void;
 }
 
 /** The control loop and its helpers use all of etcd and its history. `herald/testing` has no such loop. */
@@ -309,10 +321,12 @@ export class Campaign {
   lead(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
-    const { clock, stopTimeoutMs } = this.#options;
+    const { changeLevel = 'info', clock, recorder, stopTimeoutMs } = this.#options;
     const logger = this.#options.logger.child({ election: this.election });
     this.#lastTerm = new Term(ticket, { clock, logger, stopTimeoutMs });
-    this.#log('leadership started', ticket);
+    const formerLeaderId = recorder?.began(this.election, ticket);
+    const level = formerLeaderId === undefined ? 'info' : changeLevel;
+    this.#log(level, 'leadership started', ticket, { formerLeaderId });
     this.publishRenewal();
     this.#changes.notify();
   }
@@ -439,7 +453,13 @@ export class Campaign {
   }
 
   readonly #onEnd: OnEnd = (ticket, reason, before) => {
-    if (before === 'leading') this.#log('leadership ended', ticket, reason);
+    const { changeLevel = 'info', recorder } = this.#options;
+    if (before === 'leading' && ticket.cause !== undefined) {
+      recorder?.ended(this.election, ticket);
+      // Cron would mail a warning about a command that has done its work.
+      const level = ticket.cause.exitCode === 0 ? 'info' : changeLevel;
+      this.#log(level, 'leadership ended', ticket, { reason, cause: describeCause(ticket.cause) });
+    }
     this.#changes.notify();
     this.#loop.wake(this.election);
   };
@@ -448,10 +468,11 @@ export class Campaign {
    * The lab parses these log lines. `leaderUntilMs` is the latest time at which the leadership can
    * have ended, even if a frozen process writes the line later.
    */
-  #log(text: string, { epoch, lease, lineage }: Ticket, reason?: string): void {
-    const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, reason };
+  #log(level: 'info' | 'warn', text: string, ticket: Ticket, more: object): void {
+    const { epoch, lease, lineage } = ticket;
+    const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, ...more };
     const { election } = this;
-    this.#options.logger.info({ election, ...fields, monotonicMs: monotonicNowMs() }, text);
+    this.#options.logger[level]({ election, ...fields, monotonicMs: monotonicNowMs() }, text);
   }
 
   #keyOn({ id }: Lease): string {

@@ -15,23 +15,24 @@ import type { Clock } from '../time/clock.ts';
 import { pace } from '../options/config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
+import type { Cause, CauseCode } from '../term/cause.ts';
 
-/** Why a ticket (an attempt to lead) ended, as worded in the log. */
+/** Why a ticket (an attempt to lead) ended: its wording in the log, and its cause in the history. */
 const endings = {
-  deadline: 'own deadline passed without a renewal',
-  'lease-lost': 'etcd no longer knows the lease',
-  'key-lost': 'the key is gone from etcd',
-  'key-stays': 'the lease was given up because deleting old keys kept failing',
-  'set-aside': 'etcd refuses this election',
-  'history-lost': "etcd's history was lost",
-  'lineage-raised': 'the lineage was raised',
-  succeeded: 'a successor leads',
-  unhealthy: 'unhealthy',
-  'stepped-down': 'stepped down',
-  paused: 'the elector is paused',
-  refused: 'the cluster refuses the elector',
-  closing: 'the elector is closing',
-} as const;
+  deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
+  'lease-lost': ['etcd no longer knows the lease', 'revoked'],
+  'key-lost': ['the key is gone from etcd', 'revoked'],
+  'key-stays': ['the lease was given up because deleting old keys kept failing', 'etcd-refused'],
+  'set-aside': ['etcd refuses this election', 'etcd-refused'],
+  'history-lost': ["etcd's history was lost", 'etcd-restored'],
+  'lineage-raised': ['the lineage was raised', 'etcd-restored'],
+  succeeded: ['a successor leads', 'revoked'],
+  unhealthy: ['unhealthy', 'failed-check'],
+  'stepped-down': ['stepped down', 'step-down'],
+  paused: ['the elector is paused', 'pause'],
+  refused: ['the cluster refuses the elector', 'cluster-refused'],
+  closing: ['the elector is closing', 'shutdown'],
+} as const satisfies Readonly<Record<string, readonly [string, CauseCode]>>;
 
 export type Ending = keyof typeof endings;
 
@@ -48,6 +49,8 @@ export class Lease {
   /** The TTL that etcd granted. */
   readonly ttlMs: number;
   readonly clock: Clock;
+  /** Why this lease is not being renewed. Its renewer knows that. */
+  whyLate = (): Cause => ({ code: 'etcd-unreachable' });
   readonly #tickets = new Set<Ticket>();
   readonly #ended = new AbortController();
   #ending: Ending | undefined;
@@ -169,6 +172,7 @@ export class Ticket {
   readonly #ended = new AbortController();
   #phase: Phase = 'entering';
   #ending: Ending | undefined;
+  #cause: Cause | undefined;
   #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };
   #leadsSinceMs = Infinity;
 
@@ -184,6 +188,11 @@ export class Ticket {
 
   get ending(): Ending | undefined {
     return this.#ending;
+  }
+
+  /** Undefined until the ticket has ended. */
+  get cause(): Cause | undefined {
+    return this.#cause;
   }
 
   /** Create revision of the key; 0 before it is known. */
@@ -249,11 +258,12 @@ export class Ticket {
   }
 
   /** Ends the ticket and its leadership synchronously. Later calls have no effect. */
-  end(ending: Ending, detail = ''): void {
+  end(ending: Ending, detail = '', cause?: Cause): void {
     if (this.#phase === 'ended') return;
     const before = this.#phase;
     this.#phase = 'ended';
     this.#ending = ending;
+    this.#cause = cause ?? this.#causeOf(ending, detail);
     this.lease.remove(this);
     this.#ended.abort(this.endError(ending, detail));
     this.#onEnd(this, describeEnding(ending, detail), before);
@@ -264,8 +274,17 @@ export class Ticket {
     const message = `epoch ${this.epoch} ended: ${describeEnding(ending, detail)}`;
     return new ElectorError('LEADERSHIP_ENDED', message);
   }
+
+  #causeOf(ending: Ending, detail: string): Cause {
+    if (ending === 'deadline') return this.lease.whyLate();
+    const [text, code] = endings[ending];
+    // These causes stand for several endings each.
+    const isVague = code === 'revoked' || code === 'etcd-refused';
+    return { code, detail: isVague ? text : detail };
+  }
 }
 
 function describeEnding(ending: Ending, detail: string): string {
-  return detail === '' ? endings[ending] : `${endings[ending]}: ${detail}`;
+  const [text] = endings[ending];
+  return detail === '' ? text : `${text}: ${detail}`;
 }

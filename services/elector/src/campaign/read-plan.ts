@@ -25,13 +25,14 @@ export interface ReadPlan {
 type Span = readonly { readonly election: ElectionName; readonly prefix: string }[];
 
 /**
- * A single call, with one range per election. If there are too many elections, one range covers the
- * whole cluster.
+ * A single call, with one range per election. If there are too many elections, one range covers them
+ * all. It leaves out the jobs and histories, whose names begin with a dot, because etcd loads every
+ * value in a range at each renewal.
  */
 export function fullPlan(clusterPath: string, elections: readonly ElectionName[]): ReadPlan {
   const ranges = isFew(elections)
     ? elections.map((each) => candidatesPrefix(clusterPath, each))
-    : [`${clusterPath}/`];
+    : [rangeOf(spanOf(clusterPath, elections))];
   return { calls: [ranges], setAside: new Map() };
 }
 
@@ -73,9 +74,7 @@ export async function findPlan(
   await read([]);
   const full = fullPlan(clusterPath, elections);
   if ((await refusalOf(full.calls.flat())) === undefined) return full;
-  const all = elections
-    .map((election) => ({ election, prefix: candidatesPrefix(clusterPath, election) }))
-    .sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
+  const all = spanOf(clusterPath, elections);
   const readable = (await bisect(isFew(all) ? all.map((each) => [each]) : [all])).flat();
   // Bisection leaves many small calls. Merge them, because they usually fit into a single call.
   const calls: (readonly Span[])[] = [];
@@ -92,6 +91,12 @@ export function halves<T>(all: readonly T[]): readonly (readonly T[])[] {
 
 function isFew(elections: readonly unknown[]): boolean {
   return elections.length <= electorLimits.rangesPerReadMax;
+}
+
+function spanOf(clusterPath: string, elections: readonly ElectionName[]): Span {
+  return elections
+    .map((election) => ({ election, prefix: candidatesPrefix(clusterPath, election) }))
+    .sort((a, b) => (a.prefix < b.prefix ? -1 : 1));
 }
 
 function rangeOf(span: Span): KeyRange {

@@ -3,6 +3,7 @@ import { LogThrottle } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { Meter } from '../report/meter.ts';
+import type { Cause } from '../term/cause.ts';
 import type { Lease } from './lease.ts';
 
 export interface ReportOptions {
@@ -18,6 +19,8 @@ const shares = {
   safe: 0.4,
   /** A pause of this process, or an answer, that takes this long is named as the cause. */
   notable: 0.1,
+  /** Pauses are the main cause if they add up to this. Shorter ones alone lose no lease (P15). */
+  blocked: 0.4,
 };
 
 export class RenewalReport {
@@ -42,23 +45,30 @@ export class RenewalReport {
     return this.#ageMs > shares.late * this.#lease.ttlMs;
   }
 
-  get cause(): string {
-    const notableMs = shares.notable * this.#lease.ttlMs;
+  /** The code names the main cause, and the detail all of them. */
+  get cause(): Cause & { readonly detail: string } {
+    const { ttlMs } = this.#lease;
+    const notableMs = shares.notable * ttlMs;
     const blockedMs = this.#pauses.reduce((sum, { lateMs }) => sum + lateMs, this.#overdueMs);
     const hasFailed = this.#error !== undefined && !isElectorError(this.#error, 'ETCD_TIMEOUT');
+    const isRefused = hasFailed && !isElectorError(this.#error, 'ETCD_UNREACHABLE');
     const causes: string[] = [];
     if (blockedMs >= notableMs) {
       causes.push(`this process was blocked for ${Math.round(blockedMs)} ms or more`);
     }
     if (hasFailed) {
-      const what = isElectorError(this.#error, 'ETCD_UNREACHABLE') ? 'was unreachable' : 'refused';
+      const what = isRefused ? 'refused' : 'was unreachable';
       causes.push(`etcd ${what} (${describeTrouble(this.#error)})`);
     }
-    if (causes.length > 0) return causes.join(', and ');
-    if (this.#durationMs >= notableMs) {
-      return `etcd was slow: its last answer took ${Math.round(this.#durationMs)} ms`;
-    }
-    return `etcd was slow or unreachable: no answer for ${Math.round(this.#ageMs)} ms`;
+    const slowness =
+      this.#durationMs >= notableMs
+        ? `etcd was slow: its last answer took ${Math.round(this.#durationMs)} ms`
+        : `etcd was slow or unreachable: no answer for ${Math.round(this.#ageMs)} ms`;
+    const ofEtcd = isRefused ? 'etcd-refused' : 'etcd-unreachable';
+    return {
+      code: blockedMs >= shares.blocked * ttlMs ? 'blocked' : ofEtcd,
+      detail: causes.length > 0 ? causes.join(', and ') : slowness,
+    };
   }
 
   /** A sleep that takes longer than it should shows that the event loop was blocked. */
@@ -83,7 +93,7 @@ export class RenewalReport {
   }
 
   lost(): void {
-    const fields = { cause: this.cause, ttlSeconds: this.#lease.ttlMs / 1_000 };
+    const fields = { cause: this.cause.detail, ttlSeconds: this.#lease.ttlMs / 1_000 };
     this.#options.logger.warn(fields, `lease lost, because ${fields.cause}`);
   }
 
@@ -91,7 +101,7 @@ export class RenewalReport {
     const { logger, meter } = this.#options;
     meter.renewedLate();
     if (this.#throttle.admit('late') === undefined) return;
-    const { cause } = this;
+    const cause = this.cause.detail;
     const leftMs = Math.round(this.#lease.remainingMs());
     const safeTtlSeconds = Math.ceil(this.#ageMs / shares.safe / 1_000);
     const remedy = `a lease of ${safeTtlSeconds} s would be safe (--ttl, ttlSeconds)`;

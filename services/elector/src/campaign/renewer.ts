@@ -50,6 +50,7 @@ export class Renewer {
     this.#parts = parts;
     this.#options = options;
     this.#report = new RenewalReport(lease, options);
+    lease.whyLate = () => this.#report.cause;
     this.#latest = { sentAtMs: lease.renewedAtMs, state: 'done' };
     this.#publishedAtMs = lease.renewedAtMs;
   }
@@ -76,7 +77,9 @@ export class Renewer {
         await this.#report.whileSleeping(stepMs, clock.sleep(stepMs, lease.signal, this.#progress));
       } else {
         if (this.#latest.state === 'open' && this.#report.isLate) {
-          this.#fail(new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.cause}`));
+          this.#fail(
+            new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.cause.detail}`),
+          );
         }
         void this.#renew();
       }

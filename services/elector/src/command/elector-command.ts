@@ -76,7 +76,7 @@ export const electorCommand = defineCommand({
 interface ServeElectorOptions
   extends
     Pick<GivenOptions, 'health' | 'lastWill' | 'stopTimeoutMs'>,
-    Pick<ElectorExtras, 'checksPortOnly'> {
+    Pick<ElectorExtras, 'changeLevel' | 'checksPortOnly'> {
   readonly elections: readonly ElectionOptions[];
   /** Whether to use another port if the default port is in use. Default: false. */
   readonly takesAnyPort?: boolean;
@@ -85,7 +85,7 @@ interface ServeElectorOptions
 /** Starts an elector with its HTTP server and DNS, as configured by the command's options. */
 export async function serveElector(
   context: CommandContext<typeof campaignOptions>,
-  { checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
+  { changeLevel = 'info', checksPortOnly = false, elections, ...campaign }: ServeElectorOptions,
 ): Promise<Elector> {
   const { logger, options, own, signal } = context;
   const { health, lastWill, stopTimeoutMs, takesAnyPort = false } = campaign;
@@ -111,6 +111,7 @@ export async function serveElector(
     etcd: { ...etcd, ...etcdAccess(options, keys) },
   };
   const extras: ElectorExtras = {
+    changeLevel,
     checksPortOnly,
     connectionsPerAddressMax,
     keyFiles: keys,

@@ -4,8 +4,8 @@
  */
 export { electorLimits } from '../options/config.ts';
 export { electorCommand } from './elector-command.ts';
-export { askEtcdAboutJobs } from './job-from-etcd.ts';
-export type { JobsInEtcd } from './job-from-etcd.ts';
+export { askEtcdDirectly } from './ask-etcd.ts';
+export type { StoredInEtcd } from './ask-etcd.ts';
 export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';

@@ -157,7 +157,7 @@ function checkOf(options: RunOptions, logger: Logger): CommandCheck | undefined 
   }
   const health = createHealthCheck(check, [electionOf(options)]);
   if (health === undefined) logger.warn('--check: tcp is ignored without --address');
-  return health && new CommandCheck(health, startTimeoutMs);
+  return health && new CommandCheck(health, startTimeoutMs, logger);
 }
 
 export const runCommand = defineCommand({
@@ -202,6 +202,8 @@ export const runCommand = defineCommand({
     const runner = new Runner({ check, command, logger, restart, standby, stopTimeoutMs });
     passSignalsOn(runner, signal);
     const elector = await serveElector(context, {
+      // This command logs only warnings by default, and a change of leader must leave a trace.
+      changeLevel: 'warn',
       checksPortOnly: check !== undefined && options.check === 'tcp',
       elections: [electionOf(options)],
       lastWill: true,

@@ -59,9 +59,11 @@ export interface KeysRead<Key extends KeyHead = KeyHead> extends HistoryRead {
 export type Condition =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
 
-/** A key to be created or deleted together with others. */
+/** A key to be written or deleted together with others. */
 export type KeyEdit =
   | { readonly do: 'create'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'leaseId'> }
+  /** Puts a key without a lease, if it is still at `modRevision`. */
+  | { readonly do: 'replace'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'modRevision'> }
   | { readonly do: 'delete'; readonly key: Pick<EtcdKey, 'key' | 'modRevision'> }
   /** Deletes the key unconditionally. */
   | { readonly do: 'clear'; readonly key: Pick<EtcdKey, 'key'> };
@@ -117,7 +119,7 @@ export class Etcd implements Disposable {
    * answer from any etcd cluster, so the caller must check the result.
    */
   async readHistory(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
-    return this.#read(`reading ${markKey}`, markKey, [], limits);
+    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits);
   }
 
   /**
@@ -137,7 +139,16 @@ export class Etcd implements Disposable {
     const reads = ranges.map((range) => ({
       request_range: { ...prefixRange(range), ...filter, keys_only: true },
     }));
-    return this.#read('reading the elections', markKey, reads, limits);
+    return this.#read('reading the elections', markKey, reads, toHead, limits);
+  }
+
+  /** Like `readHistory`, but also returns at most 100 keys by name, with their values. */
+  async readWithMark(
+    markKey: string,
+    names: readonly string[],
+  ): Promise<HistoryRead & { readonly keys: readonly EtcdKey[] }> {
+    const reads = names.map((key) => ({ request_range: { key: toBytes(key) } }));
+    return this.#read(`reading ${names[0] ?? markKey}`, markKey, reads, toKey);
   }
 
   /**
@@ -173,7 +184,7 @@ export class Etcd implements Disposable {
    */
   async readHistoryThroughLog(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
     const untaken = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
-    return this.#read(`reading ${markKey}`, markKey, [], limits, untaken);
+    return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, untaken);
   }
 
   /**
@@ -233,7 +244,7 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Creates keys that do not exist, and deletes keys that are unchanged. Each edit succeeds or
+   * Creates keys that do not exist, and replaces or deletes keys that are unchanged. Each edit succeeds or
    * fails on its own. If its condition fails, the key stays as it is, and the next read shows it.
    *
    * @returns for each edit the revision at which it was done; undefined if its condition failed
@@ -448,13 +459,14 @@ export class Etcd implements Disposable {
     this.#leases[Symbol.dispose]();
   }
 
-  async #read(
+  async #read<Key extends KeyHead>(
     what: string,
     markKey: string,
     ranges: readonly IRequestOp[],
+    convert: (raw: IKeyValue) => Key,
     limits?: CallLimits,
     failure: IRequestOp[] = [],
-  ): Promise<KeysRead> {
+  ): Promise<KeysRead<Key>> {
     const success = [{ request_range: { key: toBytes(markKey) } }, ...ranges];
     const { header, responses, raftLog, isStatusRefused } = await this.#data.call(
       what,
@@ -476,7 +488,7 @@ export class Etcd implements Disposable {
       raftTerm: header.raft_term,
       revision: BigInt(header.revision),
       markKey: mark?.kvs.map(toKey)[0],
-      keys: found.flatMap(({ kvs }) => kvs.map(toHead)),
+      keys: found.flatMap(({ kvs }) => kvs.map(convert)),
       count: found.reduce((sum, { count }) => sum + Number(count), 0),
     };
   }
@@ -499,26 +511,26 @@ export class Etcd implements Disposable {
 
 /** A transaction inside of another one has conditions of its own, and fails alone. */
 function toOperation(edit: KeyEdit): IRequestOp {
-  const key = toBytes(edit.key.key);
-  if (edit.do === 'clear') {
-    return {
-      request_txn: { compare: [], success: [{ request_delete_range: { key } }], failure: [] },
-    };
+  const name = edit.key.key;
+  const key = toBytes(name);
+  const deletion = { request_delete_range: { key } };
+  const when = (compare: ICompare[], then: IRequestOp): IRequestOp => ({
+    request_txn: { compare, success: [then], failure: [] },
+  });
+  switch (edit.do) {
+    case 'create': {
+      const put = { key, value: toBytes(edit.key.value), lease: edit.key.leaseId.toString() };
+      return when([isAt(name, 'Create', 0n)], { request_put: put });
+    }
+    case 'replace':
+      return when([isAt(name, 'Mod', edit.key.modRevision)], {
+        request_put: { key, value: toBytes(edit.key.value) },
+      });
+    case 'delete':
+      return when([isAt(name, 'Mod', edit.key.modRevision)], deletion);
+    case 'clear':
+      return when([], deletion);
   }
-  const [compare, then] =
-    edit.do === 'create'
-      ? [
-          isAt(edit.key.key, 'Create', 0n),
-          {
-            request_put: {
-              key,
-              value: toBytes(edit.key.value),
-              lease: edit.key.leaseId.toString(),
-            },
-          },
-        ]
-      : [isAt(edit.key.key, 'Mod', edit.key.modRevision), { request_delete_range: { key } }];
-  return { request_txn: { compare: [compare], success: [then], failure: [] } };
 }
 
 function stands(other: Condition): ICompare {

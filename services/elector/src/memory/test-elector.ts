@@ -96,6 +96,7 @@ export class TestElector implements AsyncDisposable {
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
       raise: refuseOperator,
+      readHistory: refuseOperator,
       random: () => 0.5,
       standbys,
       warn,

@@ -88,6 +88,8 @@ export interface ElectorExtras {
   readonly connectionsPerAddressMax?: number;
   /** Whether `health` only checks that the service's port is open. `herald status` reports that. Default: false. */
   readonly checksPortOnly?: boolean;
+  /** See `CampaignOptions.changeLevel`. */
+  readonly changeLevel?: 'info' | 'warn';
   /** See `Profile.isMember`. */
   readonly isMember?: boolean;
   /** See `StateFileOptions.waitMs`. */

@@ -6,11 +6,14 @@ export interface Meter extends MemberObserver {
   renewed(election: ElectionName, outcome: 'ok' | 'failed', durationMs: number): void;
   /** A renewal has succeeded shortly before the deadline. */
   renewedLate(): void;
+  /** This elector has taken over from a leader whose end was not planned. */
+  tookOverUnplanned(election: ElectionName): void;
   etcdCall(session: 'data' | 'lease', outcome: 'ok' | 'failed'): void;
 }
 
 export const noMeter: Meter = {
   renewed: () => undefined,
   renewedLate: () => undefined,
+  tookOverUnplanned: () => undefined,
   etcdCall: () => undefined,
 };

@@ -31,6 +31,7 @@ export class ElectorMeter implements Meter {
     'herald_elector_etcd_calls_total',
     'Calls to etcd; leases have a connection of their own',
   );
+  readonly #unplannedCounts = new Map<ElectionName, number>();
   #lateCount = 0;
 
   applied(held: HeldRecord, isChange: boolean): void {
@@ -43,6 +44,10 @@ export class ElectorMeter implements Meter {
 
   renewedLate(): void {
     this.#lateCount++;
+  }
+
+  tookOverUnplanned(election: ElectionName): void {
+    this.#unplannedCounts.set(election, 1 + (this.#unplannedCounts.get(election) ?? 0));
   }
 
   etcdCall(connection: string, outcome: string): void {
@@ -65,6 +70,15 @@ export class ElectorMeter implements Meter {
       'herald_elector_late_renewals_total',
       'Renewals that succeeded after 60 % of the lease had passed; the log names the cause',
       () => [{ value: this.#lateCount }],
+    );
+    metrics.counter(
+      'herald_elector_unplanned_changes_total',
+      'Takeovers by this elector that no shutdown, step-down or pause caused; "herald history" shows the causes',
+      () =>
+        elections.map(({ election }) => ({
+          labels: { election },
+          value: this.#unplannedCounts.get(election) ?? 0,
+        })),
     );
     metrics.gauge(
       'herald_elector_history_lost',

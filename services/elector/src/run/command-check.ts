@@ -5,6 +5,7 @@
  * The elector's own health check does not fit: it must pass before the elector becomes a candidate,
  * but the command runs only afterwards.
  */
+import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import { healthOf } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
@@ -24,10 +25,14 @@ const stayOutMs = (failureCount: number): number => 60_000 * Math.min(2 ** (fail
  * command from restarting without a pause.
  */
 const stayOutMsMin = 3_000;
+/** A start that takes longer gets a warning, because calls time out after this long by default. */
+const slowStartMs = 5_000;
+const notStarted = 'its command has not passed its --check yet';
 
 export class CommandCheck {
   readonly #check: HealthCheck;
   readonly #startTimeoutMs: number;
+  readonly #logger: Logger;
   /** The failures since a command last passed a check. */
   #failureCount = 0;
 
@@ -35,9 +40,10 @@ export class CommandCheck {
    * @param startTimeoutMs The time that the command has to pass its first check, from the start of
    *   the leadership.
    */
-  constructor(check: HealthCheck, startTimeoutMs: number) {
+  constructor(check: HealthCheck, startTimeoutMs: number, logger: Logger) {
     this.#check = check;
     this.#startTimeoutMs = startTimeoutMs;
+    this.#logger = logger;
   }
 
   /**
@@ -77,17 +83,25 @@ export class CommandCheck {
   ): Promise<ElectorError | undefined> {
     const service = () => ({ election: candidacy.election, address: candidacy.profile.address });
     const over = AbortSignal.any([exited, term.open.signal]);
-    const startedByMs = processClock.nowMs() + this.#startTimeoutMs;
+    const sinceMs = processClock.nowMs();
+    const startedByMs = sinceMs + this.#startTimeoutMs;
     let hasStarted = false;
+    let warnAtMs = sinceMs + slowStartMs;
+    term.idleBecause = notStarted;
     for await (const problem of healthOf(this.#check, service, { clock: processClock }, over)) {
       if (problem === undefined) {
         hasStarted = true;
+        term.idleBecause = undefined;
         this.#failureCount = 0;
       } else if (!term.isHandingOver && (hasStarted || processClock.nowMs() >= startedByMs)) {
         const when = hasStarted
           ? 'its command was killed'
           : `its command was killed, because it did not serve within ${this.#startTimeoutMs / 1_000} s (--start-timeout)`;
         return new ElectorError('UNHEALTHY', `${problem.message}; ${when}`);
+      } else if (!hasStarted && processClock.nowMs() >= warnAtMs) {
+        warnAtMs = Infinity;
+        const fields = { election: candidacy.election, trouble: problem.message };
+        this.#logger.warn(fields, `this elector leads, but ${notStarted}`);
       }
     }
     return undefined;

@@ -156,7 +156,7 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
 
   test('a command that fails its check is killed before the leadership ends', async (t) => {
     const { ended, pid, start } = await newLeader(t);
-    await start(stubborn, { check: new CommandCheck(() => pid() === undefined, 0) });
+    await start(stubborn, { check: new CommandCheck(() => pid() === undefined, 0, silentLogger) });
     assert.deepEqual(await ended(), nothing);
   });
 

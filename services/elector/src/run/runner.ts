@@ -19,6 +19,8 @@ import { aborted, visibleText } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
+import { signalOf } from '../term/cause.ts';
+import { ownManner } from '../term/manner.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../options/config.ts';
@@ -106,7 +108,7 @@ export class Runner {
    * @returns the command's exit code; 0 if it did not run
    */
   async run(elector: RunningElector, stopping: AbortSignal): Promise<number> {
-    const { check, restart, standby } = this.#options;
+    const { check, logger, restart, standby } = this.#options;
     const candidacy = candidacyOf(elector);
     await prepareStandby(standby);
     const isStopping = (): boolean => stopping.aborted;
@@ -131,9 +133,15 @@ export class Runner {
       }
       const exitCode = await cleared;
       const hasEndedItself = !group.isStopped && term?.open.isLeader() !== false;
+      // Cron would mail a warning about a command that has done its work.
+      const isExpected = exitCode === 0 && hasEndedItself && !restart;
+      const isOnStandby = term === undefined && !hasEndedItself;
+      const ending = { exitCode, signal: signalOf(exitCode), hasEndedItself };
+      logger[isExpected || isOnStandby ? 'info' : 'warn'](ending, 'command ended');
       if (isStopping()) return exitCode;
       if (hasEndedItself) {
-        await candidacy.stepDown('its command ended');
+        const cause = { code: 'program-exited', exitCode } as const;
+        await candidacy.handOver('its command ended', { ...ownManner(false), cause });
         if (!restart) return exitCode;
       }
     }
@@ -160,6 +168,7 @@ export class Runner {
     if (term !== undefined) bind(candidacy, term, group, cleared);
     const exitCode = await cleared;
     this.#exitCode = exitCode;
+    this.#options.logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
     // A run that was told to stop counts as cut off, whatever this function returns.
     const remark = remarkOn(group);
     if (exitCode === 0) return remark === undefined ? undefined : new RunRemark(remark);
@@ -189,7 +198,6 @@ export class Runner {
   ): Promise<number> {
     const exitCode = await group.ended;
     const { logger, report } = this.#options;
-    logger.info({ exitCode, hasEndedItself: !group.isStopped }, 'command ended');
     const remark = remarkOn(group);
     if (remark !== undefined) {
       const text = `${remark}. Let the command wait for what it starts`;
@@ -243,7 +251,7 @@ function bind(
   else if (open.signal.aborted) stop();
   held.signal.addEventListener('abort', kill, { signal: group.over });
   open.signal.addEventListener('abort', stop, { signal: group.over });
-  void stepDownInTime(candidacy, held, group.over);
+  void stepDownInTime(candidacy, term, group.over);
   const { end } = term.begin('command', { kill });
   cleared.then(end, end);
 }
@@ -267,14 +275,17 @@ async function nextTerm(candidacy: Candidacy, signal: AbortSignal): Promise<Term
 /** When renewals fail, the command gets the last part of the lease to exit gracefully. */
 async function stepDownInTime(
   candidacy: Candidacy,
-  leadership: Leadership,
+  { held: leadership, ticket }: Term,
   over: AbortSignal,
 ): Promise<void> {
   const noticeMs = pace.noticeMs(candidacy.profile.ttlSeconds * 1_000);
   const leftMs = (): number => leadership.leadingForMs() - noticeMs;
   while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
   if (over.aborted || !leadership.isLeader()) return;
-  await candidacy.handOver('the lease is not renewed', { patience: 'work' });
+  await candidacy.handOver('the lease is not renewed', {
+    patience: 'work',
+    cause: ticket.lease.whyLate(),
+  });
 }
 
 /** The variables that a command finds in its environment, or in the file of `--standby`. */

@@ -11,6 +11,7 @@ import { startRuntime } from '../runtime.ts';
 import type { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
 import type { GivenOptions } from '../options/settings.ts';
+import { noMeter } from '../report/meter.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { Network } from './network.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -49,6 +50,8 @@ export class Machine {
   isHealthy = true;
   /** Until this time the machine neither receives nor sends leader records. */
   isolatedUntilMs = 0;
+  /** The takeovers that its processes have counted as unplanned. */
+  unplannedCount = 0;
   /** The program's own code, run at each start. */
   onStart = (_runtime: ElectorRuntime, _life: Life): void => undefined;
   readonly #options: MachineOptions;
@@ -131,6 +134,7 @@ export class Machine {
     life.runtime = await startRuntime(settings, gossip, parseAddress(`127.0.0.1:${port}`), {
       ...(isOnce && { isMember: false }),
       clock: process,
+      meter: { ...noMeter, tookOverUnplanned: () => this.unplannedCount++ },
       random: this.#around.random,
       openChannel: (endpoint, _, token) => this.network.open(process, endpoint, token),
       stateDisk: this.disk.of(process),

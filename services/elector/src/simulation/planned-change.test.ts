@@ -336,6 +336,48 @@ describe('a program that leaves its loop', () => {
     assertAbout(await successionMs(), 0);
   });
 
+  /** `a` steps down, and leads again after `b`. */
+  async function leadAgain({ a, b, world }: Awaited<ReturnType<typeof pair>>) {
+    a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b);
+    await world.run(1_000);
+    b.call(() => candidacyOf(b).stepDown());
+    await untilLeads(world, a);
+    await world.run(1_000);
+    return candidacyOf(a).term!;
+  }
+
+  test('P16.5: is warned when it leads again, until it has a loop', async () => {
+    const scene = await pair();
+    const { a, logged, world } = scene;
+    a.call(async () => {
+      for await (const { signal } of candidacyOf(a).leadership()) {
+        await once(signal, 'abort');
+        break;
+      }
+    });
+    await world.run(10);
+    const term = await leadAgain(scene);
+    assert.ok(logged('has left its leadership() loop'));
+    assert.match(term.idleBecause ?? '', /has left/);
+    loop(a, () => undefined);
+    await world.run(10);
+    assert.equal(term.idleBecause, undefined);
+  });
+
+  test('P16.5: is warned when it leads again with a body that hangs, but not with one that returns', async () => {
+    for (const bodyMs of [100, 60_000]) {
+      const scene = await pair();
+      loop(scene.a, () => scene.sleep(bodyMs));
+      await scene.world.run(10);
+      const term = await leadAgain(scene);
+      assert.equal(scene.logged('is stuck in the body'), bodyMs > 100);
+      assert.equal(term.idleBecause !== undefined, bodyMs > 100);
+      await scene.world.run(bodyMs);
+      assert.equal(term.idleBecause, undefined);
+    }
+  });
+
   test('is not warned if it steps down, or loops again', async () => {
     assert.ok(!(await leave((a) => candidacyOf(a).stepDown())).isWarned);
     assert.ok(!(await leave((a) => loop(a, () => undefined))).isWarned);

@@ -1,7 +1,8 @@
 /**
  * Tracks a program's `leadership()` loops. A running loop body counts as work in progress, so a
- * hand-over waits for it.
+ * hand-over waits for it. A leader whose loop has ended or hangs does no work, which is reported.
  */
+import type { Campaign } from '../campaign/campaign.ts';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../options/config.ts';
 import type { Leadership } from './leadership.ts';
@@ -9,12 +10,25 @@ import type { Term } from './term.ts';
 
 export type Leaderships = AsyncGenerator<Leadership, void, undefined>;
 
+const problems = {
+  left: 'the program has left its leadership() loop, perhaps by an exception',
+  stuck: 'the program is stuck in the body of its leadership() loop since an earlier leadership',
+};
+
 export class LeadershipLoops {
+  readonly #campaign: Pick<Campaign, 'openTerm' | 'terms'>;
   readonly #clock: Clock;
   readonly #warn: (text: string) => void;
-  #count = 0;
+  /** The program's loops, each with the term in which its body is running. */
+  readonly #loops = new Set<{ term: Term | undefined }>();
+  #isWatching = false;
 
-  constructor(clock: Clock, warn: (text: string) => void) {
+  constructor(
+    campaign: Pick<Campaign, 'openTerm' | 'terms'>,
+    clock: Clock,
+    warn: (text: string) => void,
+  ) {
+    this.#campaign = campaign;
     this.#clock = clock;
     this.#warn = warn;
   }
@@ -24,9 +38,9 @@ export class LeadershipLoops {
    * never call it again, so every hand-over would wait until its limit. The two can be told apart
    * because only `for await` asks for the iterator.
    */
-  over(terms: AsyncIterable<Term>): Leaderships {
+  over(signal: AbortSignal | undefined): Leaderships {
     const use = { isLoop: false };
-    const leaderships = this.#each(terms, use);
+    const leaderships = this.#each(this.#campaign.terms(signal), use);
     leaderships[Symbol.asyncIterator] = () => {
       use.isLoop = true;
       return leaderships;
@@ -39,22 +53,33 @@ export class LeadershipLoops {
       for await (const { open } of terms) yield open;
       return;
     }
-    let left: Term | undefined;
-    this.#count++;
+    const loop: { term: Term | undefined } = { term: undefined };
+    this.#loops.add(loop);
+    if (!this.#isWatching) void this.#watch();
     try {
       for await (const term of terms) {
         const work = term.begin('loop');
-        left = term;
+        loop.term = term;
+        if (this.#problemIn(term) === undefined) term.idleBecause = undefined;
         try {
           if (term.open.isLeader()) yield term.open;
         } finally {
           work.end();
         }
-        left = undefined;
+        loop.term = undefined;
       }
     } finally {
-      this.#count--;
-      if (left !== undefined) void this.#warnIfIdle(left);
+      this.#loops.delete(loop);
+      const { openTerm } = this.#campaign;
+      if (openTerm !== undefined && loop.term !== undefined) void this.#warnIfIdle(openTerm);
+    }
+  }
+
+  /** A program that has once had a loop does its work there, so every later term needs one too. */
+  async #watch(): Promise<void> {
+    this.#isWatching = true;
+    for await (const term of this.#campaign.terms()) {
+      if (this.#problemIn(term) !== undefined) void this.#warnIfIdle(term);
     }
   }
 
@@ -64,10 +89,18 @@ export class LeadershipLoops {
    */
   async #warnIfIdle(term: Term): Promise<void> {
     await this.#clock.sleep(pace.leftLoopMs, term.open.signal);
-    if (!term.open.isLeader() || term.isHandingOver || this.#count > 0) return;
+    const problem = this.#problemIn(term);
+    if (problem === term.idleBecause || !term.open.isLeader() || term.isHandingOver) return;
+    term.idleBecause = problem;
+    if (problem === undefined) return;
     this.#warn(
-      'the program has left its leadership() loop, perhaps by an exception, but still leads. No other copy does the ' +
-        'work until it calls stepDown() or close()',
+      `${problem}, but still leads. No other copy does the work until it calls stepDown() or close()`,
     );
+  }
+
+  #problemIn(term: Term): string | undefined {
+    if (this.#loops.size === 0) return problems.left;
+    const isStuck = [...this.#loops].some((loop) => loop.term !== undefined && loop.term !== term);
+    return isStuck ? problems.stuck : undefined;
   }
 }

@@ -1,4 +1,5 @@
 /** How a leadership is given up: who requests the hand-over, and what the hand-over waits for. */
+import type { Cause } from './cause.ts';
 
 /**
  * What a hand-over waits for.
@@ -21,6 +22,8 @@ export interface Manner {
    * Whether the program itself asks, possibly from within the work that the hand-over waits for.
    */
   readonly isOwn?: boolean;
+  /** Set by a caller that knows more of the cause than the kind of its request shows. */
+  readonly cause?: Cause | undefined;
 }
 
 /** A planned change that the program has not asked for. */

@@ -8,6 +8,9 @@ import { linger } from './linger.ts';
 import { isPlanned } from './manner.ts';
 import type { Manner } from './manner.ts';
 
+/** The history is worth a short wait, which is enough for an etcd on another continent. */
+const recordMsMax = 1_000;
+
 /** The elector's server. `herald once` and the simulation have none. */
 export interface Listener {
   /** Makes load balancers go elsewhere. Calls are still answered. */
@@ -24,6 +27,8 @@ export interface ElectorParts extends Pick<
   /** Resolves when all keys have been released, or etcd has failed to answer. */
   readonly loop: { close(): Promise<void> };
   readonly lastWill: AsyncDisposable | undefined;
+  /** Records the ends of the leaderships, within the limit. */
+  readonly recorder?: { close(limitMs: number): Promise<void> } | undefined;
   readonly listener: Listener | undefined;
   /** Aborts at a second signal. */
   readonly hurry: AbortSignal;
@@ -35,7 +40,7 @@ export async function shutDown(
   manner: Manner,
   timeoutMs: number,
 ): Promise<void> {
-  const { campaigns, clock, etcd, hurry, lastWill, listener, logger } = parts;
+  const { campaigns, clock, etcd, hurry, lastWill, listener, logger, recorder } = parts;
   const plannedTerms = campaigns.flatMap((campaign) => {
     const { election, term } = campaign;
     if (term === undefined || !isPlanned(term.join(manner))) return [];
@@ -60,20 +65,25 @@ export async function shutDown(
 
   // 3. The keys are released in etcd, so successors lead. A late call ends at its own deadline, and
   //    changes nothing.
+  const closeAtMs = clock.nowMs();
   if (!(await closesWithin(parts, leftMs))) {
     logger.warn({ timeoutMs }, 'etcd was not told in time: leases will run out by themselves');
+    etcd[Symbol.dispose]();
   }
-  etcd[Symbol.dispose]();
+  leftMs -= clock.nowMs() - closeAtMs;
   await lastWill?.[Symbol.asyncDispose]();
-  if (listener === undefined) return;
 
   // 4. Callers learn of the successors. Until then the guard refuses them, so they can repeat their calls.
   //    Standbys are counted again, because a deployment can replace them during the steps above.
   const succeeded = plannedTerms.filter(({ hasStandby }) => hasStandby());
-  await linger(succeeded, parts, hurry);
+  if (listener !== undefined) await linger(succeeded, parts, hurry);
 
-  // 5. The member leaves the cluster. The program may now close its server, and end.
-  await listener.close();
+  // 5. The history gets the cause, in what is left of the time for etcd.
+  await recorder?.close(Math.min(leftMs, recordMsMax));
+  etcd[Symbol.dispose]();
+
+  // 6. The member leaves the cluster. The program may now close its server, and end.
+  await listener?.close();
 }
 
 async function closesWithin({ clock, loop }: ElectorParts, limitMs: number): Promise<boolean> {

@@ -75,6 +75,8 @@ export class Term {
   readonly open: Leadership;
   /** The leadership as work in progress sees it: it ends when a successor may begin. */
   readonly held: Leadership;
+  /** Why the leader does no work, for `herald status`; undefined if nothing shows that. */
+  idleBecause: string | undefined;
   readonly #options: TermOptions;
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
@@ -179,7 +181,7 @@ export class Term {
    * this returns.
    */
   async handOver(request: HandOverRequest): Promise<void> {
-    const { ending, prepare, reason, signal } = request;
+    const { cause, ending, prepare, reason, signal } = request;
     const caller = request.isOwn === true ? callingWork() : undefined;
     const isRun: WorkFilter = (work) => work !== caller && isOfJob(work);
     const isAwaited: WorkFilter = (work) =>
@@ -192,7 +194,7 @@ export class Term {
       this.#stopping.abort(this.ticket.endError(ending, reason));
       if (this.#work.has(isAwaited)) await this.#letWorkEnd(request, isAwaited);
       if (this.#work.has(isKillable)) await this.#kill();
-      this.ticket.end(ending, reason);
+      this.ticket.end(ending, reason, cause);
     } finally {
       this.#requests.delete(request);
     }

@@ -1,29 +1,31 @@
-/** Reads and changes jobs directly in etcd, for `herald runs` when no elector is running. */
+/** Asks etcd in place of an elector, for `herald runs` and `herald history` when none is running. */
 import type { ClusterName, ElectionName } from '@herald/core';
 import { identityOf } from '@herald/gossip-node/command';
 import { ProcessError } from '@herald/program';
-import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
+import type { History, JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import { formatClusterPath } from '../campaign/candidate.ts';
 import { processClock } from '../time/clock.ts';
 import { defaults } from '../options/config.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
+import { readHistory } from '../history/index.ts';
 import { forgetRuns, giveOrder, listJobs, readJobInfo } from '../jobs/index.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import type { EtcdCommandOptions } from './etcd-options.ts';
 import { operatorName } from './operator-name.ts';
 
-/** The operations that `herald runs` uses. */
-export interface JobsInEtcd {
+/** The operations that those commands use. */
+export interface StoredInEtcd {
+  history(election: ElectionName): Promise<History>;
   jobs(): Promise<readonly ListedJob[]>;
   job(election: ElectionName): Promise<JobInfo>;
   forgetRuns(election: ElectionName): Promise<JobInfo>;
   orderJob(request: JobOrderRequest): Promise<JobInfo>;
 }
 
-export async function askEtcdAboutJobs<Answer>(
+export async function askEtcdDirectly<Answer>(
   options: EtcdCommandOptions & { readonly cluster: ClusterName | undefined },
-  ask: (etcd: JobsInEtcd, cluster: ClusterName) => Promise<Answer>,
+  ask: (etcd: StoredInEtcd, cluster: ClusterName) => Promise<Answer>,
 ): Promise<Answer> {
   using keys = openEtcdKeys(options);
   const { cluster } = identityOf({ ...options, id: undefined }, keys.tls?.identity, 0);
@@ -40,6 +42,7 @@ export async function askEtcdAboutJobs<Answer>(
   try {
     return await ask(
       {
+        history: (election) => readHistory({ ...asked, election }, processClock.dayMs()),
         jobs: () => listJobs(asked),
         job: (election) => readJobInfo({ ...asked, election }),
         forgetRuns: (election) => forgetRuns({ ...asked, election }, processClock.dayMs()),

@@ -1,0 +1,185 @@
+/**
+ * Asks for what electors store in etcd: jobs and histories. Any elector of the cluster can answer.
+ * If no elector runs, as with `herald once`, a command asks etcd directly.
+ */
+import { HeraldClientError } from '@herald/client';
+import { assert, messageOf, parseAddress, parseClusterName } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { askEtcdDirectly, etcdOptions } from '@herald/elector/command';
+import type { StoredInEtcd } from '@herald/elector/command';
+import { httpEndpoint, listOf, parsedBy, ProcessError } from '@herald/program';
+import type { CommandContext } from '@herald/program';
+import { timeLimit } from '@herald/program/clock';
+import type { History } from '@herald/wire';
+import {
+  connect,
+  describeClientError,
+  join,
+  joinOverrides,
+  json,
+  openClient,
+  security,
+  timeout,
+} from './asking.ts';
+import type { Asking } from './asking.ts';
+import { standingOf } from './members.ts';
+import { reachElector, seedsOf } from './reach.ts';
+import type { Reached } from './reach.ts';
+import { routeTo } from './route.ts';
+import type { Route } from './route.ts';
+
+const endpointsMax = 16;
+
+export const storedOptions = {
+  join,
+  timeoutMs: timeout('5s'),
+  json,
+  ...security,
+  ...etcdOptions,
+  etcd: {
+    ...etcdOptions.etcd,
+    schema: listOf(httpEndpoint(), { max: endpointsMax }),
+    default: [],
+    description: `Ask this member of etcd instead of an elector; default: ${etcdOptions.etcd.default[0]}, if no member is named and no elector answers`,
+    group: 'etcd',
+  },
+  cluster: {
+    flag: '--cluster <name>',
+    env: 'HERALD_CLUSTER',
+    schema: parsedBy(parseClusterName),
+    optional: true,
+    description: 'Cluster to ask; default in etcd: from the certificate, or else "default"',
+    group: 'etcd',
+  },
+} as const;
+
+export const storedVariables = joinOverrides(
+  '--etcd',
+  storedOptions.etcd.env,
+  storedOptions.cluster.env,
+);
+
+type StoredContext = Pick<CommandContext<typeof storedOptions>, 'options' | 'signal'>;
+
+type Question<Answer> = (stored: StoredInEtcd) => Promise<Answer>;
+
+interface Answered<Answer> {
+  readonly answer: Answer;
+  readonly route: Route;
+}
+
+/**
+ * Asks the etcd or the members that the user named. If the user named neither, asks the electors on
+ * this machine, and if none answers, the etcd on this machine.
+ */
+export async function askStored<Answer>(
+  asking: Asking,
+  context: StoredContext,
+  question: Question<Answer>,
+): Promise<Answered<Answer>> {
+  const { options } = context;
+  if (options.etcd.length > 0) return askEtcd(options, question);
+  if (options.join.length > 0) return askElectors(asking, context, question);
+  try {
+    return await askElectors(asking, context, question);
+  } catch (error) {
+    // If an elector has refused the request, do not bypass it through etcd.
+    const isAway = error instanceof HeraldClientError && !isRefusal(error);
+    if (!isAway || context.signal.aborted) throw error;
+    const etcd = etcdOptions.etcd.default;
+    return askEtcd({ ...options, etcd }, question).catch((cause: unknown) => {
+      if (cause instanceof ProcessError && cause.code === 'FAILED') throw cause;
+      const message = `${describeClientError(error)}; nor is there an etcd: name it with --etcd`;
+      throw new ProcessError('DEPENDENCY_UNAVAILABLE', message, { cause });
+    });
+  }
+}
+
+function askEtcd<Answer>(
+  options: StoredContext['options'],
+  question: Question<Answer>,
+): Promise<Answered<Answer>> {
+  return askEtcdDirectly(options, async (stored, cluster) => ({
+    answer: await question(stored),
+    route: { cluster, via: { kind: 'etcd', address: options.etcd.join(',') } },
+  }));
+}
+
+/** Tries the live electors in turn, and returns the first answer. */
+async function askElectors<Answer>(
+  asking: Asking,
+  { options, signal }: StoredContext,
+  question: Question<Answer>,
+): Promise<Answered<Answer>> {
+  const call = { signal, timeoutMs: options.timeoutMs };
+  const connection = connect(asking, options);
+  await using client = await openClient(asking, options, connection);
+  const { cluster, members } = await client.listMembers(call);
+  if (options.cluster !== undefined && options.cluster !== cluster) {
+    const message = `the member that answered is of cluster ${cluster}, and --cluster names ${options.cluster}`;
+    throw new HeraldClientError('UNREACHABLE', message);
+  }
+  const electors = members
+    .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
+    // Try the newest build first, because an earlier build reports neither holds nor manual runs.
+    // Within a build, the member that has just answered comes first, because it can be reached.
+    .sort(
+      (a, b) =>
+        (b.facts?.build ?? '').localeCompare(a.facts?.build ?? '', 'en', { numeric: true }) ||
+        Number(b.self) - Number(a.self),
+    );
+  let last = new HeraldClientError('UNREACHABLE', 'the cluster has no elector that could be asked');
+  for (const { contact } of electors) {
+    const { address, nodeId: id } = contact;
+    const addressee = { address, cluster, id, seeds: seedsOf(client) };
+    try {
+      await using reached = await reachElector(addressee, connection, call);
+      const { operator } = reached;
+      const route = await routeTo(addressee, reached, connection, call).catch((error: unknown) => {
+        // Another process answered at this address. Nothing has been requested of it yet, so it
+        // is safe to try the next elector.
+        throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
+      });
+      const answer = await question({
+        history: (election) => historyAt(reached, election, call),
+        jobs: async () => (await operator.jobs(call)).jobs,
+        job: (election) => operator.job({ election, ...call }),
+        forgetRuns: (election) => operator.forgetRuns({ election, ...call }),
+        orderJob: (request) => operator.orderJob({ ...request, ...call }),
+      });
+      return { answer, route };
+    } catch (error) {
+      if (error instanceof ProcessError) throw error;
+      last = HeraldClientError.from(error);
+      if (isRefusal(last)) throw last;
+    }
+  }
+  throw last;
+}
+
+async function historyAt(
+  { address, transport }: Reached,
+  election: ElectionName,
+  { signal, timeoutMs }: { readonly signal: AbortSignal; readonly timeoutMs: number },
+): Promise<History> {
+  assert(transport.getHistory !== undefined, 'the transport of commands has every method');
+  using limit = timeLimit(timeoutMs, signal);
+  try {
+    return await transport.getHistory(parseAddress(address), { election }, limit);
+  } catch (error) {
+    const { code, message } = HeraldClientError.from(error);
+    if (limit.signal.aborted) {
+      const text = `the elector at ${address} did not answer within ${timeoutMs} ms`;
+      throw new HeraldClientError('DEADLINE_EXCEEDED', text);
+    }
+    const remedy = message.includes('UNIMPLEMENTED')
+      ? '. It is of an earlier version, which keeps no history: upgrade it, or name etcd with --etcd'
+      : '';
+    throw new HeraldClientError(code, `the elector at ${address}: ${message}${remedy}`);
+  }
+}
+
+/** UNIMPLEMENTED does not count as a refusal, because it only means that the elector is of an earlier build. */
+function isRefusal({ code, message }: HeraldClientError): boolean {
+  return code === 'REJECTED' && !message.includes('UNIMPLEMENTED');
+}

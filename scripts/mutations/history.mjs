@@ -1,0 +1,66 @@
+/** Edits that break the rules of the history of leaderships. */
+import { editsOf } from './edits-of.mjs';
+
+const list = ['history/list'];
+const written = ['simulation/history'];
+
+export const history = [
+  editsOf('history/entries.ts', list, [
+    ['P16.1', 'the key grows without a limit', '.slice(-limits.leadershipsMax)', ''],
+    ['P16.1', 'a later format is taken for this one', 'herald !== valueFormat || ', ''],
+  ]),
+  editsOf('history/list.ts', list, [
+    ['P16.3', "the former leader's clock is trusted", 'Math.max(ms, seen?.heardMs ?? ms)', 'ms'],
+    ['P16.3', 'a gap that nobody saw is exact', 'seen === undefined ? 0 : ', ''],
+  ]),
+  editsOf('history/sightings.ts', written, [
+    ['P16.3', 'a vouched record is a sign of life', 'record.issuer !== record.leader.id', 'false'],
+  ]),
+  editsOf('history/writer.ts', written, [
+    [
+      'P16.1',
+      'an unreadable value is replaced',
+      ': readEntries(value);',
+      ': (readEntries(value) ?? []);',
+    ],
+    ['P16.2', 'a takeover is counted before its cause is known', 'readAtMs < untilMs', 'false'],
+    ['P16.4', 'the history is written at once', 'delayMs: 300', 'delayMs: 1'],
+    ['P16.4', 'a flapping leader writes each change', '!rounds.take(clock.nowMs())', 'false'],
+    [
+      'P16.4',
+      'the read before a write is not checked',
+      'history.verify(() => etcd.readWithMark(history.markKey, names))',
+      'etcd.readWithMark(history.markKey, names)',
+    ],
+  ]),
+  editsOf('etcd/etcd.ts', written, [
+    [
+      'P16.2',
+      "a write replaces another elector's entry",
+      "when([isAt(name, 'Mod', edit.key.modRevision)], {",
+      'when([], {',
+    ],
+  ]),
+  editsOf('term/shutdown.ts', written, [
+    ['P16.2', 'a shutdown records nothing', 'Math.min(leftMs, recordMsMax)', '0'],
+    ['P16.4', 'a shutdown waits for the history', 'recordMsMax = 1_000', 'recordMsMax = 60_000'],
+  ]),
+  editsOf(
+    'term/leadership-loops.ts',
+    ['simulation/planned-change'],
+    [
+      [
+        'P16.5',
+        'later leaderships are not watched',
+        'if (!this.#isWatching) void this.#watch();',
+        '',
+      ],
+      [
+        'P16.5',
+        'a body that hangs is not noticed',
+        'isStuck ? problems.stuck : undefined',
+        'undefined',
+      ],
+    ],
+  ),
+].flat();

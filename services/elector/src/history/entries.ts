@@ -1,0 +1,146 @@
+/**
+ * The history key of an election, `PREFIX/CLUSTER/.history/ELECTION`. It has no lease, and its value
+ * is human-readable JSON. Times are in milliseconds since 1970, by the clock of the entry's leader.
+ */
+import { limits, parseNodeId, parseToken } from '@herald/core';
+import type { ElectionName, FencingToken, NodeId } from '@herald/core';
+import { printableText } from '@herald/wire';
+import { isPlainObject, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import { compareTokens } from '../guard/index.ts';
+import { isCauseCode } from '../term/cause.ts';
+import type { Cause } from '../term/cause.ts';
+
+/** One leadership, as its leader has recorded it. */
+export interface Entry {
+  readonly token: FencingToken;
+  readonly id: NodeId;
+  readonly beganMs: number;
+  /** Undefined if this leader has seen no record of an earlier one. */
+  readonly former: Sighting | undefined;
+  readonly end: End | undefined;
+}
+
+/** What an elector has seen of a leadership in the gossip tier. */
+export interface Sighting {
+  readonly token: FencingToken;
+  /** Undefined if it has seen only the vacancy afterwards. */
+  readonly id: NodeId | undefined;
+  /** When the leader last published its own record. It certainly led until then. */
+  readonly heardMs: number | undefined;
+  /** When a record first said that the leadership was over. */
+  readonly goneMs: number | undefined;
+}
+
+export interface End {
+  readonly cause: Cause;
+  /** Earlier than `atMs` if the process was blocked, because it then cannot tell when it last worked. */
+  readonly earliestMs: number;
+  readonly atMs: number;
+}
+
+/** Incremented when a field changes its meaning, but not when a field is added. */
+const valueFormat = 1;
+const detailBytesMax = 256;
+/** A full key usually has 5 kB, and 30 kB if every text is as long as it may be. */
+const valueBytesMax = 64 * 1_024;
+
+export function historyKey(clusterPath: string, election: ElectionName): string {
+  return `${clusterPath}/.history/${election}`;
+}
+
+/** Adds or replaces entries, and keeps the newest ones, with the oldest first. */
+export function mergeEntries(known: readonly Entry[], news: readonly Entry[]): readonly Entry[] {
+  const isReplaced = ({ token }: Entry): boolean =>
+    news.some((each) => compareTokens(each.token, token) === 0);
+  return [...known.filter((each) => !isReplaced(each)), ...news]
+    .sort((a, b) => compareTokens(a.token, b.token))
+    .slice(-limits.leadershipsMax);
+}
+
+export function formatEntries(entries: readonly Entry[]): string {
+  const leaderships = entries.map(({ beganMs, end, former, id, token }) => ({
+    token: formatToken(token),
+    id,
+    began: formatTime(beganMs),
+    former: former && {
+      token: formatToken(former.token),
+      id: former.id,
+      heard: ifSet(former.heardMs, formatTime),
+      gone: ifSet(former.goneMs, formatTime),
+    },
+    end: end && {
+      cause: end.cause.code,
+      by: ifSet(end.cause.by, readName),
+      detail: end.cause.detail === '' ? undefined : ifSet(end.cause.detail, readDetail),
+      exitCode: end.cause.exitCode,
+      earliest: end.earliestMs === end.atMs ? undefined : formatTime(end.earliestMs),
+      at: formatTime(end.atMs),
+    },
+  }));
+  return JSON.stringify({ herald: valueFormat, leaderships });
+}
+
+/** Undefined if the value is no history, or has a later format. Never throws. */
+export function readEntries(value: string): readonly Entry[] | undefined {
+  if (Buffer.byteLength(value) > valueBytesMax) return undefined;
+  try {
+    const { herald, leaderships } = readFields(value);
+    if (herald !== valueFormat || !Array.isArray(leaderships)) return undefined;
+    return mergeEntries([], leaderships.map(readEntry));
+  } catch {
+    return undefined;
+  }
+}
+
+function readEntry(value: unknown): Entry {
+  const { began, end, former, id, token } = fieldsOf(value);
+  return {
+    token: parseToken(textIn(token)),
+    id: readId(id),
+    beganMs: readTime(began),
+    former: ifSet(former, readSighting),
+    end: ifSet(end, readEnd),
+  };
+}
+
+function readSighting(value: unknown): Sighting {
+  const { gone, heard, id, token } = fieldsOf(value);
+  return {
+    token: parseToken(textIn(token)),
+    id: ifSet(id, readId),
+    heardMs: ifSet(heard, readTime),
+    goneMs: ifSet(gone, readTime),
+  };
+}
+
+function readEnd(value: unknown): End {
+  const { at, by, cause, detail, earliest = at, exitCode } = fieldsOf(value);
+  const code = textIn(cause);
+  return {
+    cause: {
+      code: isCauseCode(code) ? code : 'unknown',
+      by: ifSet(by, readName),
+      detail: ifSet(detail, readDetail),
+      exitCode: ifSet(exitCode, (each) => wholeNumberIn(each, 0, 255)),
+    },
+    earliestMs: readTime(earliest),
+    atMs: readTime(at),
+  };
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  if (isPlainObject(value)) return value;
+  throw new Error('must be a JSON object');
+}
+
+function ifSet<Given, Made>(value: Given | undefined, make: (value: Given) => Made) {
+  return value === undefined ? undefined : make(value);
+}
+
+const formatToken = ({ epoch, lineage }: FencingToken): string => `${lineage}:${epoch}`;
+const formatTime = (ms: number): string => new Date(ms).toISOString();
+const readTime = (value: unknown): number => Math.max(0, timeIn(value));
+const readId = (value: unknown): NodeId => parseNodeId(textIn(value));
+// These texts come from operators, programs and any user of etcd, and are printed to terminals.
+const readName = (value: unknown): string => printableText(textIn(value), limits.nameBytesMax);
+const readDetail = (value: unknown): string => printableText(textIn(value), detailBytesMax);

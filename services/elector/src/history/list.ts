@@ -1,0 +1,88 @@
+/**
+ * Turns the stored entries into the list that operators see. Pure.
+ *
+ * Two electors can know of a leadership's end. Its leader knows the cause and the exact time, but
+ * may not live to record them. Its successor knows when it last heard that leader. The successor's
+ * figures need only one clock, so they limit the gap if the two clocks disagree.
+ */
+import { limits } from '@herald/core';
+import type { FencingToken, NodeId } from '@herald/core';
+import type { LeadershipEnd, ListedLeadership } from '@herald/wire';
+import { compareTokens } from '../guard/index.ts';
+import { describeCause } from '../term/cause.ts';
+import type { Cause } from '../term/cause.ts';
+import type { Entry } from './entries.ts';
+
+/** An entry, or a leadership that is only known to others, such as that of an earlier release. */
+export interface Known extends Partial<Omit<Entry, 'id' | 'token'>> {
+  readonly token: FencingToken;
+  readonly id: NodeId | undefined;
+}
+
+/**
+ * @param leader The candidate with the lowest key in etcd.
+ * @returns the leaderships, newest last
+ */
+export function listLeaderships(
+  entries: readonly Entry[],
+  leader: Known | undefined,
+  nowMs: number,
+): readonly ListedLeadership[] {
+  const all = allKnown(entries, leader);
+  const listed = all.map((each, index): ListedLeadership => {
+    const next = all[index + 1];
+    const isLeading = next === undefined && each.end === undefined && isSame(each, leader);
+    const { beganMs, id: leaderId, token } = each;
+    const untilMs = all.slice(index + 1).find((later) => later.beganMs !== undefined)?.beganMs;
+    const end = isLeading ? undefined : endOf(each, next, untilMs ?? nowMs);
+    return { lineage: token.lineage, epoch: token.epoch, leaderId, beganMs, end };
+  });
+  return listed.slice(-limits.leadershipsMax);
+}
+
+/** The leadership before the one with this token. */
+export function formerOf(entries: readonly Entry[], token: FencingToken): Known | undefined {
+  return allKnown(entries).findLast((each) => compareTokens(each.token, token) < 0);
+}
+
+export function causeOf({ beganMs, end }: Known): Cause {
+  return end?.cause ?? { code: beganMs === undefined ? 'unknown' : 'vanished' };
+}
+
+function allKnown(entries: readonly Entry[], leader?: Known): readonly Known[] {
+  const all: Known[] = [...entries];
+  for (const other of [...entries.map(({ former }) => former), leader]) {
+    if (other === undefined || all.some((each) => isSame(each, other))) continue;
+    all.push({ token: other.token, id: other.id });
+  }
+  return all.sort((a, b) => compareTokens(a.token, b.token));
+}
+
+/** @param untilMs The time by which the gap was certainly over, or the present time. */
+function endOf(known: Known, next: Known | undefined, untilMs: number): LeadershipEnd {
+  const { beganMs, end } = known;
+  const seen = isSame(known, next?.former) ? next?.former : undefined;
+  const goneMs = Math.min(seen?.goneMs ?? untilMs, untilMs);
+  const limited = (ms: number): number => Math.min(Math.max(ms, seen?.heardMs ?? ms), goneMs);
+  const fromMs = end?.earliestMs ?? seen?.heardMs ?? beganMs;
+  const earliestMs = fromMs === undefined ? undefined : limited(fromMs);
+  const latestMs = limited(end?.atMs ?? goneMs);
+  // Unless the successor has seen this leadership, one that recorded nothing may lie in between.
+  const minMs = seen === undefined ? 0 : untilMs - latestMs;
+  const cause = causeOf(known);
+  const { by, code, detail = '', exitCode } = cause;
+  return {
+    cause: code,
+    summary: describeCause(cause),
+    by,
+    detail,
+    exitCode,
+    earliestMs,
+    latestMs,
+    gap: earliestMs === undefined ? undefined : { minMs, maxMs: untilMs - earliestMs },
+  };
+}
+
+function isSame(a: Pick<Known, 'token'>, b: Pick<Known, 'token'> | undefined): boolean {
+  return b !== undefined && compareTokens(a.token, b.token) === 0;
+}

@@ -1,0 +1,49 @@
+/** Reads the history of an election. This needs only etcd, so any elector or command can do it. */
+import type { ElectionName } from '@herald/core';
+import type { History } from '@herald/wire';
+import { candidatesPrefix, directlyBelow, readProposal } from '../campaign/candidate.ts';
+import { ElectorError } from '../errors.ts';
+import type { Etcd } from '../etcd/etcd.ts';
+import { markKey, readMark } from '../lineage/index.ts';
+import { historyKey, readEntries } from './entries.ts';
+import { listLeaderships } from './list.ts';
+import type { Known } from './list.ts';
+
+export interface AskedHistory {
+  readonly clusterPath: string;
+  readonly election: ElectionName;
+  readonly etcd: Pick<Etcd, 'get' | 'readKeys' | 'readValues'>;
+}
+
+/** @throws ElectorError if etcd cannot be reached, or the key cannot be read */
+export async function readHistory(asked: AskedHistory, nowMs: number): Promise<History> {
+  const key = historyKey(asked.clusterPath, asked.election);
+  // In this order, an entry without an end whose key is gone has certainly ended.
+  const stored = await asked.etcd.get(key);
+  const leader = await readLeader(asked);
+  const entries = stored === undefined ? [] : readEntries(stored.value);
+  if (entries === undefined) throw new ElectorError('ETCD_REFUSED', describeUnreadable(key));
+  return { leaderships: listLeaderships(entries, leader, nowMs) };
+}
+
+export function describeUnreadable(key: string): string {
+  return `${key} holds a value that this version of Herald cannot read. To begin a new history: etcdctl del ${key}`;
+}
+
+async function readLeader({
+  clusterPath,
+  election,
+  etcd,
+}: AskedHistory): Promise<Known | undefined> {
+  const prefix = candidatesPrefix(clusterPath, election);
+  const read = await etcd.readKeys(markKey(clusterPath), [prefix]);
+  const line = directlyBelow(prefix, read.keys).toSorted((a, b) =>
+    Number(a.createRevision - b.createRevision),
+  );
+  const [first] = await etcd.readValues(line.slice(0, 1), read);
+  // P1.12: a key without a lease never leads.
+  if (first === undefined || first.leaseId === 0n) return undefined;
+  const { lineage = 0 } = readMark(read.markKey?.value ?? '') ?? {};
+  const { id } = readProposal(first.value, first.leaseId).leader;
+  return { token: { lineage, epoch: first.createRevision }, id };
+}

@@ -1,0 +1,241 @@
+/**
+ * P16: records this elector's leaderships in etcd, and finds out why each former leadership ended.
+ *
+ * The campaign only leaves a note here. One loop writes the notes of all elections a moment later,
+ * beside the control loop, and nothing but a shutdown waits for it. A failed write is repeated, and
+ * is no trouble of the elector.
+ */
+import { Backoff, limits, TokenBucket } from '@herald/core';
+import type { ElectionName, NodeId } from '@herald/core';
+import type { CampaignOptions, LeadershipRecorder, LoopOptions } from '../campaign/campaign.ts';
+import type { Ticket } from '../campaign/lease.ts';
+import { describeTrouble, isElectorError } from '../errors.ts';
+import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
+import type { Meter } from '../report/meter.ts';
+import { describeCause, isUnplanned } from '../term/cause.ts';
+import { Changes, isAborted, Turns } from '../time/wait.ts';
+import { formatEntries, historyKey, mergeEntries, readEntries } from './entries.ts';
+import type { Entry } from './entries.ts';
+import { causeOf, formerOf } from './list.ts';
+import { describeUnreadable } from './read.ts';
+import { Sightings } from './sightings.ts';
+
+const timing = {
+  /** The pause between a change and its write. The news reaches a large fleet meanwhile. */
+  delayMs: 300,
+  /** How long a former leader has to record its cause. One that shuts down does so as its last step. */
+  causeWaitMs: 3_000,
+  retry: { baseMs: 500, capMs: 10_000 },
+  /** etcd keeps every written value until it is compacted, so a flapping leader must not write often. */
+  rounds: { burst: 60, perSecond: 1 / 30 },
+};
+/** Even keys of the largest size then fit into one request to etcd, which allows 1.5 MB. */
+const keysPerCallMax = 40;
+
+export interface HistoryWriterOptions
+  extends
+    Pick<CampaignOptions, 'changeLevel' | 'clock' | 'clusterPath' | 'gossip' | 'logger' | 'random'>,
+    Pick<LoopOptions, 'etcd' | 'history'> {
+  readonly id: NodeId;
+  readonly meter: Pick<Meter, 'tookOverUnplanned'>;
+  /** See `Renewer.inProgress`. */
+  readonly renewal: () => Promise<unknown> | undefined;
+}
+
+/** What is left to do in one election. */
+interface Notes {
+  /** Entries that etcd does not hold in this form. */
+  unwritten: readonly Entry[];
+  /** Leaderships of this elector whose predecessor's cause is not known yet. */
+  unexplained: readonly { readonly entry: Entry; readonly untilMs: number }[];
+}
+
+export class HistoryWriter implements LeadershipRecorder {
+  readonly #options: HistoryWriterOptions;
+  readonly #sightings: Sightings;
+  readonly #entries = new WeakMap<Ticket, Entry>();
+  readonly #notes = new Map<ElectionName, Notes>();
+  readonly #changes = new Changes();
+  readonly #turns = new Turns();
+  readonly #closing = new AbortController();
+  #hasWarned = false;
+
+  constructor(elections: readonly ElectionName[], options: HistoryWriterOptions) {
+    const { gossip } = options;
+    const sightings = new Sightings(elections);
+    this.#options = options;
+    this.#sightings = sightings;
+    for (const held of elections.flatMap((each) => gossip.leader(each) ?? []))
+      sightings.applied(held);
+    gossip.observers.add({ applied: (held) => sightings.applied(held) });
+    void this.#run();
+  }
+
+  began(election: ElectionName, ticket: Ticket): NodeId | undefined {
+    const { clock, gossip, id } = this.#options;
+    const token = { lineage: ticket.lineage, epoch: ticket.epoch };
+    const beganMs = Math.round(clock.dayMs());
+    const offsetMs = beganMs - gossip.nowMs();
+    const toDay = (ms: number | undefined) => (ms === undefined ? ms : Math.floor(ms + offsetMs));
+    const seen = this.#sightings.before(election, token);
+    const former = seen && { ...seen, heardMs: toDay(seen.heardMs), goneMs: toDay(seen.goneMs) };
+    const entry = { token, id, beganMs, former, end: undefined };
+    this.#entries.set(ticket, entry);
+    const notes = this.#note(election, entry);
+    const open = { entry, untilMs: clock.nowMs() + timing.causeWaitMs };
+    notes.unexplained = [...notes.unexplained, open].slice(-limits.leadershipsMax);
+    return former?.id;
+  }
+
+  ended(election: ElectionName, ticket: Ticket): void {
+    const { clock } = this.#options;
+    const { cause, lease } = ticket;
+    const entry = this.#entries.get(ticket);
+    if (entry === undefined || cause === undefined) return;
+    const [nowMs, dayMs] = [clock.nowMs(), clock.dayMs()];
+    // A blocked process notices the deadline only afterwards.
+    const atMs = Math.round(dayMs - Math.max(0, nowMs - lease.untilMs));
+    const renewedMs = Math.max(entry.beganMs, Math.floor(dayMs - (nowMs - lease.renewedAtMs)));
+    const earliestMs = cause.code === 'blocked' ? Math.min(renewedMs, atMs) : atMs;
+    this.#note(election, { ...entry, end: { cause, earliestMs, atMs } });
+  }
+
+  /** Ends the loop, and tries for this long to write what is left. Never rejects. */
+  async close(limitMs: number): Promise<void> {
+    this.#closing.abort();
+    if (limitMs <= 0 || this.#due().length === 0) return;
+    const written = new AbortController();
+    void this.#write().then(() => written.abort());
+    await this.#options.clock.sleep(limitMs, written.signal);
+  }
+
+  #note(election: ElectionName, entry: Entry): Notes {
+    const notes = this.#notes.get(election) ?? { unwritten: [], unexplained: [] };
+    notes.unwritten = mergeEntries(notes.unwritten, [entry]);
+    this.#notes.set(election, notes);
+    this.#changes.notify();
+    return notes;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, random } = this.#options;
+    const { signal } = this.#closing;
+    const backoff = new Backoff({ ...timing.retry, random });
+    const rounds = new TokenBucket(timing.rounds, clock.nowMs());
+    while (!signal.aborted) {
+      if (this.#notes.size === 0) await this.#changes.next(signal);
+      await clock.sleep(timing.delayMs, signal);
+      if (isAborted(signal) || this.#due().length === 0 || !rounds.take(clock.nowMs())) continue;
+      if (await this.#write()) {
+        backoff.reset();
+      } else {
+        rounds.add(1);
+        await clock.sleep(backoff.nextMs(), signal);
+      }
+    }
+  }
+
+  #due(): readonly (readonly [ElectionName, Notes])[] {
+    const nowMs = this.#options.clock.nowMs();
+    return [...this.#notes].filter(
+      ([, { unexplained, unwritten }]) =>
+        unwritten.length > 0 || unexplained.some(({ untilMs }) => untilMs <= nowMs),
+    );
+  }
+
+  /** @returns false if a call to etcd has failed */
+  #write(): Promise<boolean> {
+    return this.#turns.take(async () => {
+      try {
+        const due = [...this.#due()];
+        while (due.length > 0) {
+          const batch = due.splice(0, keysPerCallMax);
+          // The former leader and its successor often write at the same moment.
+          const overtaken = await this.#writeBatch(batch);
+          if (overtaken.length > 0) await this.#writeBatch(overtaken);
+        }
+        return true;
+      } catch (error) {
+        const isRefused = !isElectorError(error) || error.code === 'ETCD_REFUSED';
+        if (isRefused) this.#warnOnce(describeTrouble(error));
+        return false;
+      }
+    });
+  }
+
+  /** @returns the elections whose key another elector has written meanwhile */
+  async #writeBatch(
+    batch: readonly (readonly [ElectionName, Notes])[],
+  ): Promise<readonly (readonly [ElectionName, Notes])[]> {
+    const { clock, clusterPath, etcd, history, renewal } = this.#options;
+    await renewal();
+    const names = batch.map(([election]) => historyKey(clusterPath, election));
+    const readAtMs = clock.nowMs();
+    // P2.4: a write after an unchecked read could raise the revision of a restored etcd, and hide the loss.
+    const read = await history.verify(() => etcd.readWithMark(history.markKey, names));
+    const { mark } = history;
+    if (read === undefined || mark === undefined) return batch;
+    const stored = new Map<string, EtcdKey>(read.keys.map((each) => [each.key, each]));
+    const writes = batch.flatMap(([election, notes]) => {
+      const key = historyKey(clusterPath, election);
+      const { modRevision = 0n, value } = stored.get(key) ?? {};
+      const known = value === undefined ? [] : readEntries(value);
+      if (known === undefined) {
+        this.#warnOnce(describeUnreadable(key));
+        this.#notes.delete(election);
+        return [];
+      }
+      const news = notes.unwritten;
+      const entries = mergeEntries(known, news);
+      this.#explain(election, notes, entries, readAtMs);
+      if (news.length === 0) return [];
+      const edit: KeyEdit = {
+        do: 'replace',
+        key: { key, modRevision, value: formatEntries(entries) },
+      };
+      return { edit, election, news, notes };
+    });
+    const revisions = await etcd.edit(
+      writes.map(({ edit }) => edit),
+      mark,
+    );
+    for (const [index, { news, notes }] of writes.entries()) {
+      if (revisions[index] === undefined) continue;
+      notes.unwritten = notes.unwritten.filter((each) => !news.includes(each));
+    }
+    for (const [election, { unexplained, unwritten }] of batch) {
+      if (unexplained.length + unwritten.length === 0) this.#notes.delete(election);
+    }
+    const overtaken = writes.filter((_, index) => revisions[index] === undefined);
+    return overtaken.map(({ election, notes }) => [election, notes]);
+  }
+
+  /** Logs and counts each takeover once, as soon as its cause is recorded or no longer expected. */
+  #explain(
+    election: ElectionName,
+    notes: Notes,
+    entries: readonly Entry[],
+    readAtMs: number,
+  ): void {
+    const { changeLevel = 'info', logger, meter } = this.#options;
+    notes.unexplained = notes.unexplained.filter(({ entry, untilMs }) => {
+      const former = formerOf(entries, entry.token);
+      if (former === undefined) return false;
+      if (former.end === undefined && readAtMs < untilMs) return true;
+      const cause = causeOf(former);
+      if (isUnplanned(cause)) meter.tookOverUnplanned(election);
+      const { heardMs, id: formerLeaderId } = entry.former ?? {};
+      if (formerLeaderId === undefined || formerLeaderId !== former.id) return false;
+      const lastHeardMs = heardMs === undefined ? undefined : entry.beganMs - heardMs;
+      const fields = { election, epoch: entry.token.epoch, formerLeaderId, lastHeardMs };
+      logger[changeLevel]({ ...fields, cause: describeCause(cause) }, 'took over');
+      return false;
+    });
+  }
+
+  #warnOnce(trouble: string): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#options.logger.warn({ trouble }, 'the history of leaderships is not written');
+  }
+}

@@ -1,0 +1,185 @@
+/** P16: what real electors write into the history. `history/list.test.ts` checks its times. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import type { ITxnRequest } from 'etcd3';
+import type { History } from '@herald/wire';
+import { planned } from '../term/manner.ts';
+import { clusterPath } from './lines.ts';
+import type { Machine } from './machine.ts';
+import { lost } from './network.ts';
+import type { Call } from './network.ts';
+import { candidacyOf, election, join, restore, threeInLine, untilLeads, writes } from './scene.ts';
+import { World } from './world.ts';
+
+const key = `${clusterPath}/.history/${election}`;
+
+function writesHistory(call: Call): boolean {
+  const [first] = (call.request as ITxnRequest).success ?? [];
+  return writes(call) && String(first?.request_txn?.compare?.[0]?.key).includes('.history');
+}
+
+async function historyAt(world: World, machine: Machine): Promise<History['leaderships']> {
+  let history: History | undefined;
+  machine.call(async (runtime) => (history = await runtime.leaderships(election)));
+  await world.until('the history', () => history !== undefined);
+  return history!.leaderships;
+}
+
+async function causesAt(world: World, machine: Machine): Promise<readonly string[]> {
+  const leaderships = await historyAt(world, machine);
+  return leaderships.map(({ end, leaderId }) => `${leaderId}: ${end?.summary ?? 'leads'}`);
+}
+
+type Scene = Awaited<ReturnType<typeof threeInLine>>;
+
+const ends: readonly (readonly [cause: RegExp, isPlanned: boolean, act: (scene: Scene) => void])[] =
+  [
+    [/^shutdown$/, true, ({ a }) => a.call((runtime) => runtime.close(undefined, planned))],
+    [/^step-down: tired$/, true, ({ a }) => a.call(() => candidacyOf(a).stepDown('tired'))],
+    [/^pause by alice$/, true, ({ a }) => a.call((runtime) => runtime.pause('alice'))],
+    [/^vanished$/, false, ({ a }) => a.crash(Infinity)],
+    [/^event loop blocked: .* \d+ ms/, false, ({ a }) => a.life.process.pause(6_000)],
+    [/^etcd unreachable: /, false, ({ a }) => a.network.disturb(() => lost, 6_000)],
+    [
+      /^revoked in etcd: /,
+      false,
+      ({ world: { etcd, lines } }) => {
+        const { leaseId } = lines.of(election)[0]!;
+        lines.take((each) => each.leaseId === leaseId);
+        etcd.revoke(leaseId);
+      },
+    ],
+  ];
+
+for (const [cause, isPlanned, act] of ends) {
+  test(`P16.2: the cause ${String(cause)} is recorded, and ${isPlanned ? 'not ' : ''}counted as unplanned`, async () => {
+    const scene = await threeInLine();
+    const { b, c, world } = scene;
+    act(scene);
+    await untilLeads(world, b);
+    await world.run(20_000);
+    const [first, second] = await historyAt(world, c);
+    assert.match(first?.end?.summary ?? '', cause);
+    assert.deepEqual([first?.leaderId, second?.leaderId, second?.end], ['a', 'b', undefined]);
+    const counts = world.machines.map(({ unplannedCount }) => unplannedCount);
+    assert.deepEqual(counts, [0, isPlanned ? 0 : 1, 0]);
+  });
+}
+
+test('P16.3: a record that a standby has vouched for is no sign of life of the leader', async () => {
+  const { a, b, world } = await threeInLine();
+  await world.run(10_000);
+  a.isolatedUntilMs = Infinity;
+  const isolatedMs = b.life.process.dayMs();
+  await world.run(10_000);
+  a.crash(Infinity);
+  await untilLeads(world, b);
+  await world.run(1_000);
+  const [first, second] = await historyAt(world, b);
+  // The simulated time of day runs faster than the clock that measures the silence.
+  assert.ok(second!.beganMs! > isolatedMs && first!.end!.gap!.maxMs > 10_000);
+});
+
+describe('the write of the history', () => {
+  test('P16.4: comes after the news, and delays no hand-over if it hangs', async () => {
+    const { a, b, world } = await threeInLine();
+    const sentMs: number[] = [];
+    for (const { network } of world.machines) {
+      network.disturb(
+        (call) => (writesHistory(call) ? (sentMs.push(world.time.nowMs), lost) : {}),
+        20_000,
+      );
+    }
+    const askedMs = world.time.nowMs;
+    a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b, 50);
+    const { isLeader } = candidacyOf(b).currentLeadership()!;
+    await world.run(15_000);
+    assert.ok(sentMs[0]! >= askedMs + 250);
+    assert.ok(isLeader() && candidacyOf(b).trouble === '');
+    await world.run(20_000);
+    assert.deepEqual(await causesAt(world, b), ['a: step-down', 'b: leads']);
+  });
+
+  test('P16.4: delays a shutdown by a second at most', async () => {
+    const { a, world } = await threeInLine();
+    a.network.disturb((call) => (writesHistory(call) ? lost : {}));
+    let isClosed = false;
+    a.call((runtime) => runtime.close().then(() => (isClosed = true)));
+    await world.until('it has closed', () => isClosed, 1_050);
+    assert.ok(isClosed);
+  });
+
+  test('P16.2: keeps what another elector has written meanwhile', async () => {
+    const { a, b, world } = await threeInLine();
+    b.network.disturb((call) => (writesHistory(call) ? { requestMs: 500 } : {}));
+    a.network.disturb((call) => (writesHistory(call) ? { requestMs: 200 } : {}));
+    a.call(() => candidacyOf(a).stepDown('tired'));
+    await world.run(5_000);
+    assert.deepEqual(await causesAt(world, b), ['a: step-down: tired', 'b: leads']);
+  });
+
+  test('P16.4: does not hide a restore of etcd by raising its revision', async () => {
+    const world = new World();
+    const a = await join(world, 'a');
+    const backup = world.etcd.model.snapshot();
+    a.call(() => candidacyOf(a).proclaim({ address: 'moved:1' }));
+    await world.run(100);
+    // Only the calls about the history get through, so no other read can notice the restore first.
+    const isOfHistory = (call: Call): boolean =>
+      writesHistory(call) ||
+      String((call.request as ITxnRequest).success?.[1]?.request_range?.key).includes('.history');
+    a.network.disturb((call) => (isOfHistory(call) ? {} : lost));
+    world.lines.endHistory(() => world.etcd.model.restore(backup, {}));
+    await world.run(2_000);
+    assert.deepEqual(world.etcd.model.keysUnder(key), []);
+  });
+
+  test('P16.2: follows a raise of the lineage', async () => {
+    const world = new World();
+    const a = await join(world, 'a');
+    await untilLeads(world, a);
+    const backup = world.etcd.model.snapshot();
+    await world.run(2_000);
+    await restore(world, backup, a);
+    await untilLeads(world, a);
+    await world.run(15_000);
+    const [first, last] = await historyAt(world, a);
+    assert.deepEqual([first?.end?.cause, last?.lineage], ['etcd-restored', 1]);
+  });
+
+  test('P16.1: leaves a value alone that it cannot read', async () => {
+    const { a, b, world } = await threeInLine();
+    world.etcd.put(Buffer.from(key), '{"herald":2}');
+    a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b);
+    await world.run(10_000);
+    assert.equal(String(world.etcd.model.keysUnder(key)[0]?.value), '{"herald":2}');
+  });
+
+  test('P16.4: is batched for many elections', async () => {
+    const world = new World({ elections: Array.from({ length: 120 }, (_, index) => `e${index}`) });
+    const a = world.add('a');
+    let count = 0;
+    a.network.disturb((call) => void (count += Number(writesHistory(call))));
+    await world.run(5_000);
+    assert.equal(world.etcd.model.keysUnder(`${clusterPath}/.history/`).length, 120);
+    assert.equal(count, 3);
+  });
+
+  test('P16.4: becomes rare while a leader flaps', async () => {
+    const world = new World();
+    const a = await join(world, 'a');
+    let count = 0;
+    a.network.disturb((call) => void (count += Number(writesHistory(call))));
+    let leaderships = 0;
+    a.call(async () => {
+      for await (const _ of candidacyOf(a).leadership()) {
+        leaderships++;
+        await candidacyOf(a).stepDown();
+      }
+    });
+    await world.run(120_000);
+    assert.ok(leaderships > 100 && count <= 70, `${count} writes of ${leaderships} leaderships`);
+  });
+});
