@@ -10,6 +10,20 @@ import { localFailures } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { MemberSettings } from './options.ts';
 
+const unresolved = (code: string): string =>
+  `its name cannot be resolved (${code}); choose an address of this machine`;
+
+const listenFailures: Readonly<Record<string, string>> = {
+  EADDRNOTAVAIL: 'it is not an address of this machine (EADDRNOTAVAIL); choose one that is',
+  EAFNOSUPPORT:
+    'this machine does not support its IP version (EAFNOSUPPORT); choose another address',
+  EACCES: 'this user may not bind it (EACCES); choose a port above 1023',
+  ENOTFOUND: unresolved('ENOTFOUND'),
+  EAI_AGAIN: unresolved('EAI_AGAIN'),
+  EMFILE: localFailures.EMFILE,
+  ENFILE: localFailures.ENFILE,
+};
+
 /** @throws MemberError `ADDRESS_IN_USE` or `LISTEN_FAILED`. */
 export async function listenOn({ host, port }: MemberSettings['listen']): Promise<Server> {
   // Without `exclusive`, workers of node:cluster share the port, and each gets connections that are meant for another.
@@ -20,7 +34,7 @@ export async function listenOn({ host, port }: MemberSettings['listen']): Promis
   } catch (cause) {
     const target = joinAddress({ host, port });
     const { code, message } = cause as NodeJS.ErrnoException;
-    const reason = code === 'EMFILE' || code === 'ENFILE' ? localFailures[code] : (code ?? message);
+    const reason = code === undefined ? message : (listenFailures[code] ?? code);
     throw code === 'EADDRINUSE'
       ? new MemberError('ADDRESS_IN_USE', `${target} is in use by another process`, { cause })
       : new MemberError('LISTEN_FAILED', `cannot listen on ${target}: ${reason}`, {

@@ -82,6 +82,13 @@ test('a port in use ends the process with 3, and the error names the remedy', as
   await new Promise((resolve) => holder.close(resolve));
 });
 
+test('an address of another machine ends the process with 3, and the error names the remedy', async () => {
+  const { exit, stderr } = await run(['--cluster', 'main-tests', '--listen', '192.0.2.1:7400']);
+  assert.equal(exit, 3);
+  assert.match(stderr, /--listen 192\.0\.2\.1:7400: .* not an address of this machine/);
+  assert.doesNotMatch(stderr, /what holds it/);
+});
+
 test('invalid options end the process with 2 before it starts, and the error names each of them', async () => {
   const wrong = ['--fanout', '99', '--joyn', '127.0.0.1:1', '--xds-listen', '0.0.0.0:7411'];
   const { exit, stderr, stdout } = await run(wrong);

@@ -55,8 +55,7 @@ export function startError(error: unknown, listen: ListenAddress, option = '--li
     return new ProcessError('BAD_CONFIGURATION', `--tls-cert: ${error.message}`);
   }
   const message = `${option} ${joinAddress(listen)}: ${error.message}`;
-  return new ProcessError(
-    'ADDRESS_UNAVAILABLE',
-    `${message}; stop what holds it, or choose another`,
-  );
+  // The other messages bring their own remedy.
+  const remedy = error.code === 'ADDRESS_IN_USE' ? '; stop what holds it, or choose another' : '';
+  return new ProcessError('ADDRESS_UNAVAILABLE', `${message}${remedy}`);
 }
