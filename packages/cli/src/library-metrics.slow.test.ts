@@ -48,7 +48,7 @@ test('each metric that an alert names has a series, and a refused key is counted
   const names = new Set((await readFile(path, 'utf8')).match(/\bherald_\w+/g));
   assert.ok(names.size > 0);
   for (const name of [...names, 'herald_news_hops_count', 'herald_elector_etcd_calls_total']) {
-    assert.notDeepEqual(await seriesOf(metrics, name), [], name);
+    await eventually(name, async () => (await seriesOf(metrics, name)).length > 0);
   }
   assert.deepEqual(await seriesOf(metrics, 'herald_leader_changes_total'), [
     'herald_leader_changes_total{election="payments",elector="elector-1"} 1',

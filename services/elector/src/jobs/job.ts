@@ -85,7 +85,7 @@ export interface JobPlan extends Pick<JobLeader, 'duty' | 'retry' | 'schedule' |
 
 /** For metrics. */
 export interface JobProgress {
-  /** See the function `nextDueMs`. */
+  /** See the function `nextDueMs`. Undefined until the first read, because the job may be overdue. */
   readonly nextDueMs: number | undefined;
   /** Runs that ended while this elector led. */
   readonly ended: Readonly<Record<RunResult, number>>;
@@ -137,10 +137,7 @@ export class Job {
   }
 
   get progress(): JobProgress {
-    return {
-      nextDueMs: nextDueMs(this.#record, this.#held.orders, this.#plan.schedule),
-      ended: this.#ended,
-    };
+    return { nextDueMs: this.#hasRead ? this.#nextDueMs : undefined, ended: this.#ended };
   }
 
   /**
@@ -180,7 +177,7 @@ export class Job {
       const round = isStandby() ? await this.#look() : undefined;
       if (round !== undefined && isStandby()) onRound?.(round);
       const nowMs = clock.dayMs();
-      const dueMs = Math.max(this.progress.nextDueMs ?? schedule.next(nowMs), nowMs);
+      const dueMs = Math.max(this.#nextDueMs ?? schedule.next(nowMs), nowMs);
       if (lookMs === undefined) await this.#untilDue(dueMs + pace.jobGraceMs, over);
       else await clock.sleep(lookMs, over);
     }
@@ -354,6 +351,10 @@ export class Job {
 
   get #held(): HeldJob {
     return this.#state.snapshot.held;
+  }
+
+  get #nextDueMs(): number | undefined {
+    return nextDueMs(this.#record, this.#held.orders, this.#plan.schedule);
   }
 
   /** The stored record, or the one that this elector would write. */

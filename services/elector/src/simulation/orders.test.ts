@@ -101,3 +101,12 @@ test('P11.6: a new lineage keeps a hold, and drops an order that may have been c
   const { hold, run } = ordersIn(1, { lineage: 0, hold: order, run: order, runs: [] });
   assert.deepEqual([hold, run], [order, undefined]);
 });
+
+test('an elector reports no due time until it has read the job, which may be overdue', async () => {
+  const { world } = await running(100);
+  const c = new Application(world, world.add('c'), { election, retry: true, runMs: () => 100 });
+  const progress = () => c.machine.candidacy(election)?.jobProgress;
+  await world.until('c has the schedule', () => progress() !== undefined);
+  assert.equal(progress()?.nextDueMs, undefined);
+  await world.until('c knows the due time', () => progress()?.nextDueMs !== undefined);
+});
