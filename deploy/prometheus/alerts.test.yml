@@ -20,6 +20,17 @@ tests:
       - { series: 'herald_elector_history_lost{instance="a"}', values: 0x120 }
       - { series: 'herald_elector_trouble{election="payments", instance="a"}', values: 0x120 }
       - { series: 'herald_isolated{instance="a"}', values: 0x120 }
+      - { series: 'herald_elector_leading{election="payments", instance="a"}', values: 1x120 }
+      - { series: 'herald_elector_leading{election="payments", instance="b"}', values: 0x120 }
+      - { series: 'process_start_time_seconds{instance="a"}', values: -86400x120 }
+      - {
+          series: 'herald_elector_unplanned_changes_total{election="payments", instance="a"}',
+          values: 9x120,
+        }
+      - {
+          series: 'herald_job_runs_total{election="payments", result="failed", instance="a"}',
+          values: 2x120,
+        }
       - { series: 'herald_certificate_expiry_timestamp_seconds{instance="a"}', values: 2000000x120 }
       - { series: 'herald_reloads_total{outcome="refused", instance="a"}', values: 3x120 }
       - { series: 'herald_records_refused_total{reason="unsigned", instance="a"}', values: 1x120 }
@@ -38,7 +49,7 @@ tests:
           - exp_labels: { severity: critical, election: payments }
             exp_annotations:
               summary: Nobody leads payments
-              description: Run herald status. It shows what keeps each elector from leading.
+              description: Run herald status. It shows what keeps each elector from leading. If none runs, start them.
               runbook: docs/TROUBLE.md#heraldnoleader
 
   - name: a job that no leader starts, and one that a standby has not read yet
@@ -121,7 +132,7 @@ tests:
               description: Run herald status. The elector cannot reach etcd, or its service is unhealthy.
               runbook: docs/TROUBLE.md#heraldelectorintrouble
 
-  - name: a new leader every minute
+  - name: a new leader every minute, among electors that do not count unplanned changes
     interval: 15s
     input_series:
       - {
@@ -135,7 +146,7 @@ tests:
           - exp_labels: { severity: warning, election: payments }
             exp_annotations:
               summary: payments had 15 new leaders within 15 minutes
-              description: Read the reason of "leadership ended" in the logs of the former leaders.
+              description: Run herald history ELECTION. It shows why each leadership ended.
               runbook: docs/TROUBLE.md#heraldleaderflapping
 
   - name: a member that no longer hears of a leader, or still of the last one
@@ -243,3 +254,240 @@ tests:
               summary: Somebody sent a a leader that no elector has signed
               description: Find the sender under "record refused" in the log, and treat it as compromised.
               runbook: docs/TROUBLE.md#heraldforgednews
+
+  # Rules are evaluated four times a minute, so 40 samples of ALERTS in ten minutes mean that it never paused.
+  - name: nobody leads after a restart under another name, until the new copy does
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_valid_seconds{election="payments", instance="a"}'
+        values: 2x3 0x3 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x3 0x3 stale
+      - series: 'herald_elector_leading{election="payments", instance="b"}'
+        values: _x20 0x31 1x8
+      - series: 'herald_leader_valid_seconds{election="payments", instance="b"}'
+        values: _x52 2x8
+    promql_expr_test:
+      - expr: sum(count_over_time(ALERTS{alertname="HeraldNoLeader", alertstate="firing"}[599s]))
+        eval_time: 12m
+        exp_samples: [{ labels: '{}', value: 40 }]
+      - expr: ALERTS{alertname="HeraldNoLeader", alertstate="firing"}
+        eval_time: 13m15s
+        exp_samples: []
+
+  - name: a first deployment that never leads
+    interval: 15s
+    input_series:
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 0x8
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeraldNoLeader", alertstate="firing"})
+        eval_time: 30s
+        exp_samples: [{ labels: '{}', value: 1 }]
+
+  - name: copies that crash-loop, and are scraped once each
+    interval: 15s
+    input_series:
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 0 stale
+      - series: 'herald_elector_leading{election="payments", instance="b"}'
+        values: _x16 0 stale
+      - series: 'herald_elector_leading{election="payments", instance="c"}'
+        values: _x40 0 stale
+    promql_expr_test:
+      - expr: sum(count_over_time(ALERTS{alertname="HeraldNoLeader", alertstate="firing"}[599s]))
+        eval_time: 11m
+        exp_samples: [{ labels: '{}', value: 40 }]
+
+  - name: all copies vanish while one leads, and the election is forgotten after a day
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_valid_seconds{election="payments", instance="a"}'
+        values: 2x4 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x4 stale
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="HeraldNoLeader", alertstate="firing"}[3m])
+        eval_time: 3m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="HeraldNoLeader", alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: count(ALERTS{alertname="HeraldNoLeader", alertstate="firing"})
+        eval_time: 23h59m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: ALERTS{alertname="HeraldNoLeader", alertstate="firing"}
+        eval_time: 24h2m
+        exp_samples: []
+
+  - name: a deployment whose new copies are scraped 90 s after the old ones
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_valid_seconds{election="payments", instance="a"}'
+        values: 2x7 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x7 stale
+      - series: 'herald_elector_leading{election="payments", instance="b"}'
+        values: _x13 0 1x30
+      - series: 'herald_leader_valid_seconds{election="payments", instance="b"}'
+        values: _x14 2x30
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="HeraldNoLeader", alertstate="firing"}[10m])
+        eval_time: 10m
+        exp_samples: []
+
+  - name: another cluster's leader hides no outage
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_valid_seconds{cluster="x", election="payments", instance="a"}'
+        values: 2x8
+      - series: 'herald_elector_leading{cluster="y", election="payments", instance="b"}'
+        values: 0x8
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeraldNoLeader", alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{ labels: '{}', value: 1 }]
+
+  - name: an overdue job stays overdue through a restart, until it begins
+    interval: 15s
+    input_series:
+      - series: 'herald_job_next_due_timestamp_seconds{election="payments", instance="a"}'
+        values: 0x27 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 0x27 stale
+      - series: 'herald_elector_leading{election="payments", instance="b"}'
+        values: _x60 0x9 1x9
+      - series: 'herald_job_next_due_timestamp_seconds{election="payments", instance="b"}'
+        values: _x62 0x7 9000x9
+    promql_expr_test:
+      - expr: sum(count_over_time(ALERTS{alertname="HeraldJobOverdue", alertstate="firing"}[599s]))
+        eval_time: 16m
+        exp_samples: [{ labels: '{}', value: 40 }]
+      - expr: ALERTS{alertname="HeraldJobOverdue", alertstate="firing"}
+        eval_time: 18m
+        exp_samples: []
+
+  - name: an overdue job that is held
+    interval: 15s
+    input_series:
+      - series: 'herald_job_next_due_timestamp_seconds{election="payments", instance="a"}'
+        values: 0x27 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x40
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeraldJobOverdue", alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: ALERTS{alertname="HeraldJobOverdue", alertstate="firing"}
+        eval_time: 7m
+        exp_samples: []
+
+  - name: a job that is retired before it is due
+    interval: 15s
+    input_series:
+      - series: 'herald_job_next_due_timestamp_seconds{election="payments", instance="a"}'
+        values: 120x4 stale
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x4 stale
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="HeraldJobOverdue", alertstate="firing"}[20m])
+        eval_time: 20m
+        exp_samples: []
+
+  - name: events before the first scrape of a process
+    interval: 15s
+    input_series:
+      - series: 'process_start_time_seconds{instance="a"}'
+        values: _x4 50x300
+      - series: 'herald_job_runs_total{result="cut-off", election="payments", instance="a"}'
+        values: _x4 1x300
+      - series: 'herald_reloads_total{outcome="refused", instance="a"}'
+        values: _x4 1x300
+      - series: 'herald_records_refused_total{reason="unsigned", instance="a"}'
+        values: _x4 1x300
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeraldJobNotFinished", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: count(ALERTS{alertname="HeraldKeysRefused", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: count(ALERTS{alertname="HeraldForgedNews", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: ALERTS
+        eval_time: 65m
+        exp_samples: []
+
+  - name: an elector that has heard of no leader since its restart
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_valid_seconds{election="payments", instance="a"}'
+        values: 2x20
+      - series: 'herald_elector_leading{election="payments", instance="a"}'
+        values: 1x20
+      - series: 'herald_elector_leading{election="payments", instance="b"}'
+        values: 0x20
+      - series: 'herald_leader_valid_seconds{election="payments", instance="c"}'
+        values: 2x20
+      - series: 'herald_elector_leading{election="payments", instance="c"}'
+        values: 0x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="HeraldViewExpired", alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: count_over_time(ALERTS{alertname="HeraldNoLeader", alertstate="firing"}[4m])
+        eval_time: 4m
+        exp_samples: []
+
+  - name: three rolling deployments and two crashes are no flapping
+    interval: 15s
+    input_series:
+      - series: 'herald_leader_changes_total{election="payments", instance="n"}'
+        values: 0+0.25x44 11x30
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="a"}'
+        values: 0x10 1x60
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="b"}'
+        values: _x20 0 1 stale
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="HeraldLeaderFlapping", alertstate="firing"}[18m])
+        eval_time: 18m
+        exp_samples: []
+
+  - name: three unplanned changes, of which one comes before a first scrape
+    interval: 15s
+    input_series:
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="a"}'
+        values: 4x10 5x100
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="b"}'
+        values: 0x15 1x4 stale
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="c"}'
+        values: _x24 1x100
+      - series: 'process_start_time_seconds{instance="c"}'
+        values: _x24 350x100
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertname="HeraldLeaderFlapping", alertstate="firing"}[5m])
+        eval_time: 5m
+        exp_samples: []
+      - expr: count(ALERTS{alertname="HeraldLeaderFlapping", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{ labels: '{}', value: 1 }]
+      - expr: ALERTS{alertname="HeraldLeaderFlapping", alertstate="firing"}
+        eval_time: 20m
+        exp_samples: []
+
+  - name: unplanned changes before and after a restart add up
+    interval: 15s
+    input_series:
+      - series: 'herald_elector_unplanned_changes_total{election="payments", instance="a"}'
+        values: 7x10 9x10 0x10 1x10
+    alert_rule_test:
+      - { eval_time: 7m, alertname: HeraldLeaderFlapping, exp_alerts: [] }
+      - eval_time: 10m
+        alertname: HeraldLeaderFlapping
+        exp_alerts:
+          - exp_labels: { severity: warning, election: payments }
+            exp_annotations:
+              summary: payments had 3 new leaders within 15 minutes
+              description: Run herald history ELECTION. It shows why each leadership ended.
+              runbook: docs/TROUBLE.md#heraldleaderflapping

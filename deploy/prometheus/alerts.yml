@@ -1,20 +1,39 @@
 # Alerts for a Herald cluster. What each one means, and what to do: docs/TROUBLE.md.
 # Where one Prometheus watches several clusters, give their targets a label `cluster`.
+#
+# increase() misses what a process counts before its first scrape. So the rules on counters also take
+# the whole count of a process that started within their window.
 groups:
   - name: herald
     rules:
       - alert: HeraldNoLeader
-        expr: max by (cluster, election) (herald_leader_valid_seconds) == 0
+        # An election counts while a member remembers it, and for a day after its last elector was seen.
+        # A member that never knew a leader has no herald_leader_valid_seconds. If no member is scraped,
+        # the last report holds for two minutes, so that a deployment has time to be discovered.
+        expr: >-
+          0 * group by (cluster, election) (
+            herald_leader_valid_seconds or last_over_time(herald_elector_leading[1d])
+          )
+          unless last_over_time(
+            max by (cluster, election) (herald_leader_valid_seconds or herald_elector_leading)[2m:5s]
+          ) > 0
         for: 30s
         labels:
           severity: critical
         annotations:
           summary: Nobody leads {{ $labels.election }}
-          description: Run herald status. It shows what keeps each elector from leading.
+          description: Run herald status. It shows what keeps each elector from leading. If none runs, start them.
           runbook: docs/TROUBLE.md#heraldnoleader
 
       - alert: HeraldJobOverdue
-        expr: time() - max by (cluster, election) (herald_job_next_due_timestamp_seconds) > 300
+        # Once raised, it outlasts a restart of the electors. A held job has no due time either, but has a leader.
+        expr: >-
+          time() - (
+            max by (cluster, election) (herald_job_next_due_timestamp_seconds)
+            or max by (cluster, election) (last_over_time(herald_job_next_due_timestamp_seconds[1d]))
+            and on (cluster, election) ALERTS{alertname="HeraldJobOverdue"}
+            unless on (cluster, election) herald_elector_leading == 1
+          ) > 300
         labels:
           severity: critical
         annotations:
@@ -23,7 +42,12 @@ groups:
           runbook: docs/TROUBLE.md#heraldjoboverdue
 
       - alert: HeraldJobNotFinished
-        expr: sum by (cluster, election) (increase(herald_job_runs_total{result=~"failed|cut-off"}[15m])) > 0
+        expr: >-
+          sum by (cluster, election) (
+            increase(herald_job_runs_total{result=~"failed|cut-off"}[15m]) > 0
+            or last_over_time(herald_job_runs_total{result=~"failed|cut-off"}[15m]) > 0
+            and on (cluster, job, instance) time() - last_over_time(process_start_time_seconds[15m]) < 900
+          )
         labels:
           severity: warning
         annotations:
@@ -51,17 +75,31 @@ groups:
           runbook: docs/TROUBLE.md#heraldelectorintrouble
 
       - alert: HeraldLeaderFlapping
-        expr: max by (cluster, election) (increase(herald_leader_changes_total[15m])) > 4
+        # Only the successor counts a change, so the sum counts each once. increase() is used only across
+        # a restart, because its extrapolation can double the count of a short series.
+        # Electors before 0.4 lack that counter. If all of them do, planned changes count too.
+        expr: >-
+          sum by (cluster, election) (
+            floor(increase(herald_elector_unplanned_changes_total[15m]))
+            and resets(herald_elector_unplanned_changes_total[15m]) > 0
+            or last_over_time(herald_elector_unplanned_changes_total[15m])
+            and on (cluster, job, instance) time() - last_over_time(process_start_time_seconds[15m]) < 900
+            or last_over_time(herald_elector_unplanned_changes_total[15m])
+            - min_over_time(herald_elector_unplanned_changes_total[15m])
+          ) > 2
+          or max by (cluster, election) (increase(herald_leader_changes_total[15m])) > 4
+          unless on (cluster, election) last_over_time(herald_elector_unplanned_changes_total[15m])
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.election }} had {{ $value | printf "%.0f" }} new leaders within 15 minutes'
-          description: Read the reason of "leadership ended" in the logs of the former leaders.
+          description: Run herald history ELECTION. It shows why each leadership ended.
           runbook: docs/TROUBLE.md#heraldleaderflapping
 
       - alert: HeraldViewExpired
+        # An elector that has heard of no leader since its start has only the second metric.
         expr: >-
-          herald_leader_valid_seconds == 0
+          (herald_leader_valid_seconds or herald_elector_leading) == 0
           and on (cluster, election) max by (cluster, election) (herald_leader_valid_seconds) > 0
         for: 1m
         labels:
@@ -106,7 +144,10 @@ groups:
           runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
       - alert: HeraldKeysRefused
-        expr: increase(herald_reloads_total{outcome="refused"}[1h]) > 0
+        expr: >-
+          increase(herald_reloads_total{outcome="refused"}[1h]) > 0
+          or last_over_time(herald_reloads_total{outcome="refused"}[1h]) > 0
+          and on (cluster, job, instance) time() - last_over_time(process_start_time_seconds[1h]) < 3600
         labels:
           severity: warning
         annotations:
@@ -115,7 +156,10 @@ groups:
           runbook: docs/TROUBLE.md#heraldkeysrefused
 
       - alert: HeraldForgedNews
-        expr: increase(herald_records_refused_total{reason=~"unsigned|bad-signature"}[10m]) > 0
+        expr: >-
+          increase(herald_records_refused_total{reason=~"unsigned|bad-signature"}[10m]) > 0
+          or last_over_time(herald_records_refused_total{reason=~"unsigned|bad-signature"}[10m]) > 0
+          and on (cluster, job, instance) time() - last_over_time(process_start_time_seconds[10m]) < 600
         labels:
           severity: critical
         annotations:
