@@ -199,7 +199,7 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: The certificate of a ends in 1d 0h 0m 0s
-              description: Run herald certs again and copy the folders. No restart is needed.
+              description: Run herald certs again and copy the folders. Herald needs no restart, but etcd does if its CA was renewed.
               runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
   - name: a CA that ends in a day, beside a certificate that lasts
@@ -217,7 +217,7 @@ tests:
           - exp_labels: { severity: warning, instance: a }
             exp_annotations:
               summary: The certificate of a ends in 1d 0h 0m 0s
-              description: Run herald certs again and copy the folders. No restart is needed.
+              description: Run herald certs again and copy the folders. Herald needs no restart, but etcd does if its CA was renewed.
               runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
   - name: a new certificate that cannot be used

@@ -140,7 +140,7 @@ groups:
           severity: warning
         annotations:
           summary: The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}
-          description: Run herald certs again and copy the folders. No restart is needed.
+          description: Run herald certs again and copy the folders. Herald needs no restart, but etcd does if its CA was renewed.
           runbook: docs/TROUBLE.md#heraldcertificateendssoon
 
       - alert: HeraldKeysRefused

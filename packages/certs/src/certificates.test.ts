@@ -294,7 +294,10 @@ describe('herald certs', () => {
     await writeClusterKeys({ ...keys, nowMs: Date.UTC(2020, 0, 1) });
     const { exit, stderr } = await run('--cluster', 'demo');
     assert.equal(exit, 0);
-    assert.match(stderr, /authority was at the end of its life .* copy every folder again/);
+    assert.match(
+      stderr,
+      /authority was at the end of its life .* copy every folder again.* etcd .* restart/,
+    );
     const { keyId } = parseSigningKey(await readFile('keys/elector-1/signing.key', 'utf8'));
     assert.ok(stderr.includes(`${keyId}  keys/elector-1/signing.key`));
     assert.match(stderr, /Otherwise the old key returns/);

@@ -88,7 +88,8 @@ export const certsCommand = defineCommand({
     }
     if (folders.some(({ holder, outcome }) => holder === 'authority' && outcome === 'renewed')) {
       note(
-        'The authority was at the end of its life and was renewed with the same key: copy every folder again, in any order.\n',
+        'The authority was at the end of its life and was renewed with the same key: copy every folder again, in any order. ' +
+          'If etcd uses these folders, then restart its members one after the other.\n',
       );
     }
     if (folders.some(({ outcome }) => outcome === 'renewed'))

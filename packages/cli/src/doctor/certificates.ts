@@ -17,7 +17,8 @@ const soonMs = 14 * 86_400_000;
 const renewals = {
   ca: 'run "herald certs" again, and copy ca.pem to every machine before the old CA expires',
   cert: 'run "herald certs" again, and copy the new folder here; running programs read it automatically',
-  etcdCa: "renew the CA of etcd's certificates, and copy it here",
+  etcdCa:
+    "renew the CA of etcd's certificates, copy it here and to etcd, and restart etcd's members one after the other",
   etcdCert: 'run "herald certs" again, or ask the operator of etcd for a new certificate',
 } as const;
 

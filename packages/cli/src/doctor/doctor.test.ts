@@ -1,12 +1,16 @@
 /** Tests the single checks of `herald doctor`. `real-cluster.slow.test.ts` tests the whole command. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
-import { checkEnd } from './certificates.ts';
+import { rootCertificates } from 'node:tls';
+import { temporaryFolder } from '@herald/testbed';
+import { checkEnd, checkFiles } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd, judgeEtcd } from './etcd.ts';
 import type { EtcdFacts } from './etcd.ts';
 import { compareClocks } from './members.ts';
@@ -44,6 +48,14 @@ test('clocks are compared correctly when their 32 bits wrap around', () => {
   const first = { remoteMs: 2 ** 31 - 500, localMs: 0, errorMs: 1 };
   const second = { remoteMs: -(2 ** 31) + 600, localMs: 1_000, errorMs: 1 };
   assert.deepEqual(compareClocks(first, second), { rate: 1.1, errorShare: 0.002 });
+});
+
+test("the remedy for etcd's CA includes a restart of etcd", async () => {
+  await using folder = await temporaryFolder('herald-doctor');
+  const etcdCa = join(folder.path, 'etcd-ca.pem');
+  await writeFile(etcdCa, rootCertificates[0] ?? '');
+  const [found] = checkFiles({ etcdCa }, Date.parse('2999-01-01'));
+  assert.match(found?.remedy ?? '', /restart etcd/);
 });
 
 test('a certificate is reported from two weeks before it expires', () => {

@@ -8,7 +8,14 @@ import type { Problem } from './problem.ts';
 /** As in the alert `HeraldCertificateEndsSoon`. */
 const soonMs = 14 * 24 * 3_600_000;
 
-const remedy = 'renew it, for example with herald certs, and copy the files. No restart is needed';
+/** etcd reads its CA only at its start. */
+function remedyFor(file?: string): string {
+  const restart =
+    file === 'etcd-ca'
+      ? "Then restart etcd's members one after the other"
+      : 'Herald needs no restart';
+  return `renew it, for example with herald certs, and copy the files. ${restart}`;
+}
 
 export function expiredCertificates(
   { certificates }: ClusterState,
@@ -16,14 +23,14 @@ export function expiredCertificates(
 ): readonly Problem[] {
   const { expiredNodes = [], expiries = [] } = certificates ?? {};
   const expired = alike(expiries.filter(({ expiresAtMs }) => expiresAtMs <= nowMs));
+  const nodes = `${listNames(expiredNodes.toSorted())}: the certificate or its CA has expired`;
   return [
-    ...expired.map(
-      ({ expiresAtMs, text }) => `${text} expired ${formatSpan(nowMs - expiresAtMs)} ago`,
-    ),
-    ...(expiredNodes.length === 0
-      ? []
-      : [`${listNames(expiredNodes.toSorted())}: the certificate or its CA has expired`]),
-  ].map((problem) => ({ problem, remedy }));
+    ...expired.map(({ expiresAtMs, file, text }) => ({
+      problem: `${text} expired ${formatSpan(nowMs - expiresAtMs)} ago`,
+      remedy: remedyFor(file),
+    })),
+    ...(expiredNodes.length === 0 ? [] : [{ problem: nodes, remedy: remedyFor() }]),
+  ];
 }
 
 export function expiringCertificates(
@@ -33,7 +40,8 @@ export function expiringCertificates(
   const isSoon = ({ expiresAtMs }: HeldExpiry): boolean =>
     expiresAtMs > nowMs && expiresAtMs - nowMs < soonMs;
   return alike(certificates?.expiries.filter(isSoon) ?? []).map(
-    ({ expiresAtMs, text }) => `${text} expires in ${formatSpan(expiresAtMs - nowMs)}; ${remedy}`,
+    ({ expiresAtMs, file, text }) =>
+      `${text} expires in ${formatSpan(expiresAtMs - nowMs)}; ${remedyFor(file)}`,
   );
 }
 
@@ -45,7 +53,9 @@ const fileNames: Readonly<Record<string, string>> = {
 };
 
 /** A certificate that many members hold is reported once. The earliest comes first. */
-function alike(expiries: readonly HeldExpiry[]): readonly { expiresAtMs: number; text: string }[] {
+function alike(
+  expiries: readonly HeldExpiry[],
+): readonly { expiresAtMs: number; file: string; text: string }[] {
   const groups = new Map<string, { readonly first: HeldExpiry; readonly holders: string[] }>();
   for (const each of expiries.toSorted((a, b) => a.expiresAtMs - b.expiresAtMs)) {
     const key = `${each.file} ${each.expiresAtMs} ${each.subject}`;
@@ -55,6 +65,6 @@ function alike(expiries: readonly HeldExpiry[]): readonly { expiresAtMs: number;
   }
   return Array.from(groups.values(), ({ first: { expiresAtMs, file, subject }, holders }) => {
     const text = `the certificate "${subject}" in ${fileNames[file] ?? file}`;
-    return { expiresAtMs, text: `${listNames(holders.sort())}: ${visibleText(text)}` };
+    return { expiresAtMs, file, text: `${listNames(holders.sort())}: ${visibleText(text)}` };
   });
 }

@@ -68,8 +68,8 @@ const withElectors = (...electors: readonly ElectorState[]): ClusterState => ({
 const withB = (changed: Partial<CandidacyState>): ClusterState =>
   withElectors(a, elector('b', changed));
 
-function withExpiry(inMs: number): ClusterState {
-  const expiry = { file: 'etcd-cert', subject: 'CN=x', expiresAtMs: nowMs + inMs };
+function withExpiry(inMs: number, file = 'etcd-cert'): ClusterState {
+  const expiry = { file, subject: 'CN=x', expiresAtMs: nowMs + inMs };
   const expiries = ['a', 'b'].map((holder) => ({ holder, ...expiry }));
   return { ...well, certificates: { askedAtMs: nowMs, expiries, expiredNodes: [] } };
 }
@@ -226,6 +226,12 @@ test('a certificate that expires within two weeks is a note, not a problem', () 
   assert.deepEqual(problemsOf(withExpiry(5 * dayMs), nowMs), []);
   assert.match(notesOf(withExpiry(5 * dayMs), nowMs).join(), /etcd\.pem expires in 5 days/);
   assert.deepEqual(notesOf(withExpiry(15 * dayMs), nowMs), []);
+});
+
+test("the remedy for etcd's CA includes a restart of etcd", () => {
+  assert.match(notesOf(withExpiry(60_000, 'etcd-ca'), nowMs).join(), /restart etcd/);
+  assert.match(problemsOf(withExpiry(-1, 'etcd-ca'), nowMs)[0]?.remedy ?? '', /restart etcd/);
+  assert.match(notesOf(withExpiry(60_000, 'ca'), nowMs).join(), /needs no restart/);
 });
 
 test('a leader that is known only from its record is not reported if it is a member', () => {
