@@ -15,7 +15,20 @@ test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {
   }
   await using folder = await temporaryFolder('herald-prometheus');
   const file = join(folder.path, 'file');
-  for (const text of Object.values(await showCluster(async ({ metrics }) => metrics))) {
+  const shown = await showCluster(async ({ metrics }) => metrics);
+  // increase() misses the first event of a counter that appears only with it.
+  for (const series of [
+    /^herald_elector_unplanned_changes_total\b.* 0$/m,
+    /^herald_job_runs_total\b.*"failed".* 0$/m,
+    /^herald_job_runs_total\b.*"cut-off".* 0$/m,
+    /^herald_reloads_total\b.*"refused".* 0$/m,
+    /^herald_records_refused_total\b.*"unsigned".* 0$/m,
+    /^herald_records_refused_total\b.*"bad-signature".* 0$/m,
+    /^process_start_time_seconds\b/m,
+  ]) {
+    assert.match(shown.elector, series);
+  }
+  for (const text of Object.values(shown)) {
     await writeFile(file, text);
     await runTool('sh', ['-c', 'promtool check metrics <"$0"', file]);
   }
@@ -25,6 +38,7 @@ test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {
   const dashboard = await readFile(join(deployFolder, 'grafana/herald.json'), 'utf8');
   const queries = dashboard.match(/(?<="expr": )".*"/g) ?? [];
   assert.ok(queries.length > 20);
+  assert.match(queries.join(), /herald_elector_unplanned_changes_total/);
   const rules = queries.map((query, index) => {
     const expr = query.replaceAll('$__rate_interval', '5m').replaceAll(/\$\w+/g, '.*');
     return `  - { record: 'query:${index}', expr: ${expr} }`;
