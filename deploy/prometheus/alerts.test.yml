@@ -129,7 +129,7 @@ tests:
           - exp_labels: { severity: warning, election: payments, instance: a }
             exp_annotations:
               summary: Elector a cannot do its work in payments
-              description: Run herald status. The elector cannot reach etcd, or its service is unhealthy.
+              description: Run herald status. Usually the elector cannot reach etcd, or its service is unhealthy.
               runbook: docs/TROUBLE.md#heraldelectorintrouble
 
   - name: a new leader every minute, among electors that do not count unplanned changes

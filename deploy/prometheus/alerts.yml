@@ -71,7 +71,7 @@ groups:
           severity: warning
         annotations:
           summary: Elector {{ $labels.instance }} cannot do its work in {{ $labels.election }}
-          description: Run herald status. The elector cannot reach etcd, or its service is unhealthy.
+          description: Run herald status. Usually the elector cannot reach etcd, or its service is unhealthy.
           runbook: docs/TROUBLE.md#heraldelectorintrouble
 
       - alert: HeraldLeaderFlapping
