@@ -40,6 +40,7 @@ test('changes of leader and the time without one are counted, however short, but
   assert.equal(await metric('missing_seconds_total'), 0, 'its last word is still true');
   nowMs += 60;
   assert.equal(await metric('missing_seconds_total'), 0.06);
+  assert.equal(await metric('unheard_seconds_total'), 3.16);
   assert.equal(await metric('valid_seconds'), 0);
   lead(9n, 0);
   nowMs += 1_000;
@@ -49,6 +50,7 @@ test('changes of leader and the time without one are counted, however short, but
   lead(11n, 0);
   nowMs += 500;
   assert.equal(await metric('missing_seconds_total'), 0.1);
+  assert.equal(await metric('unheard_seconds_total'), 3.3);
   assert.equal(await metric('changes_total'), 3);
   assert.equal(await metric('epoch'), 11);
   assert.equal(await metric('valid_seconds'), 2.5);

@@ -3,6 +3,7 @@ import { ageMs, limits, validForMs } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { Member } from '@herald/member';
+import { LeaderSilence } from '../leader-silence.ts';
 import type { Metrics } from './metrics.ts';
 
 /** Spanning trees are shallow, so the buckets are narrow. */
@@ -22,6 +23,7 @@ interface ElectionHistory {
   missingMs: number;
   /** When the last record expires. */
   validUntilMs: number;
+  readonly silence: LeaderSilence;
 }
 
 /** Counts changes of leader and short gaps without a leader, which scrapes alone would miss. */
@@ -55,6 +57,7 @@ export class LeaderMeter {
     const { election, kind: says, version } = sealed.record;
     const known = this.#histories.get(election);
     const history = known ?? newHistory(appliedAtMs);
+    history.silence.applied(held);
     history.missingMs += missingSinceMs(history, appliedAtMs);
     history.validUntilMs = appliedAtMs + validForMs(held, appliedAtMs);
     if (!isChange && history === known) return;
@@ -115,11 +118,22 @@ export class LeaderMeter {
         return (history.missingMs + missingSinceMs(history, member.nowMs())) / 1_000;
       },
     );
+    addCounter(
+      'unheard_seconds_total',
+      "Time between a former leader's last own record and its successor's first, including an ongoing gap",
+      ({ silence }) => silence.totalMs(member.nowMs()) / 1_000,
+    );
   }
 }
 
 function newHistory(nowMs: number): ElectionHistory {
-  return { lastLeadership: '', leaderships: 0, missingMs: 0, validUntilMs: nowMs };
+  return {
+    lastLeadership: '',
+    leaderships: 0,
+    missingMs: 0,
+    validUntilMs: nowMs,
+    silence: new LeaderSilence(),
+  };
 }
 
 /** For how long no leader has been known. */

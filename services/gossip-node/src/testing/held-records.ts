@@ -1,0 +1,34 @@
+/** Records of the election `payments`, as a member holds them at the moment that they are issued. */
+import { parseElectionName, parseNodeId } from '@herald/core';
+import type { HeldRecord, LeaderRecord } from '@herald/core';
+import { encodeRecord } from '@herald/wire';
+
+const election = parseElectionName('payments');
+
+interface ClaimOptions {
+  /** Default: the leader itself. */
+  readonly issuer?: string;
+  readonly renewal?: number;
+  readonly validityMs?: number;
+}
+
+export function claim(
+  atMs: number,
+  id: string,
+  epoch: bigint,
+  { issuer = id, renewal = 0, validityMs = 3_000 }: ClaimOptions = {},
+): HeldRecord {
+  const version = { lineage: 0, epoch, sequence: epoch, renewal };
+  const leader = { id: parseNodeId(id), address: '127.0.0.1:1', metadata: {} };
+  const base = { election, version, issuer: parseNodeId(issuer) };
+  return held(atMs, { ...base, kind: 'leader', leader, validityMs });
+}
+
+export function vacancy(atMs: number, issuer: string, epoch: bigint): HeldRecord {
+  const version = { lineage: 0, epoch, sequence: epoch + 1n, renewal: 0 };
+  return held(atMs, { kind: 'vacancy', election, version, issuer: parseNodeId(issuer) });
+}
+
+function held(appliedAtMs: number, record: LeaderRecord): HeldRecord {
+  return { sealed: encodeRecord(record), appliedAtMs, ageAtApplyMs: 0, hops: 1 };
+}
