@@ -310,6 +310,7 @@ describe('members and convergence over HTTP', () => {
       '/readyz',
       '/v1/elections',
       '/v1/elections/{election}/convergence',
+      '/v1/elections/{election}/history',
       '/v1/elections/{election}/leader',
       '/v1/elections/{election}/watch',
       '/v1/members',

@@ -3,19 +3,10 @@
  * and a few other electors, but only while the page is open. The cost does not depend on the number of readers.
  */
 import type { Address } from '@herald/core';
-import { ElectorClient, insecureChannel } from '@herald/wire';
-import type {
-  ElectionStatus,
-  HandOver,
-  JobInfo,
-  JobRun,
-  StatusResponse,
-  TlsKeeper,
-} from '@herald/wire';
+import { monotonicNowMs } from '@herald/program/clock';
+import type { ElectionStatus, HandOver, JobInfo, JobRun, StatusResponse } from '@herald/wire';
 import type { LeaderSource } from '../http/index.ts';
-
-/** Asks an elector for the status of all its elections. */
-export type AskElector = (address: Address) => Promise<StatusResponse>;
+import type { AskElector } from './ask-elector.ts';
 
 export interface JobFacts {
   readonly election: string;
@@ -45,26 +36,6 @@ const askEveryMs = { usual: 10_000, leaderless: 3_000 } as const;
  */
 const othersMax = 8;
 const electorsPerRoundMax = 16;
-const timeoutMs = 2_000;
-
-/**
- * Uses a new connection for each question, because an idle one would be closed before the next question.
- *
- * @param tls Undefined: plain text
- */
-export function createAskElector(tls: TlsKeeper | undefined): AskElector {
-  return (address) =>
-    new Promise((resolve, reject) => {
-      const client = new ElectorClient(address, tls?.channel('elector') ?? insecureChannel());
-      // gRPC takes the deadline as a time of day, and converts it into a timer.
-      const deadline = new Date().getTime() + timeoutMs;
-      client.status({ election: undefined }, { deadline }, (error, answer) => {
-        client.close();
-        if (error === null && answer !== undefined) resolve(answer);
-        else reject(error ?? new Error('no answer'));
-      });
-    });
-}
 
 export class ElectorReports {
   readonly #member: LeaderSource;
@@ -76,6 +47,7 @@ export class ElectorReports {
     string,
     { readonly epoch: bigint; readonly facts: HandOverFacts }
   >();
+  readonly #starts = new Map<string, { readonly epoch: bigint; readonly atMs: number }>();
 
   constructor(member: LeaderSource, ask: AskElector) {
     this.#member = member;
@@ -99,6 +71,12 @@ export class ElectorReports {
   handOverOf(election: string, epoch: bigint): HandOverFacts | undefined {
     const known = this.#handOvers.get(election);
     return known?.epoch === epoch ? known.facts : undefined;
+  }
+
+  /** How long the leader of this epoch has led. Undefined if it has not reported that. */
+  ledForMs(election: string, epoch: bigint): number | undefined {
+    const known = this.#starts.get(election);
+    return known?.epoch === epoch ? monotonicNowMs() - known.atMs : undefined;
   }
 
   /**
@@ -125,7 +103,7 @@ export class ElectorReports {
       .sort((a, b) => agoOf(b) - agoOf(a));
     for (const address of due.slice(0, electorsPerRoundMax)) {
       this.#lastAskedMs.set(address, nowMs);
-      void this.#ask(address).then(
+      void this.#ask.status(address).then(
         (status) => {
           if (this.#lastAskedMs.has(address)) this.#update(address, status);
         },
@@ -141,8 +119,10 @@ export class ElectorReports {
       id: electorId,
       elections: elections.map(({ election, state, trouble }) => ({ election, state, trouble })),
     });
-    for (const { election, epoch, handOver, job, state } of elections) {
+    for (const { election, epoch, handOver, job, ledForMs, state } of elections) {
       if (state !== 'leading') continue;
+      // An elector of an earlier version reports 0.
+      if (ledForMs > 0) this.#starts.set(election, { epoch, atMs: monotonicNowMs() - ledForMs });
       if (job === undefined) this.#jobs.delete(election);
       else this.#jobs.set(election, factsOf(election, job));
       if (handOver === undefined) {

@@ -3,6 +3,7 @@
  * are less frequent if they take long.
  */
 import { formatVersion } from '@herald/core';
+import type { Address } from '@herald/core';
 import type { AnsweringMember } from '@herald/member';
 import { leaderReply } from '@herald/program/http';
 import { monotonicNowMs } from '@herald/program/clock';
@@ -55,11 +56,8 @@ export class Overview {
       .elections()
       .flatMap((election) => knownLeaderIn(this.#member.answer(election)) ?? []);
     const timeline = this.#timeline.events(this.#member.nowMs());
-    const reachable = all
-      .filter(({ contact, facts }) => contact.role === 'elector' && standingOf(facts) === 'up')
-      .map(({ contact }) => contact.address);
     const isLeaderless = known.length === 0 || known.some(({ status }) => status !== 'current');
-    this.#reports?.refresh(startMs, reachable, isLeaderless);
+    this.#reports?.refresh(startMs, reachableElectors(all), isLeaderless);
     const electors = this.#reports?.electors ?? [];
     const jobs = this.#reports?.jobs ?? [];
     this.#parts = [
@@ -80,17 +78,31 @@ export class Overview {
     const nowMs = this.#member.nowMs();
     const data = known.map((each) => {
       const { election, version } = each.record;
-      const sinceMs = Math.max(0, Math.round(nowMs - (this.#timeline.sinceMs(election) ?? nowMs)));
-      const handOver =
-        each.status === 'current' ? this.#reports?.handOverOf(election, version.epoch) : undefined;
-      return { ...leaderReply(each), sinceMs, handOver };
+      const reports = each.status === 'current' ? this.#reports : undefined;
+      const ledForMs = reports?.ledForMs(election, version.epoch);
+      const seenForMs = nowMs - (this.#timeline.sinceMs(election) ?? nowMs);
+      return {
+        ...leaderReply(each),
+        sinceMs: Math.max(0, Math.round(ledForMs ?? seenForMs)),
+        isSinceKnown: ledForMs !== undefined || this.#timeline.isSinceKnown(election),
+        unheardMs: this.#timeline.unheardMs(election, nowMs),
+        handOver: reports?.handOverOf(election, version.epoch),
+      };
     });
     const key = known.map(({ record, status }) =>
       [record.election, formatVersion(record.version), status].join(' '),
     );
-    const handOvers = JSON.stringify(data.map(({ handOver }) => handOver));
-    return { event: 'elections', data, key: key.join() + handOvers };
+    const reported = JSON.stringify(
+      data.map(({ handOver, isSinceKnown }) => [handOver, isSinceKnown]),
+    );
+    return { event: 'elections', data, key: key.join() + reported };
   }
+}
+
+export function reachableElectors(members: readonly MemberInfo[]): readonly Address[] {
+  return members
+    .filter(({ contact, facts }) => contact.role === 'elector' && standingOf(facts) === 'up')
+    .map(({ contact }) => contact.address);
 }
 
 function memberFacts({ contact, facts, linked }: MemberInfo): object {

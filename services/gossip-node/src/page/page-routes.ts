@@ -1,4 +1,4 @@
-/** The routes of the page: its files, and a stream of everything that it shows. */
+/** The routes of the page: its files, a stream of the present state, and the history of an election. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Member } from '@herald/member';
 import { addApiRoute, invalidRequest, noParameters } from '@herald/program/http';
@@ -6,8 +6,9 @@ import { heraldVersion } from '@herald/program';
 import type { EventStreams, HttpRoutes, ServerEvent } from '@herald/program/http';
 import { z } from 'zod';
 import { tooManyStreams, sendEvents } from '../http/index.ts';
+import type { AskElector } from './ask-elector.ts';
 import { ElectorReports } from './elector-reports.ts';
-import type { AskElector } from './elector-reports.ts';
+import { addHistoryRoute } from './history-route.ts';
 import { updateEveryMs, Overview } from './overview.ts';
 import type { OverviewSource } from './overview.ts';
 import { addPageFiles } from './page-files.ts';
@@ -20,7 +21,7 @@ export interface PageOptions {
   readonly streams: EventStreams;
   /** Whether the page has buttons that break things. Only the lab has them. */
   readonly isLab: boolean;
-  /** Asks electors for their state. Without it, the page shows no jobs, no standbys and no trouble with etcd. */
+  /** Asks electors for their state. Without it, the page shows no history, no jobs, no standbys and no trouble with etcd. */
   readonly askElector?: AskElector | undefined;
 }
 
@@ -40,6 +41,7 @@ export function addPageRoutes(
   const { cluster, nodeId } = member;
   const node = { cluster, nodeId, version: heraldVersion, lab: isLab };
   addPageFiles(routes);
+  addHistoryRoute(routes, member, askElector, reports);
   addApiRoute(routes, {
     path: '/v1/overview',
     summary: 'Elections, members, and what happened lately, as server-sent events',

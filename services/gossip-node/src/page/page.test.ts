@@ -16,7 +16,7 @@ import type { JobInfo } from '@herald/wire';
 import { createGossipNode } from '../gossip-node.ts';
 import type { GossipNode } from '../gossip-node.ts';
 import { addNodeRoutes } from '../node-routes.ts';
-import type { AskElector } from './elector-reports.ts';
+import type { AskElector } from './ask-elector.ts';
 import { addPageFiles } from './page-files.ts';
 
 const listen = { host: '127.0.0.1', port: 0 };
@@ -25,6 +25,8 @@ const logger = createLogger({ name: 'test', level: 'fatal', destination });
 
 const serve = (register: NonNullable<OperationsServerOptions['register']>) =>
   startOperationsServer({ listen, logger, register });
+
+const history: AskElector['history'] = () => Promise.resolve({ leaderships: [] });
 
 function startNode(name: string, seeds: GossipNode['address'][] = []): Promise<GossipNode> {
   const cluster = parseClusterName('page-tests');
@@ -49,6 +51,7 @@ interface Overview {
     readonly version: { readonly epoch: string };
     readonly leader?: { readonly id: string };
     readonly sinceMs: number;
+    readonly isSinceKnown: boolean;
     readonly handOver?: object;
   }[];
   members?: readonly { readonly id: string; readonly standing: string; readonly linked: boolean }[];
@@ -117,7 +120,7 @@ test('has the jobs of leading electors, and asks each elector once for all reade
   const electorId = parseNodeId('a');
   const run = { dueMs: 1, attempt: 1, begunMs: 1, endedMs: 2, electorId, result: 'ok', detail: '' };
   const job = { schedule: '0 3 * * *', timezone: 'UTC', nextDueMs: 3, runs: [run] } as JobInfo;
-  const askElector: AskElector = (address) => {
+  const status: AskElector['status'] = (address) => {
     asked.push(address);
     const election = parseElectionName('payments');
     const standing = { state: 'leading', epoch: 17n, leadingForMs: 1, ledForMs: 1 } as const;
@@ -125,7 +128,9 @@ test('has the jobs of leading electors, and asks each elector once for all reade
     const elections = [{ ...standing, election, job, best, place: 1, trouble: '' }];
     return Promise.resolve({ electorId, elections });
   };
-  await using server = await serve((routes) => addNodeRoutes(routes, node.member, { askElector }));
+  await using server = await serve((routes) =>
+    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
+  );
   const record = leader('a', 17n, 60_000);
   assert.ok(record.kind === 'leader');
   const electorAddress = parseAddress('10.0.0.1:7400');
@@ -141,14 +146,16 @@ test('has the jobs of leading electors, and asks each elector once for all reade
 test('P12: has the hand-over of a leader, but not for its successor', async () => {
   await using node = await startNode('n1');
   const shown = { step: 'stopping', waitingFor: 'a guarded call' } as const;
-  const askElector: AskElector = () => {
+  const status: AskElector['status'] = () => {
     const election = parseElectionName('payments');
     const standing = { state: 'leading', epoch: 17n, leadingForMs: 1, ledForMs: 1 } as const;
     const [best, handOver] = [node.member.answer(election), { ...shown, leftMs: 1 }];
     const elections = [{ ...standing, election, handOver, best, place: 1, trouble: '' }];
     return Promise.resolve({ electorId: parseNodeId('a'), elections });
   };
-  await using server = await serve((routes) => addNodeRoutes(routes, node.member, { askElector }));
+  await using server = await serve((routes) =>
+    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
+  );
   const record = leader('a', 17n, 60_000);
   assert.ok(record.kind === 'leader');
   const electorAddress = parseAddress('10.0.0.1:7400');
@@ -158,6 +165,47 @@ test('P12: has the hand-over of a leader, but not for its successor', async () =
   node.member.publish(leader('b', 18n, 60_000));
   const later = await readUntil(server.url, (seen) => seen.elections?.[0]?.leader?.id === 'b');
   assert.equal(later.elections?.[0]?.handOver, undefined);
+});
+
+test('a node that starts during a leadership takes its length from the leader', async () => {
+  await using node = await startNode('n1');
+  const status: AskElector['status'] = () => {
+    const election = parseElectionName('payments');
+    const standing = {
+      state: 'leading',
+      epoch: 17n,
+      leadingForMs: 1,
+      ledForMs: 3_600_000,
+    } as const;
+    const best = node.member.answer(election);
+    const elections = [{ ...standing, election, best, place: 1, trouble: '' }];
+    return Promise.resolve({ electorId: parseNodeId('a'), elections });
+  };
+  await using server = await serve((routes) =>
+    addNodeRoutes(routes, node.member, { askElector: { status, history } }),
+  );
+  const record = leader('a', 17n, 60_000);
+  assert.ok(record.kind === 'leader');
+  const electorAddress = parseAddress('10.0.0.1:7400');
+  const version = { ...record.version, renewal: 3_600 };
+  node.member.publish({ ...record, version, leader: { ...record.leader, electorAddress } });
+  const { elections } = await readUntil(server.url, (seen) => seen.elections?.[0]?.isSinceKnown);
+  assert.ok((elections?.[0]?.sinceMs ?? 0) >= 3_600_000);
+});
+
+test('the history of a known election names the problem if no elector can be asked', async () => {
+  await using node = await startNode('n1');
+  const askElector = { status: () => Promise.reject(new Error('unused')), history };
+  await using server = await serve((routes) => addNodeRoutes(routes, node.member, { askElector }));
+  const url = `${server.url}/v1/elections/payments/history`;
+  assert.equal((await fetch(url)).status, 404);
+  node.member.publish(leader('a', 17n, 60_000));
+  const problem = 'this node can reach no elector';
+  assert.deepEqual(await (await fetch(url)).json(), {
+    election: 'payments',
+    leaderships: [],
+    problem,
+  });
 });
 
 /** `fetch` undoes encodings by itself. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { HeldRecord, LeaderRecord, MemberStatus, MemberView } from '@herald/core';
+import { claim, vacancy } from '../testing/held-records.ts';
 import { Timeline } from './timeline.ts';
 import type { TimelineEvent } from './timeline.ts';
 
@@ -22,7 +23,7 @@ function held(appliedAtMs: number, record: Partial<LeaderRecord>, epoch = 1n): H
 
 function leads(atMs: number, id: string, epoch: bigint, validityMs = 3_000): HeldRecord {
   const leader = { id: parseNodeId(id), address: '10.0.0.1:80', metadata: {} };
-  return held(atMs, { kind: 'leader', leader, validityMs }, epoch);
+  return held(atMs, { kind: 'leader', leader, validityMs, issuer: leader.id }, epoch);
 }
 
 interface Seen {
@@ -71,7 +72,14 @@ describe('the timeline', () => {
     assert.deepEqual(eventsOf(timeline, 3_500), [
       { at: '1000', kind: 'leader', epoch: '1', leaderId: 'a' },
       { at: '3000', kind: 'vacant', epoch: '1', leaderId: 'a' },
-      { at: '3400', kind: 'leader', epoch: '2', leaderId: 'b', withoutLeaderMs: 400 },
+      {
+        at: '3400',
+        kind: 'leader',
+        epoch: '2',
+        leaderId: 'b',
+        withoutLeaderMs: 400,
+        unheardMs: 1_400,
+      },
     ]);
   });
 
@@ -93,7 +101,7 @@ describe('the timeline', () => {
     assert.equal(timeline.sinceMs(election), 1_000);
     timeline.applied(leads(3_000, 'a', 2n));
     assert.deepEqual(eventsOf(timeline, 3_000), [
-      { at: '1000', kind: 'vacant', epoch: '1' },
+      { at: '1000', kind: 'vacant', epoch: '1', beganEarlier: true },
       { at: '3000', kind: 'leader', epoch: '2', leaderId: 'a' },
     ]);
   });
@@ -152,6 +160,33 @@ describe('the timeline', () => {
       ['2', 'a cannot be reached'],
       ['3', 'b left'],
     ]);
+  });
+
+  test('has the time since the former leader was heard, which vouching does not shorten', () => {
+    const timeline = start();
+    timeline.applied(claim(1_000, 'a', 1n));
+    timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 10_800 }));
+    timeline.applied(claim(14_000, 'b', 2n));
+    const { unheardMs, withoutLeaderMs } = timeline.events(14_000).at(-1) ?? {};
+    assert.deepEqual([withoutLeaderMs, unheardMs], [200, 13_000]);
+  });
+
+  test('does not date a leadership or a vacancy whose start it has missed', () => {
+    for (const first of [claim(1_000, 'a', 1n, { renewal: 500 }), vacancy(1_000, 'a', 1n)]) {
+      const timeline = start();
+      timeline.applied(first);
+      assert.equal(timeline.isSinceKnown(election), false);
+      assert.equal(timeline.events(1_000)[0]?.beganEarlier, true);
+      timeline.applied(claim(2_000, 'b', 2n));
+      assert.equal(timeline.isSinceKnown(election), true);
+      timeline.applied(vacancy(3_000, 'b', 2n));
+      assert.equal(timeline.isSinceKnown(election), true);
+      // The member is cut off, twice.
+      timeline.applied(vacancy(60_000, 'c', 3n));
+      assert.equal(timeline.isSinceKnown(election), false);
+      timeline.applied(claim(120_000, 'd', 4n, { renewal: 30 }));
+      assert.equal(timeline.isSinceKnown(election), false);
+    }
   });
 
   test('is bounded', () => {

@@ -6,6 +6,7 @@
 import type { ElectionName, HeldRecord, MemberView, Version } from '@herald/core';
 import { limits } from '@herald/core';
 import { dropOldest } from '@herald/member';
+import { LeaderSilence } from '../leader-silence.ts';
 
 const entriesMax = 200;
 /** Members named in a shared event. Further ones are only counted. */
@@ -21,6 +22,8 @@ const spanMsMax = 15_000;
  * The loss is noticed some seconds before or after the successor takes over.
  */
 const causeGapMsMax = 20_000;
+/** A leader that appears within this time of its predecessor's expiry has only just begun. */
+const takeoverMsMax = 2_000;
 
 type LeaderKind = 'leader' | 'vacant' | 'expired';
 type MemberKind = 'unreachable' | 'back' | 'joined' | 'left';
@@ -38,6 +41,10 @@ export interface TimelineEvent {
   readonly count?: number;
   /** How long this member knew no leader. */
   readonly withoutLeaderMs?: number;
+  /** The time since the former leader's last own record. */
+  readonly unheardMs?: number;
+  /** Set if this state began earlier, and `at` is only when this member learnt of it. */
+  readonly beganEarlier?: true;
 }
 
 interface TimelineEntry {
@@ -55,6 +62,10 @@ interface LastLeader {
   /** Undefined if there has been none since this member started. */
   readonly leaderId: string | undefined;
   readonly sinceMs: number;
+  /** False if the leadership may have begun long before `sinceMs`. */
+  readonly sawStart: boolean;
+  /** False if `endedMs` may not be the end of the last leadership. */
+  sawEnd: boolean;
   untilMs: number;
   /** When the leadership ended. Undefined while the leader leads. */
   endedMs: number | undefined;
@@ -63,6 +74,7 @@ interface LastLeader {
 export class Timeline {
   readonly #entries: TimelineEntry[] = [];
   readonly #leaderships = new Map<ElectionName, LastLeader>();
+  readonly #silences = new Map<ElectionName, LeaderSilence>();
   /** How each lost member was lost. */
   readonly #causesByMember = new Map<string, string>();
   readonly #toDate: (ms: number) => Date;
@@ -84,16 +96,45 @@ export class Timeline {
     return endedMs ?? sinceMs;
   }
 
+  /** If false, `sinceMs` is only when this member learnt of the present state. */
+  isSinceKnown(election: ElectionName): boolean {
+    const { endedMs, sawEnd, sawStart } = this.#leaderships.get(election) ?? {};
+    return (endedMs === undefined ? sawStart : sawEnd) ?? false;
+  }
+
+  /** The time since the last leader's last own record. Undefined if this member has seen none. */
+  unheardMs(election: ElectionName, nowMs: number): number | undefined {
+    return this.#silences.get(election)?.unheardMs(nowMs);
+  }
+
   /** To be called with each record that the member applies. */
-  applied({ sealed: { record }, appliedAtMs, ageAtApplyMs }: HeldRecord): void {
+  applied(held: HeldRecord): void {
+    const { election } = held.sealed.record;
+    // The event needs the silence of the former leader, so it comes first.
+    this.#addRecord(held);
+    const silence = this.#silences.get(election) ?? new LeaderSilence();
+    silence.applied(held);
+    this.#silences.set(election, silence);
+    dropOldest(this.#silences, limits.electionsMax);
+  }
+
+  #addRecord({ sealed: { record }, appliedAtMs, ageAtApplyMs }: HeldRecord): void {
     const { election, version } = record;
     this.#addExpiry(election, appliedAtMs);
     const before = this.#leaderships.get(election);
+    const isSameEpoch =
+      before?.version.epoch === version.epoch && before.version.lineage === version.lineage;
     if (record.kind === 'vacancy') {
-      if (before?.endedMs !== undefined) return;
+      if (before?.endedMs !== undefined) {
+        // Another leader has come and gone while this member was cut off.
+        if (!isSameEpoch) before.sawEnd = false;
+        return;
+      }
       const { leaderId, sinceMs = appliedAtMs, untilMs = appliedAtMs } = before ?? {};
-      this.#set(election, { version, leaderId, sinceMs, untilMs, endedMs: appliedAtMs });
-      const event = { ...this.#facts(election), kind: 'vacant' } as const;
+      const saw = { sawStart: isSameEpoch && before.sawStart, sawEnd: before !== undefined };
+      this.#set(election, { version, leaderId, sinceMs, untilMs, endedMs: appliedAtMs, ...saw });
+      const beganEarlier = before === undefined || undefined;
+      const event = { ...this.#facts(election), kind: 'vacant', beganEarlier } as const;
       const isForeign = record.unknownHolder === true;
       const cause = isForeign ? "a candidate that is not Herald's holds the election" : undefined;
       this.#add(appliedAtMs, leaderId, event, cause);
@@ -101,20 +142,33 @@ export class Timeline {
     }
     const issuedMs = appliedAtMs - ageAtApplyMs;
     const untilMs = issuedMs + record.validityMs;
-    const isSameEpoch =
-      before?.version.epoch === version.epoch && before.version.lineage === version.lineage;
     if (isSameEpoch && before.endedMs === undefined) {
       before.untilMs = untilMs;
       return;
     }
     const leaderId = record.leader.id;
     const sinceMs = isSameEpoch ? before.sinceMs : issuedMs;
-    this.#set(election, { version, leaderId, sinceMs, untilMs, endedMs: undefined });
+    const isFirstRecord =
+      record.issuer === leaderId && version.sequence === version.epoch && version.renewal === 0;
+    const followsClosely = before?.sawEnd === true && issuedMs - before.untilMs <= takeoverMsMax;
+    const sawStart = isSameEpoch ? before.sawStart : isFirstRecord || followsClosely;
+    this.#set(election, {
+      version,
+      leaderId,
+      sinceMs,
+      untilMs,
+      endedMs: undefined,
+      sawStart,
+      sawEnd: true,
+    });
     const endedMs = before?.endedMs;
     const isFirst = before?.leaderId === undefined;
     const withoutLeaderMs =
       isFirst || endedMs === undefined ? undefined : Math.round(appliedAtMs - endedMs);
-    const event = { ...this.#facts(election), kind: 'leader', withoutLeaderMs } as const;
+    const unheardMs = isSameEpoch ? undefined : this.unheardMs(election, appliedAtMs);
+    const beganEarlier = (before === undefined && !sawStart) || undefined;
+    const times = { withoutLeaderMs, unheardMs, beganEarlier };
+    const event = { ...this.#facts(election), kind: 'leader', ...times } as const;
     this.#add(appliedAtMs, isSameEpoch ? undefined : before?.leaderId, event);
   }
 

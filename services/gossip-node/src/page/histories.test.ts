@@ -1,0 +1,70 @@
+/** Reads histories from scripted electors under a fake clock. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { status } from '@grpc/grpc-js';
+import { parseAddress, parseElectionName } from '@herald/core';
+import { Histories } from './histories.ts';
+
+const election = parseElectionName('payments');
+const leaderships = [{ lineage: 0, epoch: 7n, leaderId: undefined, beganMs: 1, end: undefined }];
+
+class Fleet {
+  nowMs = 0;
+  change = 'first';
+  hasLeader = true;
+  readonly askedAtMs: number[] = [];
+  /** The gRPC code with which the elector on each port fails. */
+  readonly failures = new Map<string, status>();
+  readonly histories = new Histories(
+    {
+      nowMs: () => this.nowMs,
+      electors: () => [1, 2, 3, 4].map((port) => parseAddress(`127.0.0.1:${port}`)),
+      stateOf: () => this,
+    },
+    {
+      history: (address) => {
+        this.askedAtMs.push(this.nowMs);
+        const code = this.failures.get(address.slice(-1));
+        if (code === undefined) return Promise.resolve({ leaderships });
+        return Promise.reject(Object.assign(new Error('failed'), { code, details: 'no etcd' }));
+      },
+    },
+  );
+
+  /** Fifty pages ask once a second. */
+  async readUntil(endMs: number): Promise<void> {
+    for (; this.nowMs < endMs; this.nowMs += 1_000) {
+      await Promise.all(Array.from({ length: 50 }, () => this.histories.get(election)));
+    }
+  }
+}
+
+test('all readers share a history, which is read again after a change until its cause is written', async () => {
+  const fleet = new Fleet();
+  await fleet.readUntil(20_000);
+  fleet.change = 'second';
+  await fleet.readUntil(55_000);
+  assert.deepEqual(fleet.askedAtMs.splice(0), [0, 2_000, 4_000, 20_000, 22_000, 24_000, 54_000]);
+  fleet.hasLeader = false;
+  await fleet.readUntil(61_000);
+  assert.deepEqual(fleet.askedAtMs, [57_000, 60_000]);
+});
+
+test('readers of 1,000 elections cause a bounded number of reads', async () => {
+  const { askedAtMs, histories } = new Fleet();
+  for (let each = 0; each < 1_000; each++) await histories.get(parseElectionName(`e${each}`));
+  assert.equal(askedAtMs.length, 10);
+});
+
+test('released electors are passed over, and the last answer outlasts a failure', async () => {
+  const fleet = new Fleet();
+  for (const port of '123') fleet.failures.set(port, status.UNIMPLEMENTED);
+  const problem = 'electors before 0.4 keep no history';
+  assert.deepEqual(await fleet.histories.get(election), { leaderships: [], problem });
+  fleet.nowMs = 5_000;
+  assert.deepEqual(await fleet.histories.get(election), { leaderships });
+  fleet.failures.set('4', status.UNAVAILABLE);
+  fleet.change = 'second';
+  const stale = { leaderships, problem: '127.0.0.1:4: no etcd' };
+  assert.deepEqual(await fleet.histories.get(election), stale);
+});
