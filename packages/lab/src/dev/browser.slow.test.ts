@@ -11,7 +11,7 @@ import { LabPage } from './page.ts';
 const timeout = 30_000;
 
 describe('the page in a browser', { timeout: 4 * timeout }, () => {
-  it('shows a standby, the next leader after a kill, an outage of etcd, and a lost connection', async (t) => {
+  it('shows a standby, the next leader after a kill, the history, an outage of etcd, and a lost connection', async (t) => {
     await using browser = await launchBrowser();
     if (browser === undefined) {
       t.skip(`NOT RUN, since ${howToGetBrowser}`);
@@ -62,11 +62,35 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
 
       await page.getByRole('row', { name: `${leading.id} unreachable` }).waitFor();
 
+      const history = page.getByLabel('History');
+      await history.getByRole('row', { name: new RegExp(`${next.id} .* now`) }).waitFor();
+      // A leader that is killed in its first moments has recorded nothing.
+      const ended = new RegExp(`${leading.id} .*(vanished|unknown)$`);
+      await history.getByRole('row', { name: ended }).waitFor();
+      const search = page.getByLabel('Find a member');
+      const [above, below] = [await history.boundingBox(), await search.boundingBox()];
+      assert.ok(above && below && above.y < below.y, 'a small cluster has its history first');
+
+      const summary = 'step-down by alice: <b>now</b>\u202e';
+      const leaderships = [{ lineage: 0, epoch: '1', end: { summary, latestMs: 1 } }];
+      await page.route('**/history', (route) => {
+        const election = route.request().url().split('/').at(-2);
+        return route.fulfill({ json: { election, leaderships } });
+      });
+      // K6: a reason stays text.
+      await history.getByText('step-down by alice: <b>now</b>\\u202e').waitFor();
+      await page.unroute('**/history');
+
+      await page.setViewportSize({ width: 360, height: 740 });
+      const { width = 0 } = (await search.boundingBox()) ?? {};
+      assert.ok(width >= 170, `on a phone the search box is ${width} px wide`);
+
       for (const member of lab.etcd.members) await member.stop('SIGKILL');
       const alert = page.getByRole('alert');
       await alert.getByText(/^Nobody leads/).waitFor();
       await alert.getByText(new RegExp(`^${next.id}: .*etcd`)).waitFor();
-      assert.equal(await page.getByText(/members know|never without/).count(), 0);
+      await history.getByText(/^May be out of date/).waitFor();
+      assert.equal(await page.getByText(/members know|This node has seen/).count(), 0);
       assert.deepEqual(troubles, []);
 
       await lab.close();

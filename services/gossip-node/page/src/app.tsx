@@ -6,12 +6,16 @@ import { outageOf, rolesOf } from './electors.ts';
 import type { Outage } from './electors.ts';
 import { followNode, noNews } from './feed.ts';
 import type { News } from './feed.ts';
+import { HistoryPanel } from './history-panel.tsx';
 import { LabButtons } from './lab-buttons.tsx';
 import { formatSpan } from './texts.ts';
 import { Timeline } from './timeline.tsx';
 import { TreePanel } from './tree-panel.tsx';
 import { useCensus } from './use-census.ts';
 import { useNow } from './use-now.ts';
+
+/** The tree of a cluster up to this size shows little, so the history comes first and the tree is drawn smaller. */
+const smallClusterMax = 20;
 
 export function App({ token }: { readonly token: string | undefined }): VNode {
   const [news, setNews] = useState<News>(noNews);
@@ -27,6 +31,10 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
     () => rolesOf(election, electors),
     [election?.election, election?.status, election?.leader?.id, electors],
   );
+  // After a restart of all members, an election without a leader has no record. Only its electors know of it.
+  const name = election?.election ?? electors[0]?.elections[0]?.election;
+  const history = name !== undefined && <HistoryPanel election={name} facts={election} />;
+  const isSmall = members.filter(({ standing }) => standing !== 'left').length <= smallClusterMax;
   const title = [outage?.headline, node?.cluster, 'Herald'].filter(Boolean).join(' – ');
   useEffect(() => {
     document.title = title;
@@ -50,13 +58,17 @@ export function App({ token }: { readonly token: string | undefined }): VNode {
             updatedAtMs={electionsAtMs}
             chosen={election?.election}
           />
-          <TreePanel
-            members={members}
-            roles={roles}
-            query={query}
-            facts={election}
-            key={election?.election ?? ''}
-          />
+          <div class={isSmall ? 'panels small' : 'panels'}>
+            {isSmall && history}
+            <TreePanel
+              members={members}
+              roles={roles}
+              query={query}
+              facts={election}
+              key={election?.election ?? ''}
+            />
+            {!isSmall && history}
+          </div>
           <aside>
             {node?.lab === true && <LabButtons token={token} isLost={isLost} />}
             <Timeline events={timeline} facts={election} />

@@ -1,4 +1,4 @@
-/** The data that a node sends to the page, in the events of `GET /v1/overview`. */
+/** The data that a node sends to the page, mostly in the events of `GET /v1/overview`. */
 
 export interface NodeFacts {
   readonly cluster: string;
@@ -24,6 +24,10 @@ export interface ElectionFacts {
   readonly unknownHolder?: true;
   /** How long the leader of this epoch has led, or how long the election has had no leader. */
   readonly sinceMs: number;
+  /** False if the node missed the start, so that `sinceMs` is only how long it has known of this state. */
+  readonly isSinceKnown?: boolean;
+  /** The time since the last leader's last own record. Absent if the node has seen none. */
+  readonly unheardMs?: number;
   readonly ageMs: number;
   readonly validForMs: number;
   /**
@@ -80,7 +84,41 @@ export interface PastEvent {
   readonly members?: readonly string[];
   /** How many members share this event. `members` names the first of them. */
   readonly count?: number;
+  /** Counts from the end of the former leader's lease. */
   readonly withoutLeaderMs?: number;
+  /** Counts from the former leader's last own record. */
+  readonly unheardMs?: number;
+  /** Set if this state began earlier, and `at` is only when the node learnt of it. */
+  readonly beganEarlier?: true;
+}
+
+/** The answer of `GET /v1/elections/{election}/history`. */
+export interface ElectionHistory {
+  readonly election: string;
+  /** Newest last. */
+  readonly leaderships: readonly Leadership[];
+  /** Why the list may be out of date or empty. */
+  readonly problem?: string;
+}
+
+/** Times are in milliseconds since 1970. An absent fact is unknown. */
+export interface Leadership {
+  readonly lineage: number;
+  readonly epoch: string;
+  readonly leaderId?: string;
+  readonly beganMs?: number;
+  /** Absent while the leader's key is in etcd. */
+  readonly end?: LeadershipEnd;
+}
+
+export interface LeadershipEnd {
+  /** The cause. It can contain a user's text. */
+  readonly summary: string;
+  /** The leadership ended between these two times. */
+  readonly earliestMs?: number;
+  readonly latestMs: number;
+  /** For how long nobody led afterwards. */
+  readonly gap?: { readonly minMs: number; readonly maxMs: number };
 }
 
 export interface CensusEntry {

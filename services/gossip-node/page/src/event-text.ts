@@ -10,16 +10,28 @@ export interface EventText {
 
 export function describeEvent(event: PastEvent): EventText {
   const { kind, election = '', leaderId = 'nobody', epoch = '?', cause, withoutLeaderMs } = event;
+  const { beganEarlier = false, unheardMs } = event;
   const because = cause === undefined ? [] : [cause];
+  const earlier = beganEarlier ? ['began before this node heard of it'] : [];
   switch (kind) {
     case 'leader': {
       const gap =
-        withoutLeaderMs === undefined ? [] : [`${formatSpan(withoutLeaderMs)} without a leader`];
-      const detail = [`epoch ${epoch}`, ...gap, ...because].join(' · ');
+        withoutLeaderMs === undefined
+          ? []
+          : [
+              `${formatSpan(withoutLeaderMs)} without a ${unheardMs === undefined ? 'leader' : 'lease'}`,
+            ];
+      const unheard =
+        unheardMs === undefined ? [] : [`former leader last heard ${formatSpan(unheardMs)} before`];
+      const detail = [`epoch ${epoch}`, ...earlier, ...unheard, ...gap, ...because].join(' · ');
       return { tone: 'good', headline: `${leaderId} leads ${election}`, detail };
     }
     case 'vacant':
-      return { tone: 'bad', headline: `Nobody leads ${election}`, detail: because.join() };
+      return {
+        tone: 'bad',
+        headline: `Nobody leads ${election}`,
+        detail: [...earlier, ...because].join(' · '),
+      };
     case 'expired': {
       const headline = `${leaderId} no longer renews its lease of ${election}`;
       return { tone: 'bad', headline, detail: because.join() };
@@ -31,7 +43,8 @@ export function describeEvent(event: PastEvent): EventText {
     case 'back':
       return { tone: 'good', ...membersOf(event, 'came back') };
     case 'joined':
-      return { tone: 'plain', ...membersOf(event, 'joined') };
+      // A node that has just started cannot tell who has joined from who was there before it.
+      return { tone: 'plain', ...membersOf(event, 'first seen') };
   }
 }
 
@@ -49,14 +62,18 @@ function membersOf(
   };
 }
 
-/** The number of leaderships of an election in these events, and the time without a leader. */
+/** The number of leaderships of an election in these events, and the time without a leader, from when each was last heard. */
 export function withoutLeader(
   events: readonly PastEvent[],
   election: string,
 ): { readonly changes: number; readonly ms: number } {
   const changes = events.filter((event) => event.kind === 'leader' && event.election === election);
   return {
-    changes: changes.length,
-    ms: changes.reduce((sum, { withoutLeaderMs = 0 }) => sum + withoutLeaderMs, 0),
+    // A leader whose record has expired can return in the same epoch. After a restore an epoch can recur, but not twice in a row.
+    changes: changes.filter(({ epoch }, index) => epoch !== changes[index - 1]?.epoch).length,
+    ms: changes.reduce(
+      (sum, { unheardMs, withoutLeaderMs = 0 }) => sum + (unheardMs ?? withoutLeaderMs),
+      0,
+    ),
   };
 }

@@ -63,6 +63,20 @@ describe('P9: the state of an election', () => {
     assert.deepEqual([tone, detail], ['good', 'is handing over, and waits for a run of the job']);
   });
 
+  it('gives no duration if the node has missed the start', () => {
+    const late = { ...facts, isSinceKnown: false };
+    assert.equal(leaderSummary(late, 0, false).detail, 'leads');
+    assert.equal(leaderSummary({ ...late, status: 'vacant' }, 0, false).detail, '');
+  });
+
+  it('states when a lost leader was last heard, not when it was last vouched for', () => {
+    const lost = { ...facts, sinceMs: 200, unheardMs: 13_000 };
+    const detailOf = (status: ElectionFacts['status']): string =>
+      leaderSummary({ ...lost, status }, 0, false).detail;
+    assert.equal(detailOf('expired'), 'a led; last heard 13 s ago');
+    assert.equal(detailOf('vacant'), 'for 200 ms; former leader last heard 13 s ago');
+  });
+
   it('counts down the rest of the lease', () => {
     const { leaseLeft, leaseText, detail } = leaderSummary(facts, 1_000, false);
     assert.equal(leaseLeft, 0.5);

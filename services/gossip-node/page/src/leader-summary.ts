@@ -26,7 +26,13 @@ export function leaderSummary(
 ): LeaderSummary {
   const { status, handOver, leader, unknownHolder } = facts;
   const ageMs = facts.ageMs + sinceUpdateMs;
-  const lastedMs = facts.sinceMs + sinceUpdateMs;
+  const lasted =
+    facts.isSinceKnown === false ? undefined : formatSpan(facts.sinceMs + sinceUpdateMs);
+  // The record's age would be too short, because another elector may have vouched for a leader that was already lost.
+  const heard =
+    facts.unheardMs === undefined
+      ? undefined
+      : `last heard ${formatSpan(facts.unheardMs + sinceUpdateMs)} ago`;
   const validForMs = Math.max(0, facts.validForMs - sinceUpdateMs);
   const nobody = { leaseLeft: 0, leaseText: 'no lease' };
   if (isLost && (status !== 'current' || validForMs === 0)) {
@@ -38,21 +44,24 @@ export function leaderSummary(
     const detail =
       unknownHolder === true
         ? "a candidate that is not Herald's holds the election"
-        : `for ${formatSpan(lastedMs)}`;
+        : joined(lasted && `for ${lasted}`, heard && `former leader ${heard}`);
     return { tone: 'bad', headline: 'Nobody leads', detail, ...nobody };
   }
   if (status === 'expired' || validForMs === 0) {
-    const detail = `${leader.id} led; last heard of ${formatSpan(ageMs)} ago`;
+    const detail = joined(`${leader.id} led`, heard);
     return { tone: 'bad', headline: 'No valid leader', detail, ...nobody };
   }
+  const leads = lasted === undefined ? 'leads' : `has led for ${lasted}`;
   return {
     tone: 'good',
     headline: leader.id,
     detail:
-      handOver === undefined
-        ? `has led for ${formatSpan(lastedMs)}`
-        : `is handing over, and waits for ${handOver.waitingFor}`,
+      handOver === undefined ? leads : `is handing over, and waits for ${handOver.waitingFor}`,
     leaseLeft: validForMs / (ageMs + validForMs),
     leaseText: `${(validForMs / 1_000).toFixed(1)} s left`,
   };
+}
+
+function joined(...parts: readonly (string | undefined)[]): string {
+  return parts.filter((part) => part !== undefined).join('; ');
 }

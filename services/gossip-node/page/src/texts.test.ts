@@ -38,7 +38,30 @@ describe('texts of the page', () => {
     const detail = 'epoch 17 · 62 ms without a leader · b left';
     assert.deepEqual(describeEvent(event), { tone: 'good', headline: 'a leads payments', detail });
     const other = { ...event, election: 'nightly' };
-    assert.deepEqual(withoutLeader([change, event, other], 'payments'), { changes: 2, ms: 62 });
+    const first = { ...change, epoch: '12' };
+    assert.deepEqual(withoutLeader([first, event, other], 'payments'), { changes: 2, ms: 62 });
+    const again = withoutLeader([first, change, event], 'payments');
+    assert.equal(again.changes, 2, 'a leader that returns in its epoch is counted once');
+  });
+
+  it('count an outage from when the former leader was last heard', () => {
+    const event = {
+      at,
+      kind: 'leader',
+      election: 'payments',
+      epoch: '17',
+      withoutLeaderMs: 200,
+      unheardMs: 13_000,
+    } as const;
+    const detail = 'epoch 17 · former leader last heard 13 s before · 200 ms without a lease';
+    assert.equal(describeEvent(event).detail, detail);
+    assert.equal(withoutLeader([event], 'payments').ms, 13_000);
+  });
+
+  it('do not date a leadership or a member from the start of the node', () => {
+    const { detail } = describeEvent({ at, kind: 'leader', epoch: '17', beganEarlier: true });
+    assert.equal(detail, 'epoch 17 · began before this node heard of it');
+    assert.equal(describeEvent({ at, kind: 'joined', members: ['a'] }).headline, 'a first seen');
   });
 
   it('describe members that were lost together as one event', () => {

@@ -23,8 +23,8 @@ export function Timeline({ events, facts }: TimelineProps): VNode {
       {/* The sum leaves out a time without a leader that has not ended. */}
       {changes > 0 && status === 'current' && (
         <p class="muted">
-          {counted(changes, 'leadership')} of {election}, {ms === 0 ? 'never' : formatSpan(ms)}{' '}
-          without a known leader
+          This node has seen {counted(changes, 'leadership')} of {election}
+          {ms > 0 && `, with up to ${formatSpan(ms)} between them`}
         </p>
       )}
       {events.length === 0 && <p class="muted">Nothing since this node started.</p>}

@@ -1,6 +1,7 @@
 /** A development server that answers like a node with a simulated fleet. Each request gets a new leader. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { madeUpFleet } from './made-up-fleet.ts';
+import { madeUpHistory } from './made-up-history.ts';
 
 const renewEveryMs = 1_000;
 
@@ -11,6 +12,9 @@ export function serveMadeUpFleet(size: number) {
       response.end('ok');
     } else if (url.includes('/convergence')) {
       response.setHeader('content-type', 'application/json').end(JSON.stringify(census));
+    } else if (url.endsWith('/history')) {
+      const history = madeUpHistory(url.split('/').at(-2) ?? '');
+      response.setHeader('content-type', 'application/json').end(JSON.stringify(history));
     } else if (url.startsWith('/v1/overview')) {
       response.setHeader('content-type', 'text/event-stream');
       const send = (event: string, data: unknown): void => {

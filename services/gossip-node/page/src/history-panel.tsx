@@ -1,0 +1,65 @@
+/** The last leaderships of the chosen election, and why they ended. */
+import type { VNode } from 'preact';
+import type { ElectionFacts } from './contract.ts';
+import { historyRows } from './history-rows.ts';
+import { useHistory } from './use-history.ts';
+
+const titles = {
+  epoch: 'Epoch',
+  leader: 'Leader',
+  from: 'From (UTC)',
+  to: 'To',
+  gap: 'Then no leader',
+  cause: 'Why it ended',
+} as const;
+const columns = Object.keys(titles) as readonly (keyof typeof titles)[];
+
+export interface HistoryPanelProps {
+  readonly election: string;
+  /** Undefined if only electors know of the election. */
+  readonly facts: ElectionFacts | undefined;
+}
+
+export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
+  const change = [facts?.version.lineage, facts?.version.epoch, facts?.status].join();
+  const history = useHistory(election, change);
+  const rows = history === undefined ? [] : historyRows(history);
+  return (
+    <section class="history" aria-label="History">
+      <h2>History of {election}</h2>
+      {history === undefined && <p class="muted">Asking an elector …</p>}
+      {history?.problem !== undefined && (
+        <p class="muted">
+          {rows.length === 0 ? 'Not available' : 'May be out of date'}: {history.problem}
+        </p>
+      )}
+      {history !== undefined && history.problem === undefined && rows.length === 0 && (
+        <p class="muted">No leadership is recorded.</p>
+      )}
+      {rows.length > 0 && (
+        <table>
+          <thead>
+            <tr>
+              {columns.map((column) => (
+                <th key={column} scope="col">
+                  {titles[column]}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row) => (
+              <tr key={row.epoch} class={row.to === 'now' ? 'leading' : ''}>
+                {columns.map((column) => (
+                  <td key={column} class={column} data-title={titles[column]}>
+                    {row[column] === '' ? null : row[column]}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </section>
+  );
+}
