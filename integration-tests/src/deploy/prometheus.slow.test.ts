@@ -39,6 +39,7 @@ test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {
   const queries = dashboard.match(/(?<="expr": )".*"/g) ?? [];
   assert.ok(queries.length > 20);
   assert.match(queries.join(), /herald_elector_unplanned_changes_total/);
+  assert.match(queries.join(), /herald_leader_unheard_seconds_total/);
   const rules = queries.map((query, index) => {
     const expr = query.replaceAll('$__rate_interval', '5m').replaceAll(/\$\w+/g, '.*');
     return `  - { record: 'query:${index}', expr: ${expr} }`;
