@@ -66,6 +66,15 @@ for (const [cause, isPlanned, act] of ends) {
   });
 }
 
+test('P16.2: a planned change is not counted although its cause is recorded after the takeover', async () => {
+  const { a, b, world } = await threeInLine();
+  a.network.disturb((call) => (writesHistory(call) ? { requestMs: 1_000 } : {}));
+  a.call(() => candidacyOf(a).stepDown());
+  await untilLeads(world, b);
+  await world.run(10_000);
+  assert.equal(b.unplannedCount, 0);
+});
+
 test('P16.3: a record that a standby has vouched for is no sign of life of the leader', async () => {
   const { a, b, world } = await threeInLine();
   await world.run(10_000);
