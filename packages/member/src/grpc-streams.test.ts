@@ -1,0 +1,40 @@
+import assert from 'node:assert/strict';
+import { Duplex } from 'node:stream';
+import { it } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { parseElectionName } from '@herald/core';
+import { Batches, encodeRecord, pushesProtocol } from '@herald/wire';
+import type { SentMessage } from '@herald/wire';
+import { acceptedStream } from './grpc-streams.ts';
+import { LinkStream } from './link-stream.ts';
+import { leaderRecord } from './testing.ts';
+
+it('P3.4: the pushes that arrive while a message is being written share the next message', async () => {
+  const written: SentMessage[] = [];
+  const pending: (() => void)[] = [];
+  // The calls of grpc-js are such streams, which accept 16 messages before they push back.
+  const call = new Duplex({
+    objectMode: true,
+    read: () => undefined,
+    write: (message: SentMessage, _, done) => {
+      written.push(message);
+      pending.push(done);
+    },
+  });
+  const listener = { frame: () => undefined, ended: () => undefined };
+  const link = new LinkStream(acceptedStream(call as never), new Batches({}), listener);
+  link.send({ kind: 'welcome', sentAtMs: 0, protocol: pushesProtocol, member: undefined as never });
+  for (let index = 0; index < 10; index++) {
+    await nextTurn();
+    const sealed = encodeRecord({ ...leaderRecord(1), election: parseElectionName(`e${index}`) });
+    link.send({ kind: 'push', mode: 'eager', sealed, ageMs: 0, hops: 0, sentAtMs: 0 });
+  }
+  while (pending.length > 0) {
+    pending.shift()!();
+    await nextTurn();
+  }
+  assert.deepEqual(
+    written.map((each) => (each.kind === 'pushes' ? each.pushes.length : each.kind)),
+    ['welcome', 10],
+  );
+});
