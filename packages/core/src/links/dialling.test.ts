@@ -122,6 +122,25 @@ describe('dialling', () => {
     assert.equal(bench.engine.links().length, fanout);
   });
 
+  it('P14.2: a busy member with enough links seldom dials addresses that have failed', () => {
+    const dialsWith = (lateMs: number): number => {
+      const [live, dead] = [contacts(fanout), contacts(20, 'dead')];
+      const bench = new Bench({ members: live.map((of) => member(of)), seeds: dead, tuning: calm });
+      bench.live(20_000, live);
+      assert.equal(bench.engine.links().length, fanout);
+      bench.log.length = 0;
+      while (bench.nowMs < 400_000) {
+        bench.nowMs = Math.max(bench.nowMs + 1, bench.engine.nextWakeMs) + lateMs;
+        for (const { link, address } of ofKind(bench.input({ kind: 'wake' }), 'dial'))
+          bench.closed(link, address.startsWith('dead') ? 'refused' : 'ended');
+        for (const { id } of bench.engine.links()) bench.frame(id, membersFrame());
+      }
+      return dead.flatMap(({ address }) => bench.dials(address)).length;
+    };
+    const [idle, busy] = [dialsWith(0), dialsWith(100)];
+    assert.ok(busy > 0 && busy < idle / 4, `${busy} dials if busy, and ${idle} if not`);
+  });
+
   it('P6: spends a bounded number of dials on a thousand dead members, and still tries its seed', () => {
     const seed = contact('seed');
     const members = contacts(1000).map((of) => member(of));
