@@ -120,3 +120,9 @@ describe('a member that holds the maximum number of elections', () => {
     assert.deepEqual(bench.plane.held(parseElectionName('e0'))?.sealed.record.version, version(2));
   });
 });
+
+it('P3.5: the renewal of a record that seemed old on arrival is requested before it expires', () => {
+  const bench = new PlaneBench();
+  bench.receive(link1, push(sealed({ version: version(1) }), { ageMs: 1_900 }), 0);
+  assert.deepEqual(bench.plane.records.wake(1_000), [payments]);
+});

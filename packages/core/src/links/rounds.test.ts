@@ -71,7 +71,9 @@ describe('rounds', () => {
   });
 
   it('P3: include one digest per period while renewals are overdue or their link is gone', () => {
-    const { bench, link } = linked(5);
+    const { bench } = linked(4);
+    // The first record on a link seems as old as the link, so this one is new.
+    const link = bench.neighbour(contact('parent'));
     const digests = (ms: number): number => sent(bench.live(ms), 'digest').length;
     bench.frame(link, push(sealed({ version: version(1), validityMs: 3000 })));
     assert.equal(digests(1400), 0);
