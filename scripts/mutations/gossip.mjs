@@ -7,6 +7,70 @@ const detector = ['packages/core/src/members/failure-detector'];
 
 export const gossip = [
   editsOf(
+    'packages/core/src/leader/gathering.ts',
+    ['packages/core/src/leader/gathering'],
+    [
+      [
+        'P6.9',
+        'a change waits',
+        ' || !isSameChange(before.sealed.record.version, record.version)',
+        '',
+      ],
+      ['P6.9', 'a late renewal waits', 'leftMs < record.validityMs / 2 || ', ''],
+      ['P6.9', 'a retraction waits', ' || leftMs > validForMs(held, nowMs)', ''],
+      [
+        'P6.9',
+        'ten services are gathered',
+        'count > ungatheredIssuersMax',
+        'count >= ungatheredIssuersMax',
+      ],
+      ['P6.9', 'a renewal waits for a lost root', 'onTheWay: 1 / 6', 'onTheWay: 1'],
+      ['P6.9', 'waits add up over hops', 'nowMs - held.ageAtApplyMs + share', 'nowMs + share'],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/leader/tree.ts',
+    ['packages/core/src/leader/tree'],
+    [['P3.7', 'a deep member seeks no shortcut', 'hops <= usualHops(memberCount)', 'true']],
+  ),
+  editsOf(
+    'packages/core/src/leader/held-records.ts',
+    ['packages/core/src/leader/held-records'],
+    [
+      [
+        'P3.5',
+        'a record that seems old expires unasked',
+        'lastCallShare = 0.05',
+        'lastCallShare = -1',
+      ],
+    ],
+  ),
+  editsOf(
+    'packages/core/src/links/dialling.ts',
+    ['packages/core/src/links/dialling'],
+    [
+      [
+        'P14.2',
+        'a busy member dials the dead as often',
+        'lostShareIfBusy = 0.1',
+        'lostShareIfBusy = 1',
+      ],
+    ],
+  ),
+  editsOf('packages/wire/src/signing/batches.ts', batches, [
+    [
+      'P7.8',
+      'the root signs records that it has not verified',
+      'if (trust.objectionTo(sealed) !== undefined) continue;',
+      '',
+    ],
+  ]),
+  editsOf(
+    'packages/member/src/grpc-streams.ts',
+    ['packages/member/src/grpc-streams'],
+    [['P3.4', 'single messages queue up in the stream', 'return false;', 'return true;']],
+  ),
+  editsOf(
     'packages/member/src/question-queue.ts',
     ['packages/member/src/question-queue'],
     [

@@ -42,8 +42,9 @@ export class Fleet implements AsyncDisposable {
   async startElector(
     worker: Worker<ElectorWorker>,
     plan: Pick<ElectorPlan, 'elections' | 'id' | 'lastWill'>,
+    keyFolder = 'elector',
   ): Promise<void> {
-    const keys = this.#keys && `${this.#keys}/elector`;
+    const keys = this.#keys && `${this.#keys}/${keyFolder}`;
     const seeds = this.#seeds.slice(0, nodeCount);
     this.#seeds.push(
       await worker.call('start', { ...plan, etcd: this.#etcd, keys, seeds, ttlSeconds }),

@@ -89,7 +89,12 @@ export class Engine {
     this.#membership = new Membership(context, this.#leaders);
     this.#overlay = new Overlay(context, nowMs);
     this.#handshake = new Handshake(context, cluster, this.#overlay, this.#leaders);
-    const compared = { leaders: this.#leaders, repair: this.#repair, membership: this.#membership };
+    const compared = {
+      leaders: this.#leaders,
+      repair: this.#repair,
+      tree: this.#tree,
+      membership: this.#membership,
+    };
     this.#rounds = new Rounds(context, compared, nowMs);
     const watched = { membership: this.#membership, overlay: this.#overlay, rounds: this.#rounds };
     this.#detector = new FailureDetector(context, watched, nowMs);

@@ -59,6 +59,13 @@ export function programWith(guests: Guests): ProgramDefinition {
         optional: true,
         description: 'Beside three electors; default: 500, in a soak 100',
       },
+      services: {
+        flag: '--services <count>',
+        schema: wholeNumber({ min: 0, max: 1_000 }),
+        optional: true,
+        description:
+          'Let so many nodes lead another service each; default: none, in a soak 12 for half of the seeds',
+      },
       first: {
         flag: '--seed <number>',
         schema: wholeNumber({ min: 0, max: 2 ** 31 - 1 }),
@@ -85,7 +92,7 @@ export function programWith(guests: Guests): ProgramDefinition {
         description: 'Write the figures there: an object for one run, an array for several',
       },
     },
-    run: async ({ options: { scenario, nodes, first, seeds, soak, json }, print }) => {
+    run: async ({ options: { scenario, nodes, services, first, seeds, soak, json }, print }) => {
       if (json !== undefined) checkWritable(json);
       const outcomes: SimulationResult[] = [];
       const untilMs = performance.now() + (soak ?? 0);
@@ -104,7 +111,7 @@ export function programWith(guests: Guests): ProgramDefinition {
       for (let seed = first; goesOn(); seed++) {
         const outcome = guest
           ? await playGuest(scenario, guest, seed, log)
-          : play({ ...plan, seed }, { log });
+          : play({ ...plan, seed, services: services ?? (soak && seed % 4 < 2 ? 12 : 0) }, { log });
         outcomes.push(outcome);
         const figures = Object.entries(outcome.figures).map(([name, value]) => {
           return `${name} ${Number(value.toFixed(2))}`;

@@ -13,6 +13,8 @@ export interface SimulationPlan {
   readonly scenario: ScenarioName;
   readonly nodes: number;
   readonly seed: number;
+  /** Further services, whose renewals travel during the whole scenario. Default: none. */
+  readonly services?: number | undefined;
 }
 
 export interface SimulationResult extends Omit<SimulationPlan, 'scenario'> {
@@ -48,6 +50,7 @@ export function play(run: SimulationPlan, { log, tuning }: RunHooks = {}): Simul
   let broken: Error | undefined;
   try {
     stage.form();
+    if (run.services) stage.addServices(run.services);
     scenario.play(stage);
     stage.finish();
   } catch (error) {
@@ -101,8 +104,9 @@ export function verdictOf({
     const took = `${virtualSeconds.toFixed(1)} s of virtual time, ${cpuSeconds.toFixed(1)} s of CPU`;
     return `held: every check after every step; ${took}`;
   }
-  const { nodes, seed, scenario } = run;
-  const size = nodes === 0 ? '' : `--nodes ${nodes} `;
+  const { nodes, seed, scenario, services } = run;
+  const size =
+    (services ? `--services ${services} ` : '') + (nodes === 0 ? '' : `--nodes ${nodes} `);
   const replay = `npm run sim -- ${size}--seed ${seed} --scenario ${scenario}`;
   return `broken after ${virtualSeconds.toFixed(3)} s: ${describeBreak(broken)}\nreplay: ${replay}`;
 }

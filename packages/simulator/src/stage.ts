@@ -3,7 +3,14 @@
  * It also defines what every scenario must show: the membership forms, changes reach the connected
  * members in time, and after the last fault all members agree about each other and the leader.
  */
-import { counted, defaultTuning, isSameChange, pickSome, seededRandom } from '@herald/core';
+import {
+  counted,
+  defaultTuning,
+  isSameChange,
+  parseElectionName,
+  pickSome,
+  seededRandom,
+} from '@herald/core';
 import type { Census, ElectionName, Random } from '@herald/core';
 import { Agreement } from './checks/agreement.ts';
 import { BoundsCheck } from './checks/bounds-check.ts';
@@ -62,6 +69,7 @@ export type Figures = Partial<
     | 'changeBytesPerNode'
     | 'idleBytesPerNodePerSecond'
     | 'idleFramesPerNodePerSecond'
+    | 'busiestFramesPerSecond'
     /** The duration of a census. */
     | 'countMs'
     | 'detectionMs'
@@ -210,6 +218,21 @@ export class Stage {
   }
 
   /**
+   * Adds services whose renewals the checks also cover. Their leaders are ordinary members, so the
+   * faults of a scenario hit them. With an odd seed one of them becomes the pilot.
+   */
+  addServices(count: number): void {
+    const { members } = this.simulation;
+    for (let index = 0; index < count; index++) {
+      const election = parseElectionName(`${index % 2 && this.seed % 2 ? 'a' : 'z'}-${index}`);
+      const leader = (electors.length + index) % members.length;
+      this.simulation.later(1000 * this.random(), () => this.etcd.runService(election, leader));
+    }
+    this.log(`${counted(count, 'more service')} renew their records`);
+    this.wait(treeWithinMs);
+  }
+
+  /**
    * Measures the idle traffic, which consists only of renewals, heartbeats and the periodic
    * comparison of hashes.
    */
@@ -219,7 +242,11 @@ export class Stage {
     this.figures.idleBytesPerNodePerSecond = bytes;
     this.figures.idleFramesPerNodePerSecond = frames;
     const messages = `${frames.toFixed(1)} messages`;
-    this.log(`at rest a node sends ${Math.round(bytes)} bytes a second, in ${messages}`);
+    const busiest = (this.wire.busiestFrames * 1000) / idleMs;
+    this.figures.busiestFramesPerSecond = busiest;
+    this.log(
+      `at rest a node sends ${Math.round(bytes)} bytes a second, in ${messages}; the busiest sends ${busiest.toFixed(1)}`,
+    );
   }
 
   /** Expects the traffic to be at most `factor` times the idle traffic. */

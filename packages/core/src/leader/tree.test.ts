@@ -309,3 +309,38 @@ describe('leader plane: the tree', () => {
     assert.deepEqual(bench.heldVersion(), version(1));
   });
 });
+
+describe('P3.7: a member that is deep in the tree', () => {
+  function memberAt(hops: number): PlaneBench {
+    const bench = new PlaneBench([link1, link2]);
+    bench.tree.receivePrune(link2);
+    bench.receive(link1, push(sealed({ version: version(1, 1) }), { hops: hops - 1 }), 0);
+    bench.take();
+    return bench;
+  }
+
+  it('asks a lazy link for the record, unless its path is as short as usual', () => {
+    for (const [hops, asks] of [
+      [6, 0],
+      [7, 1],
+    ] as const) {
+      const bench = memberAt(hops);
+      bench.tree.seekShortcut(300);
+      assert.equal(sent(bench.take(), 'want', link2).length, asks);
+    }
+  });
+
+  it('moves to that link only if the answer shows a shorter path', () => {
+    for (const [hops, isShorter] of [
+      [7, true],
+      [8, false],
+    ] as const) {
+      const bench = memberAt(10);
+      bench.receive(link2, push(sealed({ version: version(1, 1) }), { mode: 'repair', hops }), 1);
+      assert.deepEqual(
+        [link1, link2].map((link) => bench.plane.isEager(link)),
+        [!isShorter, isShorter],
+      );
+    }
+  });
+});

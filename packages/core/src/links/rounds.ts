@@ -12,6 +12,7 @@ import type { Frame, RoundFrame, RoundReplyFrame } from '../frames.ts';
 import type { LinkId } from '../ids.ts';
 import type { LeaderPlane } from '../leader/leader-plane.ts';
 import type { LeaderRepair } from '../leader/repair.ts';
+import type { BroadcastTree } from '../leader/tree.ts';
 import type { Membership } from '../members/membership.ts';
 import { timestamp } from './link-clock.ts';
 import type { Link } from './links.ts';
@@ -49,6 +50,7 @@ const pullEveryMs = 100;
 export interface Compared {
   readonly leaders: LeaderPlane;
   readonly repair: LeaderRepair;
+  readonly tree: BroadcastTree;
   readonly membership: Membership;
 }
 
@@ -77,11 +79,12 @@ export class Rounds {
 
   wake(nowMs: number): void {
     if (nowMs < this.#nextRoundMs) return;
-    const { links, tuning } = this.#context;
+    const { lateness, links, members, tuning } = this.#context;
     const periodMs = this.#periodMs;
     this.#nextRoundMs += periodMs * (1 + Math.floor((nowMs - this.#nextRoundMs) / periodMs));
     const isOverdue = this.#compared.leaders.isOverdue(nowMs);
     if (isOverdue) this.#askForRenewals(1, nowMs);
+    if (!lateness.isBusy(nowMs)) this.#compared.tree.seekShortcut(members.live);
     const isDue = ({ measureAtMs, sentAtMs }: Link): boolean =>
       sentAtMs + tuning.beatMs < this.#nextRoundMs || measureAtMs <= nowMs;
     const due = links.up().filter(isDue);

@@ -13,11 +13,13 @@ export class WireMeter implements SimulationObserver {
   #frames = 0;
   #bytes = 0;
   #isOn = false;
+  readonly #framesByMember = new Map<SimulatedMember, number>();
 
   /** Resets the counts and starts measuring. */
   start(): void {
     this.#frames = 0;
     this.#bytes = 0;
+    this.#framesByMember.clear();
     this.#isOn = true;
   }
 
@@ -27,9 +29,15 @@ export class WireMeter implements SimulationObserver {
     return { frames: this.#frames, bytes: this.#bytes };
   }
 
-  sent(_member: SimulatedMember, message: SentMessage): void {
+  /** The most frames that one member sent during the measurement. */
+  get busiestFrames(): number {
+    return Math.max(0, ...this.#framesByMember.values());
+  }
+
+  sent(member: SimulatedMember, message: SentMessage): void {
     if (!this.#isOn) return;
     this.#frames++;
+    this.#framesByMember.set(member, 1 + (this.#framesByMember.get(member) ?? 0));
     this.#bytes += gossipService.link.requestSerialize(message).byteLength + framingBytes;
   }
 }

@@ -31,6 +31,28 @@ describe('scenarios', () => {
   }
 });
 
+describe('scenarios beside twelve more services, whose renewals are gathered', () => {
+  const names = [
+    'calm',
+    'pauses',
+    'partition',
+    'zones',
+    'crash-third',
+    'power-loss-third',
+    'liars',
+  ] as const;
+  const plans = [
+    ...names.map((scenario, index) => ({ scenario, seed: index })),
+    ...randomSeeds.map((seed) => ({ scenario: 'random', seed }) as const),
+  ];
+  for (const { scenario, seed } of plans) {
+    it(`P3.5: P4: P7: ${scenario} holds (seed ${seed})`, () => {
+      const outcome = play({ scenario, nodes: 20, seed, services: 12 });
+      assert.ok(outcome.broken === undefined, verdictOf(outcome));
+    });
+  }
+});
+
 describe('the checks', () => {
   const breaks: readonly {
     readonly rule: BrokenRule;

@@ -223,3 +223,30 @@ describe('the pushes that wait for a link', () => {
     assert.deepEqual(isSigned, [true, true, true]);
   });
 });
+
+describe('P7.8: a batch of gathered records', () => {
+  it("has only records that name the root's key, and that the root has verified", () => {
+    const batches = new Batches({ signer, trust: trustBoth() });
+    batches.gathered([a, record(4, { by: signerOf(theirs) }), damaged(b), c]);
+    const batch = batches.startingWith(a)!;
+    assert.deepEqual(batch.records, [a, c]);
+    assert.equal(trustBoth().objectionToBatch(batch), undefined);
+  });
+
+  it('is not signed by a member that verifies nothing', () => {
+    const batches = new Batches({ signer });
+    batches.gathered([a, b]);
+    assert.equal(batches.startingWith(a), undefined);
+  });
+
+  it('is split into messages, and holds back no record', () => {
+    const batches = new Batches({ signer, trust: trustBoth() });
+    const records = Array.from({ length: 400 }, (_, index) => record(index));
+    batches.gathered(records);
+    const queue = new PushQueue(batches);
+    for (const sealed of records) queue.add(push(sealed));
+    const messages = takeAll(queue) as PushesFrame[];
+    assert.ok(messages.length > 1 && messages.every((each) => each.signature !== undefined));
+    assert.equal(messages.flatMap(({ pushes }) => pushes).length, records.length);
+  });
+});

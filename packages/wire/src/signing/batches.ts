@@ -46,14 +46,29 @@ export class Batches {
 
   /** Signs the open batch. */
   close(): void {
-    const signer = this.#signer;
-    // The signing key may have been replaced since the batch was opened, so only records signed
-    // with the current key are included.
-    const records = [...this.#issued.values()].filter(({ keyId }) => keyId === signer?.keyId);
+    this.#sign([...this.#issued.values()]);
     this.#issued.clear();
     this.#issuedBytes = 0;
-    if (signer === undefined || records.length < 2) return;
-    this.#remember({ records, signature: signer.signBatch(records) });
+  }
+
+  /**
+   * P7.8: signs the records of other electors that share this member's key. The signature spares
+   * every other member their checks, so it covers only records that have passed the check here.
+   */
+  gathered(records: readonly SealedRecord[]): void {
+    const trust = this.#trust;
+    if (this.#signer === undefined || trust === undefined) return;
+    let [batch, bytes]: [SealedRecord[], number] = [[], 0];
+    for (const sealed of records) {
+      if (trust.objectionTo(sealed) !== undefined) continue;
+      if (!fitsOneMessage(bytes + pushBytesMax(sealed))) {
+        this.#sign(batch);
+        [batch, bytes] = [[], 0];
+      }
+      batch.push(sealed);
+      bytes += pushBytesMax(sealed);
+    }
+    this.#sign(batch);
   }
 
   /**
@@ -74,6 +89,14 @@ export class Batches {
 
   startingWith(sealed: SealedRecord): SignedBatch | undefined {
     return this.#known.get(sealed);
+  }
+
+  /** Leaves out the records of another key, such as the one that this member had until a moment ago. */
+  #sign(candidates: readonly SealedRecord[]): void {
+    const signer = this.#signer;
+    const records = candidates.filter(({ keyId }) => keyId === signer?.keyId);
+    if (signer === undefined || records.length < 2) return;
+    this.#remember({ records, signature: signer.signBatch(records) });
   }
 
   #remember(batch: SignedBatch): void {

@@ -1,0 +1,103 @@
+/** P6.9: which renewals wait for the root of the tree, and for how long. */
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { parseElectionName } from '../ids.ts';
+import type { LinkId } from '../ids.ts';
+import { link1, link2, link3, ofKind, push, sealed, version } from '../test-support/fixtures.ts';
+import type { RecordParts } from '../test-support/fixtures.ts';
+import { PlaneBench } from '../test-support/plane-bench.ts';
+
+const [up, below, beside] = [link1, link2, link3];
+
+/** Service 0 is the pilot. */
+function record(service: number, renewal: number, parts: Partial<RecordParts> = {}) {
+  const election = parseElectionName(`s${String(service).padStart(2, '0')}`);
+  return sealed({ election, issuer: `e${service}`, version: version(1, renewal), ...parts });
+}
+
+/** A member that got the first record of each service at the time 0. */
+function memberWith(services: number, place: 'root' | 'on the way', issuer?: string): PlaneBench {
+  const bench = new PlaneBench();
+  if (place === 'root') bench.tree.publish(record(0, 0), 0, 0);
+  else bench.receive(up, push(record(0, 0)), 0);
+  for (let service = 1; service < services; service++)
+    bench.receive(below, push(record(service, 0, issuer === undefined ? {} : { issuer })), 0);
+  bench.wake(500);
+  bench.take();
+  return bench;
+}
+
+function linksPushed(bench: PlaneBench): LinkId[] {
+  return ofKind(bench.take(), 'send').flatMap(({ frame, link }) =>
+    frame.kind === 'push' ? link : [],
+  );
+}
+
+describe('P6.9: among more than ten services', () => {
+  it('the root sends the renewals of a ninth of the lease together, also to where they came from', () => {
+    const bench = memberWith(11, 'root');
+    bench.receive(below, push(record(1, 1)), 1_000);
+    bench.receive(below, push(record(2, 1)), 1_200);
+    bench.wake(1_330);
+    assert.deepEqual(linksPushed(bench), []);
+    assert.equal(Math.round(bench.tree.nextWakeMs), 1_333);
+    bench.wake(1_334);
+    const effects = bench.take();
+    assert.deepEqual(ofKind(effects, 'gathered')[0]?.records, [record(1, 1), record(2, 1)]);
+    assert.equal(ofKind(effects, 'send').length, 2 * 3);
+  });
+
+  it('a renewal goes up at once, and down when it comes back as part of a batch', () => {
+    const bench = memberWith(11, 'on the way');
+    bench.receive(below, push(record(1, 1)), 1_000);
+    assert.deepEqual(linksPushed(bench), [up]);
+    const copy = record(1, 1);
+    bench.receive(up, push(copy), 1_300);
+    const sends = ofKind(bench.take(), 'send');
+    assert.deepEqual(
+      sends.map(({ link }) => link),
+      [below, beside],
+    );
+    assert.ok(sends.every(({ frame }) => frame.kind === 'push' && frame.sealed === copy));
+    bench.wake(1_600);
+    assert.deepEqual(linksPushed(bench), []);
+  });
+
+  it('a renewal that does not come back goes down after a sixth of the lease, counted from its issue', () => {
+    const bench = memberWith(11, 'on the way');
+    bench.receive(below, push(record(1, 1), { ageMs: 100 }), 1_100);
+    bench.take();
+    assert.equal(bench.tree.nextWakeMs, 1_500);
+    bench.wake(1_500);
+    assert.deepEqual(linksPushed(bench), [below, beside]);
+  });
+
+  it('a member that leaves sends what is waiting', () => {
+    const bench = memberWith(11, 'root');
+    bench.receive(below, push(record(1, 1)), 1_000);
+    bench.tree.pushAllPending(1_001);
+    assert.equal(linksPushed(bench).length, 3);
+  });
+
+  for (const [what, frame, atMs] of [
+    ['a change', push(record(1, 0, { version: version(2) })), 1_000],
+    ['a retraction', push(record(1, 1, { validityMs: 0 })), 1_000],
+    ['a late renewal', push(record(1, 1)), 1_600],
+    ['a repair', push(record(1, 1), { mode: 'repair' }), 1_000],
+  ] as const) {
+    it(`${what} never waits`, () => {
+      for (const place of ['root', 'on the way'] as const) {
+        const bench = memberWith(11, place);
+        bench.receive(below, frame, atMs);
+        assert.deepEqual(linksPushed(bench), [up, beside]);
+      }
+    });
+  }
+});
+
+it('P6.9: nothing waits among ten services, or among many elections of one service', () => {
+  for (const bench of [memberWith(10, 'root'), memberWith(50, 'root', 'e1')]) {
+    bench.receive(below, push(record(1, 1)), 1_000);
+    assert.deepEqual(linksPushed(bench), [up, beside]);
+  }
+});
