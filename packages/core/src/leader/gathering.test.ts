@@ -82,6 +82,7 @@ describe('P6.9: among more than ten services', () => {
   for (const [what, frame, atMs] of [
     ['a change', push(record(1, 0, { version: version(2) })), 1_000],
     ['a retraction', push(record(1, 1, { validityMs: 0 })), 1_000],
+    ['a shorter validity', push(record(1, 1, { validityMs: 1_500 })), 1_000],
     ['a late renewal', push(record(1, 1)), 1_600],
     ['a repair', push(record(1, 1), { mode: 'repair' }), 1_000],
   ] as const) {
