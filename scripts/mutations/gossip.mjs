@@ -116,7 +116,31 @@ export const gossip = [
       'this.#heardLinks().length === 0',
       'false',
     ],
+    ['P14.6', 'every link is silent after 4 s', 'accrual.silentAfterMs', '4000'],
+    ['P14.6', "a member's own pause counts as jitter", 'lateness.isBehind(nowMs)', 'false'],
   ]),
+  editsOf('packages/core/src/lateness.ts', detector, [
+    [
+      'P14.6',
+      "a member's own backlog counts as jitter",
+      ' || nowMs - this.#wakeDueMs > busyMs',
+      '',
+    ],
+  ]),
+  editsOf(
+    'packages/core/src/members/phi-accrual.ts',
+    ['packages/core/src/members/phi-accrual'],
+    [
+      ['P14.6', 'traffic counts as jitter', 'Math.max(gapMs, this.#beatMs)', 'gapMs'],
+      [
+        'P14.6',
+        'an irregular link gets more than 8 s',
+        'Math.min(marginMs, longestMs - this.#meanMs)',
+        'marginMs',
+      ],
+      ['P14.6', 'a stall is never forgotten', 'samples.length === samplesMax', 'false'],
+    ],
+  ),
   editsOf(
     'packages/core/src/links/dialling.ts',
     ['packages/core/src/links/dialling'],

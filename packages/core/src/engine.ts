@@ -167,6 +167,11 @@ export class Engine {
     });
   }
 
+  /** How unusual the present silence of a link is. From 8 on, the link counts as silent. */
+  phi(link: LinkId, nowMs: number): number | undefined {
+    return this.#detector.phi(link, nowMs);
+  }
+
   /** All known members, including this one and those that left recently. */
   members(): readonly MemberView[] {
     return this.#context.members.records().map((record) => this.#membership.view(record));

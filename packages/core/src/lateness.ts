@@ -52,4 +52,12 @@ export class Lateness {
   isBusy(nowMs: number): boolean {
     return this.ms(nowMs) > busyMs;
   }
+
+  /**
+   * Whether the present input may have waited in this member's queue. Unlike `isBusy`, this also
+   * holds during a long backlog of quick inputs, before the overdue timer has had its turn.
+   */
+  isBehind(nowMs: number): boolean {
+    return this.isBusy(nowMs) || nowMs - this.#wakeDueMs > busyMs;
+  }
 }

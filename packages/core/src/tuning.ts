@@ -28,7 +28,8 @@ export interface EngineTuning {
   readonly roundMs: number;
   /**
    * Each link carries a frame at least this often. A shorter interval detects a silent failure
-   * sooner, but costs more frames.
+   * sooner, but costs more frames. A steady link counts as silent after this time plus a second,
+   * and an irregular one after at most twice that sum.
    */
   readonly beatMs: number;
   /**

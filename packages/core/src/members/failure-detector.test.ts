@@ -13,7 +13,9 @@ import {
   membersFrame,
 } from '../test-support/fixtures.ts';
 import type { ProbeOutcome } from '../frames.ts';
+import type { LinkId } from '../ids.ts';
 import { defaultTuning } from '../tuning.ts';
+import type { EngineTuning } from '../tuning.ts';
 
 const { beatMs, probeTimeoutMs, suspicionMs } = defaultTuning;
 
@@ -205,6 +207,73 @@ describe('a member that is slow', () => {
     for (const bench of wire.benches) if (neighbours.includes(bench.self.nodeId)) wire.pause(bench);
     wire.advance(5000);
     assert.equal(dials() - before, 1);
+  });
+});
+
+describe('the silence of a link', () => {
+  const peer = contact('peer');
+
+  function linked(tuning: Partial<EngineTuning> = {}): { bench: Bench; link: LinkId } {
+    const bench = new Bench({ tuning: { fanout: 0, ...tuning } });
+    return { bench, link: bench.neighbour(peer) };
+  }
+
+  function hearAfter(bench: Bench, link: LinkId, gapsMs: readonly number[]): void {
+    for (const gapMs of gapsMs) {
+      for (const dial of ofKind(bench.advance(gapMs), 'dial')) bench.closed(dial.link, 'ended');
+      bench.frame(link, round());
+    }
+  }
+
+  function lookedAtAfterMs(bench: Bench): number {
+    const startMs = bench.nowMs;
+    assert.equal(bench.nextDial(13_000).how, 'look');
+    return bench.nowMs - startMs;
+  }
+
+  it('P14.6: causes a look after 4 s if the link was steady, and after 8 s if it was irregular', () => {
+    for (const [gapsMs, expectedMs] of [
+      [[3000, 3000, 3000], 4000],
+      [[3000, 5000, 1000], 8000],
+    ] as const) {
+      const { bench, link } = linked();
+      hearAfter(bench, link, gapsMs);
+      assert.ok(bench.engine.phi(link, bench.nowMs)! < 0.01);
+      assert.equal(lookedAtAfterMs(bench), expectedMs);
+      assert.equal(bench.engine.phi(link, bench.nowMs)?.toFixed(1), '8.0');
+    }
+  });
+
+  it("P14.6: gets no more time because of this member's own pauses", () => {
+    for (const pauseMs of [1500, 8000]) {
+      const { bench, link } = linked();
+      hearAfter(bench, link, [3000, 3000]);
+      bench.advance(2400);
+      bench.nowMs += pauseMs;
+      bench.frame(link, round());
+      bench.input({ kind: 'wake' });
+      hearAfter(bench, link, [3000]);
+      assert.equal(lookedAtAfterMs(bench), 4000, `after a pause of ${pauseMs} ms`);
+    }
+  });
+
+  it("P14.6: gets no more time because its frame waited in this member's backlog", () => {
+    const { bench, link } = linked();
+    const other = bench.neighbour(contact('other'));
+    for (let tasks = 0; tasks < 500; tasks++) {
+      bench.nowMs += 10;
+      bench.frame(other, round());
+    }
+    bench.frame(link, round());
+    assert.equal(bench.engine.phi(link, bench.nowMs + 4000)?.toFixed(1), '8.0');
+  });
+
+  it('P14.6: closes an irregular link in time if `silenceMs` is tuned below 8 s', () => {
+    const { bench, link } = linked({ silenceMs: 5000 });
+    hearAfter(bench, link, [3000, 4900]);
+    assert.ok(bench.isUp(link));
+    bench.advance(5000);
+    assert.ok(!bench.isUp(link));
   });
 });
 

@@ -10,6 +10,9 @@
  * - If nothing answers, the machine or the route to it is gone. The member is suspected unless a
  *   neighbour reaches it.
  *
+ * P14.6: `phi-accrual.ts` decides when a link counts as silent, which starts such a check. Phi never
+ * causes a suspicion by itself.
+ *
  * Each member is watched by its neighbours, about eight of them. If it dies together with all its
  * neighbours, others find out: each member checks a random member periodically, and some do so
  * whenever any member is suspected.
@@ -26,13 +29,8 @@ import type { Rounds } from '../links/rounds.ts';
 import { jittered, pickSome } from '../random.ts';
 import { DisputedMembers } from './disputed-members.ts';
 import type { Membership } from './membership.ts';
+import { PhiAccrual, beatLateMs } from './phi-accrual.ts';
 import type { MemberRecord } from './state.ts';
-
-/**
- * A link counts as silent if its heartbeat is this late. A busy machine or network usually causes
- * less delay.
- */
-const beatLateMs = 1000;
 
 /**
  * A slow member can stall before each of the three steps of a greeting: TLS, HTTP/2 and the
@@ -83,10 +81,16 @@ export interface Watched {
   readonly rounds: Rounds;
 }
 
+interface WatchedLink {
+  readonly accrual: PhiAccrual;
+  heardAtMs: number;
+  isSilent: boolean;
+}
+
 export class FailureDetector {
   readonly #context: MemberContext;
   readonly #watched: Watched;
-  readonly #links = new Map<LinkId, { heardAtMs: number; isSilent: boolean }>();
+  readonly #links = new Map<LinkId, WatchedLink>();
   /**
    * Indirect probes in progress, each with its deadline and the neighbours that have not answered.
    */
@@ -118,6 +122,12 @@ export class FailureDetector {
     return Math.min(this.#nextMs, this.#randomCheckAtMs);
   }
 
+  /** How unusual the present silence of a link is; undefined unless the link is up. */
+  phi(id: LinkId, nowMs: number): number | undefined {
+    const watched = this.#links.get(id);
+    return watched?.accrual.phi(nowMs - watched.heardAtMs);
+  }
+
   /**
    * Records how late this member handled an input. After a long delay, frames from peers are
    * probably waiting in the queue too, so the peers do not count as silent.
@@ -129,6 +139,8 @@ export class FailureDetector {
   }
 
   linkUp(link: Link, nowMs: number): void {
+    const accrual = new PhiAccrual(this.#context.tuning.beatMs);
+    this.#links.set(link.id, { accrual, heardAtMs: nowMs, isSilent: false });
     this.frameArrived(link, nowMs);
     if (link.peer !== undefined) this.#reached(link.peer.nodeId, nowMs);
   }
@@ -146,8 +158,16 @@ export class FailureDetector {
   }
 
   frameArrived({ id, peer }: Link, nowMs: number): void {
-    this.#links.set(id, { heardAtMs: nowMs, isSilent: false });
-    this.#wakeBy(nowMs + this.#context.tuning.beatMs + beatLateMs);
+    const watched = this.#links.get(id);
+    if (watched === undefined) return;
+    const { lateness, tuning } = this.#context;
+    const gapMs = nowMs - watched.heardAtMs;
+    // If this member is behind, a late frame may have waited here, so it counts as punctual.
+    const isOwnDelay = gapMs > tuning.beatMs && lateness.isBehind(nowMs);
+    watched.accrual.recordGap(isOwnDelay ? tuning.beatMs : gapMs);
+    watched.heardAtMs = nowMs;
+    watched.isSilent = false;
+    this.#wakeBy(this.#silentAtMs(watched));
     if (peer !== undefined) this.#answerAskers(peer.nodeId, 'reached');
   }
 
@@ -287,7 +307,7 @@ export class FailureDetector {
     const watched = this.#links.get(link.id);
     if (watched === undefined || link.peer === undefined) return;
     if (!watched.isSilent) {
-      if (!isDue(watched.heardAtMs + tuning.beatMs + beatLateMs)) return;
+      if (!isDue(this.#silentAtMs(watched))) return;
       watched.isSilent = true;
       this.check(link.peer.nodeId, nowMs);
       // News of a leader needs at least one link that is not silent.
@@ -297,6 +317,11 @@ export class FailureDetector {
     const record = members.get(link.peer.nodeId);
     overlay.close(link, 'silent for too long', nowMs);
     if (record !== undefined) this.#suspect(record, false, nowMs);
+  }
+
+  /** Phi must not keep a link open beyond `silenceMs`, which may be tuned to less than 8 s. */
+  #silentAtMs({ accrual, heardAtMs }: WatchedLink): number {
+    return heardAtMs + Math.min(accrual.silentAfterMs, this.#context.tuning.silenceMs);
   }
 
   #heardLinks(): LinkId[] {
