@@ -17,10 +17,10 @@ export function playChanges(stage: Stage): void {
 }
 
 /**
- * A death is detected within this time at any fleet size. The time covers a silent link (4 s), a
- * port check and an indirect probe (3.3 s), and the suspicion that follows.
+ * On steady links, a death is detected within this time at any fleet size. The time covers a silent
+ * link (4 s), a port check and an indirect probe (3.3 s), and the suspicion that follows.
  */
-const detectedBySilenceMs = 9000;
+export const detectedBySilenceMs = 9000;
 const detectedByRefusalMs = 2000;
 
 export const calm: Scenario = {
