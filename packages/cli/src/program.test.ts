@@ -447,7 +447,10 @@ function jobDueIn(ms: number): JobInfo {
 }
 
 /** A cluster of one node and these electors. An elector whose value is `undefined` does not answer. */
-function clusterOf(electors: Readonly<Record<string, Standing | undefined>>): Cluster {
+function clusterOf(
+  electors: Readonly<Record<string, Standing | undefined>>,
+  phi?: number,
+): Cluster {
   const c = cluster();
   const node = c.network.at('node-1:1');
   const leads = Object.values(electors).some((standing) => standing?.state === 'leading');
@@ -464,6 +467,7 @@ function clusterOf(electors: Readonly<Record<string, Standing | undefined>>): Cl
     linked: name === 'elector-a',
     self: name === 'node-1',
     roundTripMs: 1.4,
+    phi,
     inTree: true,
     facts: {
       status: 'up',
@@ -711,6 +715,18 @@ test("links: shows a member's links, their round trips, and which are in the tre
     unknown.stderr,
     /no member is called node-7; known are: node-1, elector-a, elector-b/,
   );
+});
+
+test('links: shows phi, which is null in JSON if the member is of an older release', async () => {
+  const older = clusterOf({ 'elector-a': leading });
+  const withPhi = (phi: number): Cluster => clusterOf({ 'elector-a': leading }, phi);
+  const argv = ['links', '--join', 'node-1:1'];
+  assert.deepEqual((await run(withPhi(8.26), argv)).stdout.split('\n').slice(0, 2), [
+    'LINKED TO  ADDRESS      ROLE     ROUND TRIP  KIND  PHI',
+    'elector-a  elector-a:1  elector  1 ms        tree  8.3',
+  ]);
+  assert.match((await run(withPhi(0), [...argv, '--json'])).stdout, /"phi":0\}/);
+  assert.match((await run(older, [...argv, '--json'])).stdout, /"phi":null\}/);
 });
 
 /** A cluster whose elector knows its successor at once. */

@@ -59,6 +59,10 @@ class Fleet {
     return [];
   }
 
+  phi(): undefined {
+    return undefined;
+  }
+
   member(nodeId: NodeId): MemberView | undefined {
     this.looks++;
     return this.views.get(nodeId);

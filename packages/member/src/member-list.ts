@@ -19,7 +19,7 @@ const leftShownMs = 3_600_000;
 
 type MemberSource = Pick<
   Engine,
-  'absentAt' | 'liveMembers' | 'links' | 'member' | 'members' | 'membersRevision' | 'self'
+  'absentAt' | 'liveMembers' | 'links' | 'member' | 'members' | 'membersRevision' | 'phi' | 'self'
 >;
 
 /**
@@ -110,10 +110,12 @@ export class MemberLists {
     const members = views.map((view): MemberInfo => {
       const { linked, self, state } = view;
       const { contact } = state;
-      const { eager: inTree = false, roundTripMs = 0 } = links.get(contact.nodeId) ?? {};
+      const link = links.get(contact.nodeId);
+      const { eager: inTree = false, roundTripMs = 0 } = link ?? {};
+      const phi = link && this.#source.phi(link.id, nowMs);
       const facts = standingOf(view, nowMs);
       const twinAddress = this.twins.of(contact, nowMs);
-      return { contact, linked, self, roundTripMs, inTree, facts, twinAddress };
+      return { contact, linked, self, roundTripMs, inTree, facts, twinAddress, phi };
     });
     return { cluster: this.#cluster, members };
   }

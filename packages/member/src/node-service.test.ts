@@ -145,6 +145,11 @@ test('ListMembers lists the member itself and those it knows', async () => {
       ['node-b', false, true],
     ],
   );
+  assert.deepEqual(
+    list.members.map(({ phi }) => typeof phi),
+    ['number', 'undefined'],
+    'only a link has a phi',
+  );
 });
 
 test('ListMembers answers a request for a sample that names 64 long addresses', async () => {

@@ -139,6 +139,13 @@ const facts = message({
 });
 export type MemberStanding = ValueOf<typeof facts>;
 
+/** The number has a message of its own, because a phi of 0 must differ from an absent one. */
+const silence = converted<number, { readonly phi: number }>(
+  message({ phi: cappedNumber(1000) }),
+  (phi) => ({ phi }),
+  ({ phi }) => phi,
+);
+
 const memberInfo = sparse(
   message({
     contact,
@@ -160,6 +167,11 @@ const memberInfo = sparse(
     facts: optional(facts),
     /** The address of a second running process with this id, if one is known. */
     twinAddress: optional(address, ''),
+    /**
+     * How unusual the link's present silence is, from 0 to 1000. From 8 on, the link counts as
+     * silent. Absent if there is no link, or if the answering member is of an older release.
+     */
+    phi: named('silence', optional(silence)),
   }),
 );
 export type MemberInfo = ValueOf<typeof memberInfo>;

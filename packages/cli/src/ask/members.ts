@@ -36,7 +36,8 @@ export const linksCommand = (asking: Asking) =>
     name: 'links',
     description:
       'Lists the links of a member: the one with that id, or else the one that --join reaches. Changes travel over links of ' +
-      'the tree at once, and over the others a moment later, if they are still missing there.',
+      'the tree at once, and over the others a moment later, if they are still missing there. PHI scores how ' +
+      'unusual the present silence of a link is. From 8 on, the member checks the port at the other end.',
     operands: '[member]',
     options: memberOptions,
     examples: ['herald links --insecure', 'herald links node-7 --keys keys/client'],
@@ -54,7 +55,7 @@ export const linksCommand = (asking: Asking) =>
       const links = members.filter(({ linked }) => linked).sort(byId);
       print(
         options.json
-          ? toLine({ nodeId: own, links: links.map(memberJson) })
+          ? toLine({ nodeId: own, links: links.map(linkJson) })
           : formatLinks(own, links, asking.screen),
       );
     },
@@ -78,8 +79,13 @@ export function findMember(id: string, { members }: MemberList, role?: 'elector'
   );
 }
 
-function memberJson({ contact, facts, twinAddress, ...link }: MemberInfo): object {
-  return { ...contact, ...link, twinAddress, ...(facts ?? unheardOf) };
+function memberJson(member: MemberInfo): object {
+  const { contact, facts, inTree, linked, roundTripMs, self, twinAddress } = member;
+  return { ...contact, linked, self, roundTripMs, inTree, twinAddress, ...(facts ?? unheardOf) };
+}
+
+function linkJson(member: MemberInfo): object {
+  return { ...memberJson(member), phi: member.phi };
 }
 
 /** The JSON fields of a member that is known only because others have named it. */
@@ -116,15 +122,16 @@ export function formatMembers(list: MemberList, screen: Screen): string {
 }
 
 function formatLinks(own: string, links: readonly MemberInfo[], screen: Screen): string {
-  const rows = links.map(({ contact, facts, inTree, roundTripMs }) => [
+  const rows = links.map(({ contact, facts, inTree, phi, roundTripMs }) => [
     contact.nodeId,
     contact.address,
     contact.role,
     roundTripMs > 0 ? formatSpan(roundTripMs) : 'not measured yet',
     inTree ? 'tree' : 'spare',
+    phi?.toFixed(1) ?? '',
     facts?.zone ?? '',
   ]);
-  const header = ['LINKED TO', 'ADDRESS', 'ROLE', 'ROUND TRIP', 'KIND', 'ZONE'];
+  const header = ['LINKED TO', 'ADDRESS', 'ROLE', 'ROUND TRIP', 'KIND', 'PHI', 'ZONE'];
   const table = rows.length === 0 ? '' : formatTable(header, rows, screen);
   const inTree = links.filter((link) => link.inTree).length;
   return `${table}${own} has ${counted(links.length, 'link')}, ${inTree} of them in the tree\n`;

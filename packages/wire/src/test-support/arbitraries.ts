@@ -356,6 +356,7 @@ export const memberList: fc.Arbitrary<MemberList> = plain({
       inTree: fc.boolean(),
       facts: optional(facts),
       twinAddress: optional(address),
+      phi: optional(measure(1000)),
     }),
     { maxLength: 5 },
   ),
