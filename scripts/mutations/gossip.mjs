@@ -279,6 +279,16 @@ export const gossip = [
     ],
   ),
   editsOf(
+    'services/gossip-node/src/command/leader-log.ts',
+    ['services/gossip-node/src/command/leader-log'],
+    [['P3.1', 'a change is logged before it is passed on', 'setImmediate(', 'queueMicrotask(']],
+  ),
+  editsOf(
+    'packages/member/src/watchers.ts',
+    ['services/gossip-node/src/command/leader-log'],
+    [['P3.1', 'watchers are told before other members', 'setImmediate(', 'queueMicrotask(']],
+  ),
+  editsOf(
     'packages/core/src/leader/tree.ts',
     ['packages/core/src/leader/tree'],
     [

@@ -1,12 +1,18 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { parseElectionName, parseNodeId } from '@herald/core';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { parseClusterName, parseElectionName, parseNodeId, splitAddress } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { createLogger } from '@herald/program/log';
+import { eventually } from '@herald/testbed';
 import { encodeRecord } from '@herald/wire';
+import { createGossipNode } from '../gossip-node.ts';
+import type { GossipNode, GossipNodeOptions } from '../gossip-node.ts';
 import { createLeaderLog } from './leader-log.ts';
 
-test('each change of leader is logged once, and renewals and new addresses are not', () => {
+test('each change of leader is logged once, and renewals and new addresses are not', async () => {
   const lines: string[] = [];
   const destination = {
     write: (line: string) => {
@@ -33,5 +39,77 @@ test('each change of leader is logged once, and renewals and new addresses are n
   const version = { lineage: 0, epoch: 7n, sequence: 9n, renewal: 0 };
   apply({ kind: 'vacancy', election, version, issuer });
   lead('b', 10n, 10n, 0);
+  await nextTurn();
   assert.deepEqual(lines, ['new leader a 7', 'nobody leads  7', 'new leader b 10']);
+});
+
+function startNode(name: string, options: Partial<GossipNodeOptions> = {}): Promise<GossipNode> {
+  return createGossipNode({
+    cluster: parseClusterName('leader-log-tests'),
+    nodeId: parseNodeId(name),
+    listen: { host: '127.0.0.1', port: 0 },
+    seeds: [],
+    // It dials only its seeds, so the nodes form a chain.
+    tuning: { fanout: options.seeds?.length ?? 0 },
+    ...options,
+  });
+}
+
+test('P3.1: observers get a change at once, and the log and watchers after it is on the wire', async (t) => {
+  const sockets: Socket[] = [];
+  const noteSocket = (message: unknown): void => {
+    sockets.push((message as { readonly socket: Socket }).socket);
+  };
+  subscribe('net.client.socket', noteSocket);
+  t.after(() => unsubscribe('net.client.socket', noteSocket));
+  await using source = await startNode('source');
+  await using receiver = await startNode('receiver');
+  const { port } = splitAddress(receiver.address);
+  const bytesSent = (): number =>
+    sockets.find(({ remotePort }) => remotePort === port)?.bytesWritten ?? NaN;
+
+  // No other frame is as large as a record with this value.
+  const padding = 'x'.repeat(500);
+  let bytesBefore = 0;
+  let isSentAt: Partial<Record<'log' | 'observer' | 'watcher', boolean>> = {};
+  const note = (who: keyof typeof isSentAt): void => {
+    isSentAt[who] = bytesSent() - bytesBefore > padding.length;
+  };
+  const destination = { write: () => note('log') };
+  const log = createLeaderLog(createLogger({ name: 'test', level: 'info', destination }));
+  await using relay = await startNode('relay', {
+    seeds: [source.address, receiver.address],
+    observer: {
+      applied: (held, isChange) => {
+        bytesBefore = bytesSent();
+        log(held, isChange);
+        note('observer');
+      },
+    },
+  });
+  const election = parseElectionName('payments');
+  const watch = relay.member.watchers.open(election, {}, () => note('watcher'));
+  watch.ready();
+  const isLinked = (): boolean => relay.member.links().length === 2 && 'watcher' in isSentAt;
+  await eventually('the chain to be linked', isLinked);
+
+  let epoch = 0n;
+  const passChange = async (): Promise<typeof isSentAt> => {
+    isSentAt = {};
+    watch.ready();
+    const id = source.nodeId;
+    const version = { lineage: 0, epoch: ++epoch, sequence: epoch, renewal: 0 };
+    const leader = { id, address: '127.0.0.1:80', metadata: { padding } };
+    const validityMs = 60_000;
+    source.member.publish({ kind: 'leader', election, version, issuer: id, validityMs, leader });
+    await eventually('all to be told', () => Object.keys(isSentAt).length === 3);
+    const hasArrived = (): boolean =>
+      receiver.member.leader(election)?.sealed.record.version.epoch === epoch;
+    await eventually('the change to arrive', hasArrived);
+    return isSentAt;
+  };
+  // A change waits for a turn if it meets a heartbeat on the link, so one of a few must show the order.
+  let order = await passChange();
+  while (epoch < 10n && !(order.log && order.watcher)) order = await passChange();
+  assert.deepEqual(order, { observer: false, log: true, watcher: true });
 });

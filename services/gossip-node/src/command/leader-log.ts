@@ -1,4 +1,4 @@
-/** Logs each change of leader. Renewals are not logged. */
+/** Logs each change of leader, after the node has passed it on. Renewals are not logged. */
 import type { ElectionName, HeldRecord, LeaderRecord } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 
@@ -14,7 +14,11 @@ export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: bo
     if (logged.get(election) === event) return;
     logged.set(election, event);
     const leader = record.kind === 'leader' ? record.leader.id : undefined;
-    logger.info({ election, leader, lineage, epoch }, text);
+    // P3.1: all members behind this one would wait while the line is formatted. A microtask is too
+    // early, because node:http2 writes in a native immediate, which runs just before this one.
+    setImmediate(() => {
+      logger.info({ election, leader, lineage, epoch }, text);
+    });
   };
 }
 
