@@ -24,7 +24,7 @@ export const members = defineBenchmark({
     const allKnownMs = monotonicNowMs() - lab.allUpMs;
     await lab.settle(limits);
     await lab.untilConverged(limits);
-    const { cpuCores, rssMiB } = await lab.measureIdle(idleSeconds, signal);
+    const idle = await lab.measureIdle(idleSeconds, signal);
 
     const group = lab.nodes.groups.at(-1);
     if (group === undefined) throw new TestbedError('failed', 'there are no nodes');
@@ -46,8 +46,10 @@ export const members = defineBenchmark({
       ['', `${nodes} nodes`],
       ['ready', formatMs(lab.readyMs)],
       ['every node lists all others, after the last one started', formatMs(allKnownMs)],
-      ['CPU at rest, everything together', withUnit(cpuCores, 2, 'cores')],
-      ['memory, everything together', withUnit(rssMiB, 0, 'MiB')],
+      ['CPU at rest, everything together', withUnit(idle.cpuCores, 2, 'cores')],
+      ['memory, everything together', withUnit(idle.rssMiB, 0, 'MiB')],
+      ['frames that a node sends each second: mean', idle.framesPerNodePerSecond.toFixed(1)],
+      ['frames that a node sends each second: busiest', idle.framesOfBusiestPerSecond.toFixed(1)],
       ['a quarter killed: noticed by all others', noticed.join(', ')],
       ['started again: known to all', back.join(', ')],
     ];

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';
 import { startHerald, totalUsage, Worker } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
+import { sum } from '../figures.ts';
 import { keyVariables } from '../keys.ts';
 import type { ElectorPlan, ElectorWorker } from './elector-worker.ts';
 
@@ -72,30 +73,43 @@ export class Fleet implements AsyncDisposable {
   }
 }
 
+/** The mean of a group of processes. */
 export interface RestCost {
   /** Share of a core; undefined where it cannot be read. */
   readonly cpu: number | undefined;
   readonly rssMiB: number | undefined;
+  /** The highest values of a single process. */
+  readonly most?: { readonly cpu: number; readonly rssMiB: number };
 }
 
 export function warmUp(signal: AbortSignal): Promise<void> {
   return delay(warmUpMs, undefined, { signal });
 }
 
-/** Measures the idle cost of each group, averaged over its processes. */
+/** Measures the idle cost of each group of processes. */
 export async function costsAtRest(
   groups: readonly (readonly number[])[],
   signal: AbortSignal,
 ): Promise<readonly RestCost[]> {
+  const read = () =>
+    Promise.all(groups.map((pids) => Promise.all(pids.map((pid) => totalUsage([pid])))));
   const startMs = monotonicNowMs();
-  const before = await Promise.all(groups.map(totalUsage));
+  const before = await read();
   await delay(restMs, undefined, { signal });
   const seconds = (monotonicNowMs() - startMs) / 1_000;
-  const after = await Promise.all(groups.map(totalUsage));
-  return groups.map(({ length }, index) => {
-    const [first, last] = [before[index], after[index]];
-    if (length === 0 || !first || !last) return { cpu: undefined, rssMiB: undefined };
-    const cpu = (last.cpuSeconds - first.cpuSeconds) / seconds / length;
-    return { cpu, rssMiB: last.rssMiB / length };
+  return (await read()).map((group, index) => {
+    const costs = group.flatMap((last, place) => {
+      const first = before[index]?.[place];
+      if (!first || !last) return [];
+      return { cpu: (last.cpuSeconds - first.cpuSeconds) / seconds, rssMiB: last.rssMiB };
+    });
+    if (costs.length === 0 || costs.length < group.length)
+      return { cpu: undefined, rssMiB: undefined };
+    const [cpus, sizes] = [costs.map(({ cpu }) => cpu), costs.map(({ rssMiB }) => rssMiB)];
+    return {
+      cpu: sum(cpus) / costs.length,
+      rssMiB: sum(sizes) / costs.length,
+      most: { cpu: Math.max(...cpus), rssMiB: Math.max(...sizes) },
+    };
   });
 }

@@ -6,6 +6,7 @@ import type * as ClientModule from '@herald/client';
 import type * as LabModule from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
 import { countHandshakes, serveWorker } from '@herald/testbed';
+import type { Counts } from './growth.ts';
 import type { ClientUpdate } from './recovery.ts';
 
 export interface CrowdPlan {
@@ -18,11 +19,12 @@ export interface CrowdPlan {
   readonly keys: string;
 }
 
-/** The totals of all clients. */
+/** The counts of all clients. */
 export interface CrowdCounts {
-  /** Since the process began. */
-  readonly handshakes: number;
-  readonly questions: number;
+  /** Since the process began, by the port of the member. */
+  readonly handshakes: Counts<number>;
+  /** By client. */
+  readonly questions: Counts<string>;
   /** Clients that have a current leader now. */
   readonly knowing: number;
   /** Clients whose newest record came from an elector. */
@@ -66,8 +68,12 @@ const functions = {
   counts: (electors: readonly string[]): CrowdCounts => {
     const leaders = watchers.flatMap(({ client }) => client.leader ?? []);
     return {
-      handshakes: handshakes(),
-      questions: watchers.reduce((sum, { client }) => sum + client.stats().asks, 0),
+      handshakes: [handshakes],
+      questions: [
+        new Map(
+          watchers.map(({ client }, index) => [`${process.pid}/${index}`, client.stats().asks]),
+        ),
+      ],
       knowing: leaders.filter(({ status }) => status === 'current').length,
       atElectors: leaders.filter(({ source }) => electors.includes(source.endpoint)).length,
     };

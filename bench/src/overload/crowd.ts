@@ -52,10 +52,11 @@ export class Crowd implements AsyncDisposable {
   async counts(): Promise<CrowdCounts> {
     const { seeds } = this.#plan;
     const replies = await Promise.all(this.#workers.map((each) => each.call('counts', seeds)));
-    const total = (name: keyof CrowdCounts) => replies.reduce((sum, each) => sum + each[name], 0);
+    const total = (name: 'atElectors' | 'knowing') =>
+      replies.reduce((sum, each) => sum + each[name], 0);
     return {
-      handshakes: total('handshakes'),
-      questions: total('questions'),
+      handshakes: replies.flatMap(({ handshakes }) => handshakes),
+      questions: replies.flatMap(({ questions }) => questions),
       knowing: total('knowing'),
       atElectors: total('atElectors'),
     };

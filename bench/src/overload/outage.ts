@@ -15,6 +15,8 @@ import { brokenInOutage } from '../promises.ts';
 import { Cluster } from './cluster.ts';
 import type { CrowdCounts } from './crowd-worker.ts';
 import { Crowd } from './crowd.ts';
+import { growthOf } from './growth.ts';
+import type { Growth } from './growth.ts';
 import { recoveryOf } from './recovery.ts';
 import type { Recovery } from './recovery.ts';
 
@@ -35,8 +37,9 @@ interface OutageFigures extends Recovery {
   readonly limitedBy: string;
   readonly stallAtRestMs: number;
   readonly stallInTroubleMs: number;
-  /** The counts at the moment when etcd was frozen. */
-  readonly before: CrowdCounts;
+  /** Both count from the moment when etcd was frozen. */
+  readonly handshakes: Growth;
+  readonly questions: Growth;
   readonly atEnd: CrowdCounts;
 }
 
@@ -48,18 +51,17 @@ export function measureOutage(
   const { afterSeconds, clients, clientsFrom } = bench.options;
   const crowd = `${grouped(clients)} ${clientsFrom === undefined ? '' : 'other '}clients`;
   const nameOf = (nodes: number) => `${crowd}, ${nodes === 0 ? 'no' : nodes} nodes`;
-  const forEachClient =
-    (name: 'handshakes' | 'questions') =>
-    ({ atEnd, before }: OutageFigures) =>
-      ((atEnd[name] - before[name]) / clients).toFixed(1);
+  const forEachClient = ({ total }: Growth): string => (total / clients).toFixed(1);
   return bench.compare<OutageFigures>(
     Object.fromEntries(sides.map((nodes) => [nameOf(nodes), () => play(bench, nodes)])),
     {
       'etcd is back: a copy leads after': ({ ledMs }) => timeWithin(ledMs, afterSeconds),
       'all clients know the leader after': ({ knownMs }) => timeWithin(knownMs, afterSeconds),
       'leaderships lost after that': ({ lost }) => grouped(lost),
-      'handshakes for each client': forEachClient('handshakes'),
-      'questions for each client': forEachClient('questions'),
+      'handshakes for each client': ({ handshakes }) => forEachClient(handshakes),
+      'handshakes that the busiest member accepted': (side) => grouped(side.handshakes.busiest),
+      'questions for each client': ({ questions }) => forEachClient(questions),
+      'questions of the busiest client': ({ questions }) => grouped(questions.busiest),
       'longest stall of the service: at rest': ({ stallAtRestMs }) => formatMs(stallAtRestMs),
       'longest stall of the service: in trouble': (side) => formatMs(side.stallInTroubleMs),
       'at the end: clients that know the leader': ({ atEnd }) => grouped(atEnd.knowing),
@@ -104,5 +106,7 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   const stallInTroubleMs = await cluster.takeLongestStallMs();
   const recovery = recoveryOf(await cluster.leaderships(), await crowd.updates(), backMs, endMs);
   bench.noteBroken(brokenInOutage(recovery), `with ${nodes} nodes`);
-  return { ...recovery, limitedBy, stallAtRestMs, stallInTroubleMs, before, atEnd };
+  const handshakes = growthOf(before.handshakes, atEnd.handshakes);
+  const questions = growthOf(before.questions, atEnd.questions);
+  return { ...recovery, limitedBy, stallAtRestMs, stallInTroubleMs, handshakes, questions, atEnd };
 }

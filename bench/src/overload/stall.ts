@@ -9,6 +9,7 @@ import type { BenchContext } from '../benchmark.ts';
 import { grouped, timeWithin, withUnit } from '../figures.ts';
 import type { Table } from '../figures.ts';
 import { brokenInStall } from '../promises.ts';
+import { growthOf } from './growth.ts';
 import { backAtRestMs, coresBetween } from './resting-load.ts';
 import type { CpuSample } from './resting-load.ts';
 
@@ -59,18 +60,23 @@ export async function measureStall(bench: BenchContext<StallOptions>): Promise<T
   }
 
   const atEnd = await lab.nodes.unrest();
-  const forEachMember = (name: keyof typeof atEnd): string =>
-    ((atEnd[name] - before[name]) / members).toFixed(1);
+  const growthIn = (name: 'declaredDead' | 'handshakes') =>
+    growthOf<number | string>(
+      before.map((each) => each[name]),
+      atEnd.map((each) => each[name]),
+    );
+  const [handshakes, dead] = [growthIn('handshakes'), growthIn('declaredDead')];
   const calmMs = backAtRestMs(samples, restCores);
-  const declaredDead = atEnd.declaredDead - before.declaredDead;
-  bench.noteBroken(brokenInStall({ calmMs, declaredDead, stallSeconds }));
+  bench.noteBroken(brokenInStall({ calmMs, declaredDead: dead.total, stallSeconds }));
   return [
     ['', `${grouped(members)} members`],
     ['CPU at rest, all together', withUnit(restCores, 2, 'cores')],
     ['CPU afterwards, for each 10 s', loadsOf(samples)],
     ['back at the resting load after', timeWithin(calmMs, 2 * afterSeconds)],
-    ['handshakes for each member', forEachMember('handshakes')],
-    ['members that each one wrongly declared dead', forEachMember('declaredDead')],
+    ['handshakes for each member', (handshakes.total / members).toFixed(1)],
+    ['handshakes that the busiest member accepted', grouped(handshakes.busiest)],
+    ['members that each one wrongly declared dead', (dead.total / members).toFixed(1)],
+    ['the most that one member declared dead', grouped(dead.busiest)],
   ];
 }
 

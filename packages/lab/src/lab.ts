@@ -110,6 +110,7 @@ export interface IdleUsage {
   readonly cpuCores: number | undefined;
   readonly rssMiB: number | undefined;
   readonly framesPerNodePerSecond: number;
+  readonly framesOfBusiestPerSecond: number;
   readonly bytesPerNodePerSecond: number | undefined;
 }
 
@@ -408,6 +409,9 @@ export class Lab implements AsyncDisposable {
     const after = await read();
     const tookSeconds = (after.atMs - before.atMs) / 1_000;
     const perNode = tookSeconds * this.nodes.live.length;
+    const frames = after.traffic.frames.map(
+      (sent, node) => sent - (before.traffic.frames[node] ?? 0),
+    );
     const [from, to] = [before.traffic.bytes, after.traffic.bytes];
     return {
       cpuCores:
@@ -415,7 +419,8 @@ export class Lab implements AsyncDisposable {
         before.usage &&
         (after.usage.cpuSeconds - before.usage.cpuSeconds) / tookSeconds,
       rssMiB: after.usage?.rssMiB,
-      framesPerNodePerSecond: (after.traffic.frames - before.traffic.frames) / perNode,
+      framesPerNodePerSecond: frames.reduce((sum, sent) => sum + sent, 0) / perNode,
+      framesOfBusiestPerSecond: Math.max(0, ...frames) / tookSeconds,
       bytesPerNodePerSecond:
         from === undefined || to === undefined ? undefined : (to - from) / perNode,
     };

@@ -74,10 +74,10 @@ export interface NodeLoad {
 
 /** Counts of events since the process started that should hardly happen in an idle cluster. */
 export interface Unrest {
-  /** TLS connections that the nodes of this process dialled. */
-  readonly handshakes: number;
-  /** How often one of these nodes marked another member as unreachable. */
-  readonly declaredDead: number;
+  /** TLS connections that the nodes of this process dialled, by the port of the other end. */
+  readonly handshakes: ReadonlyMap<number, number>;
+  /** How often each of these nodes marked another member as unreachable, by its id. */
+  readonly declaredDead: ReadonlyMap<string, number>;
 }
 
 /**
@@ -94,7 +94,7 @@ const nodes: {
   readonly calls: { count: number };
 }[] = [];
 const handshakes = countHandshakes();
-let declaredDead = 0;
+const declaredDead = new Map<string, number>();
 let shared: { readonly logger: Logger; readonly keys: PartyKeys | undefined } | undefined;
 
 /**
@@ -141,7 +141,7 @@ async function startNode(
     observer: {
       memberChanged: (view, previous) => {
         if (view?.reachability === 'unreachable' && previous?.reachability === 'reachable')
-          declaredDead++;
+          declaredDead.set(nodeId, (declaredDead.get(nodeId) ?? 0) + 1);
       },
       applied: ({ sealed: { record }, hops }) => {
         const atMs = monotonicNowMs();
@@ -224,7 +224,7 @@ const functions = {
       const { live, unreachable, left } = node.member.memberCounts();
       return { live, gone: unreachable + left };
     }),
-  unrest: (): Unrest => ({ handshakes: handshakes(), declaredDead }),
+  unrest: (): Unrest => ({ handshakes, declaredDead }),
   /**
    * Asks all members through the first node. Returns whether exactly `live` members answer, and all
    * of them have the newest change.
@@ -233,9 +233,9 @@ const functions = {
     const answer = await nodes[0]?.node.member.convergence(election);
     return [answer?.live, answer?.counted, answer?.applied].every((count) => count === live);
   },
-  /** Traffic since this process started. `bytes` is null if it cannot be read. */
+  /** Traffic since this process started: the frames of each node, and the bytes of all. `bytes` is null if it cannot be read. */
   traffic: async () => ({
-    frames: nodes.reduce((sum, { node }) => sum + node.member.stats().framesSent, 0),
+    frames: nodes.map(({ node }) => node.member.stats().framesSent),
     bytes: (await bytesWritten()) ?? null,
   }),
 };

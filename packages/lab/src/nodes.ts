@@ -184,21 +184,20 @@ export class Nodes extends EventEmitter<NodesEvents> implements AsyncDisposable 
     return (await this.#ask('load')).flat();
   }
 
-  /** The counts of all nodes together. */
-  async unrest(): Promise<Unrest> {
-    const replies = await this.#ask('unrest');
-    return {
-      handshakes: replies.reduce((sum, { handshakes }) => sum + handshakes, 0),
-      declaredDead: replies.reduce((sum, { declaredDead }) => sum + declaredDead, 0),
-    };
+  /** The counts of each process. */
+  unrest(): Promise<readonly Unrest[]> {
+    return this.#ask('unrest');
   }
 
-  /** What all nodes have sent since they began. */
-  async traffic(): Promise<{ readonly frames: number; readonly bytes: number | undefined }> {
+  /** What the nodes have sent since they began: the frames of each, and the bytes of all. */
+  async traffic(): Promise<{
+    readonly frames: readonly number[];
+    readonly bytes: number | undefined;
+  }> {
     const replies = await this.#ask('traffic');
     const isCounted = replies.every(({ bytes }) => bytes !== null);
     return {
-      frames: replies.reduce((sum, { frames }) => sum + frames, 0),
+      frames: replies.flatMap(({ frames }) => frames),
       bytes: isCounted ? replies.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0) : undefined,
     };
   }
