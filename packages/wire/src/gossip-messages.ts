@@ -194,25 +194,28 @@ function checkDigest({ after, upTo, entries }: DigestFrame): void {
 // The two most frequent frames. They are encoded and decoded by hand, because the generic code for
 // field tables would take a third longer.
 
-const pushMode = choice(['eager', 'lazy', 'repair']);
+/** By their numbers in the proto file. */
+const pushModes = [undefined, 'eager', 'lazy', 'repair'] as const;
 
 interface RawPush {
-  readonly mode: unknown;
-  readonly record: unknown;
-  readonly sentAtMs: number;
+  readonly mode?: number;
+  readonly record?: unknown;
+  readonly sentAtMs?: number;
 }
 
+/** Needs a codec that leaves it unconverted (`isDirect`). */
 export const push: Field<PushFrame> = {
   write: (frame): RawPush => ({
-    mode: pushMode.write(frame.mode),
+    mode: pushModes.indexOf(frame.mode),
     record: carriedRecord.write(frame),
     sentAtMs: frame.sentAtMs,
   }),
   read: (raw: RawPush) => {
-    const mode = within('mode', () => pushMode.read(raw.mode as never));
+    const mode = pushModes[raw.mode ?? 0];
+    if (mode === undefined) throw invalid(`must be a known value, got ${raw.mode ?? 0}`, 'mode');
     const carried = within('record', () => carriedRecord.read(raw.record as never));
     const { sealed, ageMs, hops } = carried;
-    return { kind: 'push', sentAtMs: raw.sentAtMs, mode, sealed, ageMs, hops };
+    return { kind: 'push', sentAtMs: raw.sentAtMs ?? 0, mode, sealed, ageMs, hops };
   },
 };
 
@@ -341,7 +344,11 @@ export interface RawFrame {
   readonly frame?: string;
   readonly [rawName: string]: unknown;
 }
-export const frameCodec = rawCodec<RawFrame>('Frame', limits.frameBytesMax);
+export const frameCodec = rawCodec<RawFrame>('Frame', limits.frameBytesMax, isOnlyPush);
+
+function isOnlyPush(raw: object): boolean {
+  return 'push' in raw && Object.keys(raw).length === 1;
+}
 
 /** Caches the last encoding, because the same frame is sent to several links in a row. */
 let lastEncoded: { readonly frame: Frame; readonly bytes: Buffer } | undefined;
@@ -377,7 +384,7 @@ export function decodeFrame(bytes: Uint8Array): Frame | UnknownFrame {
 
 /** @throws WireError when it breaks a rule. */
 export function readFrame(raw: RawFrame): Frame | UnknownFrame {
-  const part = partOfRaw.get(raw.frame ?? '');
+  const part = partOfRaw.get(raw.frame ?? (isOnlyPush(raw) ? 'push' : ''));
   if (part === undefined) return { kind: 'unknown' };
   // A valid frame has two keys: the field of its kind, and `frame`, which names that field.
   if (Object.keys(raw).length > 2) {

@@ -38,3 +38,22 @@ test('a message has the same size limit as a frame', () => {
     message: new RegExp(`${limits.frameBytesMax}`),
   });
 });
+
+/** A field with a length below 128, as protobuf encodes it. */
+function nested(number: number, ...parts: Uint8Array[]): Buffer {
+  const content = Buffer.concat(parts);
+  return Buffer.concat([Buffer.of(8 * number + 2, content.length), content]);
+}
+
+test('a push may leave out fields that are zero or empty, but not its mode', () => {
+  const expected = { ...push('a'), ageMs: 0, hops: 0, sentAtMs: 0 };
+  const record = nested(2, nested(1, nested(1, expected.sealed.bytes)));
+  const withMode = (mode: number) => decodeMessage(nested(4, Buffer.of(8, mode), record));
+  assert.deepEqual(withMode(1), expected);
+  assert.deepEqual(withMode(2), { ...expected, mode: 'lazy' });
+  assert.deepEqual(withMode(3), { ...expected, mode: 'repair' });
+  for (const message of [decodeMessage(nested(4, record)), withMode(0), withMode(4)]) {
+    assert.ok(message.kind === 'malformed');
+    assert.match(message.error.message, /^push\.mode/);
+  }
+});

@@ -45,7 +45,7 @@ interface RawPushes {
   readonly signature: Uint8Array;
 }
 
-const pushCodec = codecOf('Push', push, limits.frameBytesMax);
+const pushCodec = codecOf('Push', push, limits.frameBytesMax, () => true);
 /** Caches encodings, because the same push is sent to several links. */
 const bytesOf = new WeakMap<PushFrame, Buffer>();
 

@@ -153,14 +153,15 @@ export interface CarriedRecord {
   readonly hops: number;
 }
 
+/** In a push, a field that was not sent is undefined. */
 interface RawCarried {
-  readonly record: {
-    readonly record: Uint8Array;
-    readonly keyId: string;
-    readonly signature: Uint8Array;
+  readonly record?: {
+    readonly record?: Uint8Array;
+    readonly keyId?: string;
+    readonly signature?: Uint8Array;
   } | null;
-  readonly ageMs: number;
-  readonly hops: number;
+  readonly ageMs?: number;
+  readonly hops?: number;
 }
 
 /**
@@ -174,10 +175,14 @@ export const carriedRecord: Field<CarriedRecord> = {
     hops: Math.min(hops, limits.hopsMax),
   }),
   read: (raw: RawCarried | null) => {
-    const { record, ageMs, hops } = required(raw);
+    const { record, ageMs = 0, hops = 0 } = required(raw);
     return {
       sealed: within('record', () => {
-        const { record: bytes, keyId, signature } = required(record);
+        const {
+          record: bytes = Buffer.alloc(0),
+          keyId = '',
+          signature = noSignature,
+        } = required(record);
         return decodeRecord(bytes, keyId, signature);
       }),
       ageMs: within('ageMs', () => inRange(ageMs, limits.ageMsMax)),
