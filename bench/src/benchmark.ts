@@ -85,14 +85,11 @@ export class BenchContext<Options = unknown> {
     return tableOf(measured, figures);
   }
 
-  async report(table: Table, file: string | undefined): Promise<BenchReport> {
+  async report(table: Table, file: string | undefined, caption?: string): Promise<BenchReport> {
     const overlaps = this.#leadershipsOfLabs.flatMap((each) => each.overlaps());
     this.noteBroken(overlaps.map(([a, b]) => `${a.electorId} and ${b.electorId} led at once (P1)`));
-    const etcd = await findEtcd();
-    const version = etcd.kind === 'docker' ? `of ${etcd.image}` : etcd.version;
-    const { date, machine } = circumstancesOf(version);
     const report: BenchReport = {
-      caption: `Measured on ${date}: ${machine}.`,
+      caption: caption ?? (await measuredHere()),
       table,
       broken: this.#broken,
     };
@@ -102,11 +99,21 @@ export class BenchContext<Options = unknown> {
   }
 }
 
+async function measuredHere(): Promise<string> {
+  const etcd = await findEtcd();
+  const version = etcd.kind === 'docker' ? `of ${etcd.image}` : etcd.version;
+  const { date, machine } = circumstancesOf(version);
+  return `Measured on ${date}: ${machine}.`;
+}
+
 export function defineBenchmark<const Options extends OptionTable>({
+  caption,
   run,
   options,
   ...command
 }: Pick<Command<Options>, 'name' | 'description' | 'options'> & {
+  /** Replaces "Measured on …" under a table whose figures are computed. */
+  readonly caption?: string;
   readonly run: (bench: BenchContext<ParsedOptions<Options>>) => Promise<Table>;
 }): ListedCommand {
   const { name, description: summary } = command;
@@ -120,7 +127,7 @@ export function defineBenchmark<const Options extends OptionTable>({
       // Every process has a listener on the signal.
       setMaxListeners(0, signal);
       const bench = new BenchContext(name, own, signal);
-      requirePromisesKept(await bench.report(await run(bench), own.json));
+      requirePromisesKept(await bench.report(await run(bench), own.json, caption));
     },
   });
   return { name, summary, load: () => Promise.resolve(benchmark) };

@@ -31,6 +31,7 @@ test('P13: in the overload benchmark, all clients recover from an outage of etcd
   const written = await measured(`overload --part outage-with-nodes ${sizes} ${phases}`);
   assert.match(written, new RegExp(String.raw`all clients know the leader after +\| ${time}`));
   assert.match(written, /questions for each client +\| \d+\.\d/);
+  assert.match(written, /questions of the busiest client +\| \d/);
   assert.match(written, /CPU limited by +\| (cgroup v[12]|stopping in turns)/);
 });
 
@@ -38,4 +39,10 @@ test('P14: in the overload benchmark, the fleet recovers from a stall', async ()
   const written = await measured(`overload --part stall --members 8 --stall-seconds 2 ${phases}`);
   assert.match(written, new RegExp(String.raw`back at the resting load after +\| ${time}`));
   assert.match(written, /wrongly declared dead +\| 0\.0/);
+  assert.match(written, /handshakes that the busiest member accepted +\| \d/);
+});
+
+test('the hop benchmark compares a node with a bare relay', async () => {
+  const written = await measured('hop --messages 4');
+  assert.match(written, /a change, times the bare relay +\| – +\| \d+\.\d\d/);
 });

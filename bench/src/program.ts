@@ -7,6 +7,7 @@ import { crashes } from './crashes.ts';
 import { deployment } from './deployment/deployment.ts';
 import { elections } from './elections/elections.ts';
 import { services } from './elections/services.ts';
+import { hop } from './hop/hop.ts';
 import { members } from './members.ts';
 import { overload } from './overload/overload.ts';
 import { page } from './page.ts';
@@ -27,6 +28,7 @@ export const program: ProgramDefinition = {
       storm,
       members,
       overload,
+      hop,
       projection,
       crashes,
       deployment,

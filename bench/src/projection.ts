@@ -2,18 +2,20 @@
  * Projects how fast a change of leader would reach N machines that each have their own processor.
  * The figures are computed, not measured.
  */
+import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import { seededRandom } from '@herald/core';
+import { text } from '@herald/program';
 import { lan, simulatedRecord, Simulation } from '@herald/simulator';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { grouped, timeAt } from './figures.ts';
+import { hopCostsIn } from './hop/hop-table.ts';
+import type { HopCosts } from './hop/hop-table.ts';
 
 /**
- * The CPU time that a member needs to receive and forward a message, and that etcd needs to notify
- * one watcher. Both are mid-range values measured in plain text on the machine of
- * docs/BENCHMARKS.md.
+ * The CPU time that etcd needs to notify one watcher. It is a mid-range value measured in plain
+ * text on the machine of docs/BENCHMARKS.md.
  */
-const messageMs = 0.14;
 const watcherMs = 0.035;
 
 const fleets = [500, 5_000, 10_000];
@@ -34,20 +36,28 @@ const changeEveryMs = 400;
 export const projection = defineBenchmark({
   name: 'projection',
   description: 'how fast a change of leader would reach up to 10,000 machines, computed',
+  caption: 'Computed from the table of one hop, not measured.',
   options: {
+    page: {
+      flag: '--page <file>',
+      schema: text(),
+      default: 'docs/BENCHMARKS.md',
+      description: 'The page whose table "hop" has the costs of a member',
+    },
     machines: countOption('machines', 0, `Size of the fleet; 0: ${fleets.join(', ')}`, {
       min: 0,
       max: 20_000,
     }),
   },
   run: async ({ log, options, signal }) => {
+    const costs = hopCostsIn(await readFile(options.page, 'utf8'));
     const rows = [['99 % know the next leader', 'Herald', ...etcds.map(describeEtcd)]];
     for (const machines of options.machines === 0 ? fleets : [options.machines]) {
       log(`${machines} machines`);
       // The simulation blocks this process, so signals are handled between the runs.
       await delay(0, undefined, { signal });
       const sides = [
-        projectHerald(machines),
+        projectHerald(machines, costs),
         ...etcds.map(({ members, cores }) => projectDirect(machines, members * cores)),
       ];
       rows.push([`${grouped(machines)} machines`, ...sides.map((times) => timeAt(0.99, times))]);
@@ -60,11 +70,8 @@ function describeEtcd({ members, cores }: (typeof etcds)[number]): string {
   return `etcd: ${members} × ${cores} ${cores === 1 ? 'core' : 'cores'}`;
 }
 
-/**
- * Runs the real core on simulated machines. Receiving a message and each send cost half of
- * `messageMs`.
- */
-function projectHerald(machines: number): readonly number[] {
+/** Runs the real core on simulated machines. Every frame costs as much as a change. */
+function projectHerald(machines: number, { receiveMs, sendMs }: HopCosts): readonly number[] {
   let appliedAtMs: number[] = [];
   const simulation = new Simulation({
     nodes: machines,
@@ -73,13 +80,14 @@ function projectHerald(machines: number): readonly number[] {
     formed: true,
     startOverMs: 1_000,
     latency: lan,
-    frameCostMs: messageMs / 2,
-    sendCostMs: messageMs / 2,
+    frameCostMs: receiveMs,
+    sendCostMs: sendMs,
   });
   simulation.observers.push({
     stepped: (_member, _input, effects) => {
       const isNews = effects.some((effect) => effect.kind === 'applied' && effect.isChange);
-      if (isNews) appliedAtMs.push(simulation.nowMs);
+      // The simulator applies a frame first and spends its cost afterwards.
+      if (isNews) appliedAtMs.push(simulation.nowMs + receiveMs);
     },
   });
   simulation.run(startMs);
@@ -101,8 +109,8 @@ function projectHerald(machines: number): readonly number[] {
 }
 
 /**
- * This favours etcd: all cores share the work, and all its members learn of the change at the same
- * moment.
+ * This favours etcd: all cores share the work, all its members learn of the change at the same
+ * moment, and a watcher needs no time to receive it.
  */
 function projectDirect(machines: number, cores: number): readonly number[] {
   const random = seededRandom(1);

@@ -1,0 +1,132 @@
+/**
+ * Measures the CPU that `herald node` needs to receive a record and pass it on, beside a bare
+ * relay. Messages are rare, as in a real cluster, because a process that wakes up with cold caches
+ * needs several times as long as one in a loop.
+ */
+import { accessSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { parsedBy } from '@herald/program';
+import { temporaryFolder } from '@herald/testbed';
+import { countOption, defineBenchmark } from '../benchmark.ts';
+import { grouped, median, tableOf, unknown } from '../figures.ts';
+import { makeKeys } from '../keys.ts';
+import { startBareChain, startHeraldChain } from './chains.ts';
+import type { Chain, News, Workbench } from './chains.ts';
+import { hopTable } from './hop-table.ts';
+import { allThreadsUs, mainThreadUs } from './thread-cpu.ts';
+
+/** How often each relay gets a message. */
+const paceMs = 250;
+const changeEvery = 4;
+/** Uncounted messages, while the links settle and V8 loads the code. */
+const warmUps = 20;
+/** The work on a message goes on after it has left, for example with the log. */
+const aftermathMs = 15;
+
+interface Side {
+  readonly chain: Chain;
+  /** The CPU of the main thread for each message. */
+  readonly hopsUs: Record<News, number[]>;
+  /** The CPU of all threads over the whole measurement. */
+  totalUs: number;
+}
+
+export const hop = defineBenchmark({
+  name: 'hop',
+  description: 'what it costs a node to pass a record on, beside a bare gRPC relay',
+  options: {
+    messages: countOption('messages', 320, `Messages that count, after ${warmUps} to warm up`, {
+      min: changeEvery,
+      max: 100_000,
+    }),
+    beside: {
+      flag: '--beside <checkout>',
+      schema: parsedBy((folder) => {
+        accessSync(resolve(folder, 'packages/cli/dist/main.js'));
+        return resolve(folder, 'packages/cli/bin/herald.js');
+      }),
+      optional: true,
+      description: 'Also measure this built checkout of another version',
+    },
+  },
+  run: async ({ log, options: { beside, messages }, signal }) => {
+    await using folder = await temporaryFolder('herald-bench');
+    await using resources = new Resources();
+    const bench: Workbench = { keys: await makeKeys(folder.path), own: resources.own, signal };
+    const bare = sideOf(await startBareChain(bench));
+    const sides: Record<string, Side> = {
+      'bare relay': bare,
+      [hopTable.oneCopy]: sideOf(await startHeraldChain(bench, 1)),
+      [hopTable.manyCopies]: sideOf(await startHeraldChain(bench, hopTable.copies)),
+      ...(beside !== undefined && { beside: sideOf(await startHeraldChain(bench, 1, beside)) }),
+    };
+    log(`measuring for ${Math.round(((warmUps + messages) * paceMs) / 1_000)} s`);
+    await measure(Object.values(sides), messages, signal);
+
+    const costOf = (news: News) => (side: Side) => median(side.hopsUs[news]);
+    const meanOf = (side: Side): number => side.totalUs / messages;
+    const inUs = (cost: (side: Side) => number) => (side: Side) => `${grouped(cost(side))} µs`;
+    const timesBare = (cost: (side: Side) => number) => (side: Side) =>
+      side === bare || side === sides[hopTable.manyCopies]
+        ? unknown
+        : (cost(side) / cost(bare)).toFixed(2);
+    return tableOf(sides, {
+      'a renewal': inUs(costOf('renewal')),
+      'a renewal, times the bare relay': timesBare(costOf('renewal')),
+      [hopTable.change]: inUs(costOf('change')),
+      'a change, times the bare relay': timesBare(costOf('change')),
+      'all CPU of the process, for each message': inUs(meanOf),
+      'all CPU, times the bare relay': timesBare(meanOf),
+    });
+  },
+});
+
+function sideOf(chain: Chain): Side {
+  return { chain, hopsUs: { renewal: [], change: [] }, totalUs: 0 };
+}
+
+/** The sides take turns, so that changes in the machine's speed affect all alike. */
+async function measure(
+  sides: readonly Side[],
+  messages: number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let index = -warmUps; index < messages; index++) {
+    const news = index % changeEvery === 0 ? 'change' : 'renewal';
+    for (const side of sides) {
+      const { chain, hopsUs } = side;
+      if (index === 0) side.totalUs = -allThreadsUs(chain.pid);
+      const [hopUs] = await Promise.all([
+        measureHop(chain, news),
+        delay(paceMs / sides.length, undefined, { signal }),
+      ]);
+      if (index >= 0) hopsUs[news].push(hopUs);
+    }
+  }
+  for (const side of sides) side.totalUs += allThreadsUs(side.chain.pid);
+}
+
+async function measureHop(chain: Chain, news: News): Promise<number> {
+  const beforeUs = mainThreadUs(chain.pid);
+  await chain.pass(news);
+  await delay(aftermathMs);
+  return mainThreadUs(chain.pid) - beforeUs;
+}
+
+/** Ends the newest resource first. Node 20 has no `AsyncDisposableStack`. */
+class Resources implements AsyncDisposable {
+  readonly #all: (AsyncDisposable | Disposable)[] = [];
+
+  readonly own: Workbench['own'] = (resource) => {
+    this.#all.push(resource);
+    return resource;
+  };
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const resource of this.#all.toReversed()) {
+      if (Symbol.asyncDispose in resource) await resource[Symbol.asyncDispose]();
+      else resource[Symbol.dispose]();
+    }
+  }
+}
