@@ -46,3 +46,9 @@ test('the hop benchmark compares a node with a bare relay', async () => {
   const written = await measured('hop --messages 4');
   assert.match(written, /a change, times the bare relay +\| – +\| \d+\.\d\d/);
 });
+
+test('a simulated table is not called measured', async () => {
+  const written = await measured('cold-start --members 30');
+  assert.match(written, /busiest member +\| \d+/);
+  assert.doesNotMatch(written, /Measured on/);
+});

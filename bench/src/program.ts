@@ -3,6 +3,7 @@ import { heraldVersion } from '@herald/program';
 import type { ProgramDefinition } from '@herald/program';
 import { changes } from './changes.ts';
 import { client } from './client.ts';
+import { coldStart } from './cold-start.ts';
 import { crashes } from './crashes.ts';
 import { deployment } from './deployment/deployment.ts';
 import { elections } from './elections/elections.ts';
@@ -37,6 +38,7 @@ export const program: ProgramDefinition = {
       changes,
       client,
       start,
+      coldStart,
     ],
     page,
   ],

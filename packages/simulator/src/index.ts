@@ -5,5 +5,6 @@ export { EventQueue } from './event-queue.ts';
 export type { GuestScenario } from './guest-scenario.ts';
 export { lan } from './latency.ts';
 export { runSimulator } from './program.ts';
+export { SimulatedEtcd } from './simulated-etcd.ts';
 export { Simulation } from './simulation.ts';
 export { simulatedRecord } from './records.ts';

@@ -54,6 +54,11 @@ export interface SimulationOptions {
    * saves simulating the N × N member states that joining would send.
    */
   readonly formed?: boolean;
+  /**
+   * Gives all members the same seeds, namely this many of the members that start first. By default
+   * each gets the electors and a few others at random.
+   */
+  readonly sharedSeeds?: number;
 }
 
 /** The tolerance of a quartz clock: 100 ppm. */
@@ -298,9 +303,15 @@ export class Simulation implements HostEnvironment {
     return host;
   }
 
-  /** The electors, and a few others at random. */
   #seeds(): Address[] {
-    const electors = this.#hosts.slice(0, Math.max(this.#options.electors, 1));
+    const { electors: electorCount, sharedSeeds } = this.#options;
+    if (sharedSeeds !== undefined) {
+      return Array.from(
+        { length: sharedSeeds },
+        (_, index) => simulatedContact(index, index < electorCount ? 'elector' : 'node').address,
+      );
+    }
+    const electors = this.#hosts.slice(0, Math.max(electorCount, 1));
     const seeds = new Set(electors.map(({ contact }) => contact.address));
     for (let drawn = 0; drawn < otherSeeds; drawn++) {
       const host = this.#hosts[Math.floor(this.#random() * this.#hosts.length)];
