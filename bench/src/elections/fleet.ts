@@ -43,18 +43,17 @@ export class Fleet implements AsyncDisposable {
   async startElector(
     worker: Worker<ElectorWorker>,
     plan: Pick<ElectorPlan, 'elections' | 'id' | 'lastWill'>,
-    keyFolder = 'elector',
   ): Promise<void> {
-    const keys = this.#keys && `${this.#keys}/${keyFolder}`;
+    const keys = this.#keys && `${this.#keys}/elector`;
     const seeds = this.#seeds.slice(0, nodeCount);
     this.#seeds.push(
       await worker.call('start', { ...plan, etcd: this.#etcd, keys, seeds, ttlSeconds }),
     );
   }
 
-  async startNodes(): Promise<void> {
+  async startNodes(seeds: readonly string[] = this.#seeds): Promise<void> {
     const variables = this.#keys === undefined ? {} : keyVariables(this.#keys, 'node');
-    const join = this.#seeds.slice(0, nodeCount).join();
+    const join = seeds.slice(0, nodeCount).join();
     for (let index = 1; index <= nodeCount; index++) {
       const words = ['node', '--id', `node-${index}`, '--listen', '127.0.0.1:0', '--join', join];
       const node = startHerald(words, variables);

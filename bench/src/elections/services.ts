@@ -2,39 +2,33 @@
  * Compares a node's cost for elections that each have their own leader with its cost for one
  * election, and for as many elections of one leader.
  */
-import { eventually, startEtcd, temporaryFolder, TestbedError } from '@herald/testbed';
+import { createGrpcTransport } from '@herald/client';
+import { parseAddress, parseElectionName } from '@herald/core';
+import { eventually, temporaryFolder, TestbedError } from '@herald/testbed';
 import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, percent, tableOf, unknown, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
 import { costsAtRest, electionNames, Fleet, warmUp } from './fleet.ts';
 import type { RestCost } from './fleet.ts';
-
-/** A member trusts no more signing keys than this. */
-const separateKeysMax = 64;
+import { publisherCount, Publishers } from './publishers.ts';
 
 export const services = defineBenchmark({
   name: 'services',
   description: 'what many services with one election and an elector of their own cost a node',
   options: {
-    services: countOption(
-      'services',
-      100,
-      'How many services; all their electors share a process',
-      {
-        max: 100,
-      },
-    ),
+    services: countOption('services', 100, 'How many services', {
+      max: 1_000,
+    }),
   },
   run: async (bench) => {
     const names = electionNames(bench.options.services);
     const each = names.map((name) => [name]);
-    const apart = each.slice(0, separateKeysMax);
     const plans = {
       'one election': { all: [electionNames(1)], hasSeparateKeys: false },
       [`${grouped(names.length)} of one service`]: { all: [names], hasSeparateKeys: false },
       [`${grouped(each.length)} services`]: { all: each, hasSeparateKeys: false },
-      [`${grouped(apart.length)} services, separate keys`]: { all: apart, hasSeparateKeys: true },
+      'with separate keys': { all: each, hasSeparateKeys: true },
     };
     const sides: Record<string, readonly RestCost[]> = {};
     for (const [title, plan] of Object.entries(plans)) {
@@ -57,7 +51,7 @@ export const services = defineBenchmark({
 });
 
 interface Plan {
-  /** The elections of each service. A standby publishes nothing at rest, so each has only its leader. */
+  /** The elections of each service. */
   readonly all: readonly (readonly string[])[];
   readonly hasSeparateKeys: boolean;
 }
@@ -68,26 +62,42 @@ async function measure(
   { all, hasSeparateKeys }: Plan,
 ): Promise<readonly RestCost[]> {
   await using folder = await temporaryFolder('herald-bench');
-  const named = hasSeparateKeys ? all.flatMap((_, index) => ['--elector', `e${index}`]) : [];
+  const signers = Array.from({ length: publisherCount }, (_, index) =>
+    hasSeparateKeys ? `e${index}` : 'elector',
+  );
+  const named = hasSeparateKeys ? signers.flatMap((name) => ['--elector', name]) : [];
   const keys = await makeKeys(`${folder.path}/keys`, ...named);
-  await using etcd = await startEtcd({ signal });
-  await using fleet = new Fleet(etcd.endpoint, keys);
-  const worker = fleet.startWorker('electors');
-  for (const [index, elections] of all.entries()) {
-    const id = `e${index}`;
-    const plan = { id, elections, lastWill: false };
-    await fleet.startElector(worker, plan, hasSeparateKeys ? id : 'elector');
-  }
-  await fleet.startNodes();
+  await using publishers = new Publishers();
+  await publishers.start(keys, signers);
+  await using fleet = new Fleet('', keys);
+  await fleet.startNodes(publishers.addresses);
+  for (const [service, elections] of all.entries()) publishers.lead(service, elections);
   await eventually('all nodes to know', () => fleet.haveNodesHeardOf(all.flat().length), limits);
+  // A node handles few messages, so its code takes twice as long to be compiled.
+  await warmUp(signal);
   await warmUp(signal);
   const nodes = await costsAtRest(
     fleet.nodes.map(({ pid }) => [pid]),
     signal,
   );
-  // A node that receives no renewals would look cheap.
-  if ((await worker.call('leading')) !== all.flat().length) {
-    throw new TestbedError('failed', 'some elections have no leader at rest');
-  }
+  await checkCurrent(fleet, keys, all.flat(), signal);
   return nodes;
+}
+
+/** A node that receives no renewals would look cheap. */
+async function checkCurrent(
+  fleet: Fleet,
+  keys: string,
+  elections: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  await using transport = createGrpcTransport({ keys: `${keys}/client` });
+  for (const node of fleet.nodes) {
+    const address = parseAddress(String(node.loggedSoFar('node ready')[0]?.['address']));
+    for (const name of elections) {
+      const request = { election: parseElectionName(name), minVersion: undefined };
+      const { status } = await transport.lookup(address, request, { signal });
+      if (status !== 'current') throw new TestbedError('failed', `${name} is ${status} at rest`);
+    }
+  }
 }
