@@ -47,6 +47,7 @@ export async function atLeader<Result>(
       }
     }
     if (end.kind === 'done') return end.result;
+    if (end.kind === 'waited') continue;
     const tried = known;
     const isOvertaken = (): boolean => hasSuccessor(followed, call, tried);
     const next = policy.next(end, isOvertaken());

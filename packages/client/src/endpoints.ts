@@ -43,6 +43,7 @@ export interface EndpointInfo {
 const nobody: ReadonlySet<string> = new Set();
 
 export class EndpointPool {
+  readonly seeds: readonly Address[];
   readonly #endpoints = new Map<Address, Endpoint>();
   readonly #random: Random;
   #home: Endpoint | undefined;
@@ -57,6 +58,7 @@ export class EndpointPool {
   ejections = 0;
 
   constructor(seeds: readonly Address[], random: Random) {
+    this.seeds = seeds;
     this.#random = random;
     for (const address of seeds) this.#add(address, true);
   }
@@ -113,14 +115,16 @@ export class EndpointPool {
 
   /**
    * Picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
-   * All elections together retry at most two seeds without a connection in `seedAgainMs`.
+   * All elections together retry one seed in `seedAgainMs`.
+   *
+   * @param isUnanswered The caller has no answer yet, so it need not wait for a seed that another election has reached.
    */
-  pickSeedAgain(nowMs: number, exclude: ReadonlySet<string>): Address | undefined {
+  pickSeedAgain(nowMs: number, exclude = nobody, isUnanswered = true): Address | undefined {
     const isDue = nowMs >= this.#seedRetryAtMs;
-    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs / 2;
+    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs;
     return this.#best(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
       const wasAsked = failures > 0 || roundTripMs !== undefined;
-      const isWorthAsking = this.isConnected(address) || (wasAsked && isDue);
+      const isWorthAsking = (isUnanswered && this.isConnected(address)) || (wasAsked && isDue);
       return isSeed && isWorthAsking && !exclude.has(address) ? 0 : undefined;
     });
   }

@@ -9,6 +9,7 @@ import { AttemptLog } from './attempts.ts';
 import type { Clock } from './clock.ts';
 import type { EndpointPool } from './endpoints.ts';
 import type { ClientHooks } from './hooks.ts';
+import { abort, onAbort } from './on-abort.ts';
 import type { Pace } from './pace.ts';
 import { ask } from './question.ts';
 import type { Targets } from './targets.ts';
@@ -40,6 +41,8 @@ export class MemberLists {
   #sampling: Promise<void> | undefined;
   #sampled = { from: '', atMs: -Infinity, lastsMs: 0 };
   #checking: Promise<void> | undefined;
+  /** The last request of the running check, which may stay open for long. */
+  #lastResort: { readonly endpoint: Address; readonly controller: AbortController } | undefined;
   #checkAllowedAtMs = -Infinity;
   /** The last members that did not list an address. They may be cut off, so others are asked first. */
   #deniedBy: readonly Address[] = [];
@@ -65,6 +68,14 @@ export class MemberLists {
     this.#sampling = this.#learnFrom(endpoint).finally(() => {
       this.#sampling = undefined;
     });
+  }
+
+  /** A search has ended at `endpoint`. A check that waits for a member which has failed starts again (P5.10). */
+  reached(endpoint: Address): void {
+    const waiting = this.#lastResort;
+    const isStale = waiting && !this.#parts.endpoints.isConnected(waiting.endpoint);
+    if (isStale && waiting.endpoint !== endpoint) abort(waiting.controller);
+    this.refreshIfDue();
   }
 
   /**
@@ -113,8 +124,11 @@ export class MemberLists {
 
   async #check(address: Address, namedBy: string): Promise<void> {
     const { clock, targets } = this.#parts;
-    if (await this.#isMember(address, namedBy)) targets.addMember(address);
-    else this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
+    const isMember = await this.#isMember(address, namedBy);
+    const isAbandoned = this.#lastResort?.controller.signal.aborted === true;
+    this.#lastResort = undefined;
+    if (isMember) targets.addMember(address);
+    else if (!isAbandoned) this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
   }
 
   /**
@@ -122,10 +136,11 @@ export class MemberLists {
    * chose it. Any other member may do so only if no witness answers.
    */
   async #isMember(address: Address, namedBy: string): Promise<boolean> {
-    const { clock, delays, endpoints, hooks, pace } = this.#parts;
+    const { clock, closing, delays, endpoints, hooks, pace } = this.#parts;
+    // The home stays ejected for a while after its watch has resumed.
     const namer = endpoints
       .list(clock.nowMs())
-      .find((each) => each.address === namedBy && !each.ejected);
+      .find((each) => each.address === namedBy && (!each.ejected || namedBy === endpoints.home));
     const excluded = new Set([namedBy, ...this.#deniedBy]);
     for (let tried = 0; tried < witnessesMax && namer?.isSeed !== true; tried++) {
       const witness = endpoints.pick(clock.nowMs(), excluded, undefined, tried);
@@ -140,8 +155,20 @@ export class MemberLists {
       (each) => namer?.isSeed !== true && endpoints.isConnected(each),
     );
     const last = denier ?? namer?.address ?? endpoints.pick(clock.nowMs());
+    if (last === undefined) return false;
     const log = this.#unanswered;
-    return (last && (await this.#lists(last, address, log, pace.attemptTimeoutMs(log)))) === true;
+    const controller = new AbortController();
+    const stopListening = onAbort(closing, () => abort(controller));
+    this.#lastResort = { endpoint: last, controller };
+    const isListed = await this.#lists(
+      last,
+      address,
+      log,
+      pace.attemptTimeoutMs(log),
+      controller.signal,
+    );
+    stopListening();
+    return isListed === true;
   }
 
   /** Whether `endpoint` lists `address` as a member, or `undefined` if it did not answer. */
@@ -150,9 +177,10 @@ export class MemberLists {
     address: Address,
     log: AttemptLog,
     timeoutMs: number,
+    signal?: AbortSignal,
   ): Promise<boolean | undefined> {
     const sample = { sampleSize: 1, addresses: [address] };
-    const members = await this.#ask(endpoint, sample, log, timeoutMs);
+    const members = await this.#ask(endpoint, sample, log, timeoutMs, signal);
     if (members === undefined) return undefined;
     const isListed = members.some(({ contact }) => contact.address === address);
     this.#deniedBy = isListed ? [] : [...this.#deniedBy, endpoint].slice(-witnessesMax);
@@ -166,14 +194,15 @@ export class MemberLists {
     sample: MemberSample,
     log: AttemptLog,
     timeoutMs: number,
+    signal = this.#parts.closing,
   ): Promise<readonly MemberInfo[] | undefined> {
-    const { clock, closing, endpoints, transport } = this.#parts;
+    const { clock, endpoints, transport } = this.#parts;
     const end = await ask({
       clock,
       endpoint,
       what: 'members',
       timeoutMs,
-      signal: closing,
+      signal,
       log,
       ask: (call) => transport.members(endpoint, call, sample),
     });
@@ -181,7 +210,7 @@ export class MemberLists {
       endpoints.answered(endpoint, end.roundTripMs);
       return end.answer.members;
     }
-    if (!closing.aborted) endpoints.failed(endpoint, clock.nowMs(), end.error.retryAfterMs);
+    if (!signal.aborted) endpoints.failed(endpoint, clock.nowMs(), end.error.retryAfterMs);
     return undefined;
   }
 }

@@ -300,7 +300,7 @@ export class Monitor {
     if (plan.how === 'watch') this.#keeper.offer(found, nowMs);
     this.#answerCalls();
     this.#pauseAfter(task, search, found, nowMs);
-    if (found !== undefined) lists.refreshIfDue();
+    if (found !== undefined) lists.reached(found.endpoint);
     this.#advance();
   }
 
@@ -309,7 +309,7 @@ export class Monitor {
    * together. After any other failure, only this election pauses.
    */
   #pauseAfter(task: Task, search: Search, found: Found | undefined, nowMs: number): void {
-    const { endpoints, pace } = this.#parts;
+    const { endpoints, pace, transport } = this.#parts;
     const { log, pushbackMs } = search;
     const leastMs = Math.max(pushbackMs, endpoints.pushbackMs(nowMs));
     const isRefused = log.attempts.some(
@@ -319,6 +319,8 @@ export class Monitor {
     if (found !== undefined || task !== 'find') this.#unansweredSinceMs = undefined;
     if (task === 'find' && found === undefined && !isRefused) {
       pace.reachedNobody(log, leastMs, nowMs);
+      // Each open channel would keep dialling by itself.
+      transport.keepOnly?.([...endpoints.seeds, ...endpoints.standing]);
     } else if (
       this.#keeper.speaking === undefined ||
       (task === 'ask' && found?.isBehind !== false)

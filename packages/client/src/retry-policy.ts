@@ -13,7 +13,11 @@ import { clientLimits, endpointTuning } from './tuning.ts';
 import type { Delays } from './tuning.ts';
 
 /** The outcome of one attempt at the leader. */
-export type TryEnd<Result> = { readonly kind: 'done'; readonly result: Result } | Retry;
+export type TryEnd<Result> =
+  | { readonly kind: 'done'; readonly result: Result }
+  /** Nothing was tried, but time has passed, so the call needs the leader as it is known now. */
+  | { readonly kind: 'waited' }
+  | Retry;
 
 export interface Retry {
   readonly kind: 'retry';

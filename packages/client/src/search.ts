@@ -102,7 +102,7 @@ export class Search {
     return new Promise((resolve) => {
       this.#resolve = resolve;
       if (this.#plan.hedgesMax === Infinity) this.#retrySeeds();
-      const first = this.#plan.first ?? this.#pick();
+      const first = this.#plan.first ?? this.#seedAfterFailure() ?? this.#pick();
       if (first === undefined) this.#finish(undefined);
       else this.#ask(first);
     });
@@ -119,16 +119,22 @@ export class Search {
     return endpoints.pick(clock.nowMs(), new Set(exclude), this.#plan.avoid, unanswered);
   }
 
+  /** After a search that reached nobody, a seed does not wait for its turn among the members that refuse. */
+  #seedAfterFailure(): Address | undefined {
+    const { clock, endpoints, pace } = this.#parts;
+    return pace.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
+  }
+
   /**
    * Retries the seeds in turn while the search waits for other members. The client may have no route
    * to those, or they may have been replaced, whereas a seed that failed usually comes back.
    */
   #retrySeeds(): void {
     const { clock, endpoints } = this.#parts;
-    this.#cancelRetry = clock.startTimer(endpointTuning.seedAgainMs, () => {
+    this.#cancelRetry = clock.startTimer(endpointTuning.seedAgainMs / 3, () => {
       this.#retrySeeds();
       const open = new Set(Array.from(this.#open, ({ endpoint }) => endpoint));
-      const seed = endpoints.pickSeedAgain(clock.nowMs(), open);
+      const seed = endpoints.pickSeedAgain(clock.nowMs(), open, this.#behind === undefined);
       if (seed !== undefined) this.#send(seed, true);
     });
   }

@@ -116,12 +116,14 @@ export class SecondOpinions {
   }
 
   #round(): void {
-    const { clock, lists } = this.#parts;
+    const { clock, endpoints, lists, transport } = this.#parts;
     const nowMs = clock.nowMs();
     const { pauseMaxMs, pauseMinMs, pauseShare, pauseSpread } = tuning;
     const pauseMs = pauseShare * (nowMs - this.#sinceMs - pauseMinMs);
     this.#schedule(Math.min(pauseMaxMs, Math.max(pauseMinMs, pauseMs)), pauseSpread);
     lists.refreshIfDue();
+    // P13.2: searches leave connections behind.
+    transport.keepOnly?.(endpoints.standing);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
     const doubted = subjects.findLast(isInDoubt);
     const subject = doubted ?? subjects.at(-1);

@@ -120,8 +120,8 @@ export const endpointTuning = {
    * ask.
    */
   electorsAfter: 3,
-  /** How often a search that waits for silent members retries a seed. A refusal costs no handshake. */
-  seedAgainMs: 1_000,
+  /** How often a client that reaches no member retries a seed. A refusal costs no handshake. */
+  seedAgainMs: 750,
   /** How often the sample of members is renewed and the spare is asked. Members close idle connections after 300 s. */
   upkeepMs: 240_000,
   /** The shortest time between two samples, for a client that keeps switching to another member. */

@@ -59,7 +59,7 @@ export class WatchKeeper {
 
   /**
    * The member at which the watch should be opened again, or `undefined` if the watch should stay.
-   * P13.4: a watch at an elector moves to the client's home, if the home is a node.
+   * P13.2, P13.4: a watch moves to the client's home, if the home is a node.
    */
   betterPlace(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
@@ -67,7 +67,7 @@ export class WatchKeeper {
     if (watch === undefined) return undefined;
     const { home = watch.endpoint } = endpoints;
     const isNode = !endpoints.isElector(home) && !endpoints.isEjected(home, nowMs);
-    if (isNode && endpoints.isElector(watch.endpoint)) return home;
+    if (isNode && watch.endpoint !== home) return home;
     return watch.isProvisional ? watch.endpoint : undefined;
   }
 
@@ -110,7 +110,8 @@ export class WatchKeeper {
     this.#subject = this.#open(found);
     opinions.add(this.#subject);
     if (former !== undefined) this.#drop(former, isReopened ? undefined : 'fell silent');
-    if (!this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
+    // Only failures to improve this watch delay the next attempt, not the searches that led to it.
+    if (!isReopened || !this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
     if (isReopened) return;
     const silent = former?.watch.endpoint;
     if (silent !== undefined && silent !== found.endpoint) endpoints.failed(silent, nowMs);

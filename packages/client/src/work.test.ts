@@ -190,8 +190,8 @@ test('readFailure may give an epoch as text, and one that is not a number is ref
     return epoch;
   });
   await f.clock.advance(200);
-  const asked = f.network.questions.findLast(({ what }) => what === 'lookup')?.version?.epoch;
-  assert.equal(asked, 10n);
+  const asked = f.network.questions.findLast(({ endpoint }) => endpoint === 'a:1');
+  assert.equal(asked?.version?.epoch, 10n);
   f.network.at('a:1').hold(claim(10));
   await f.clock.advance(1_100);
   assert.equal(await call, 10n);

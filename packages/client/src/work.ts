@@ -10,7 +10,7 @@
  *        back off
  */
 import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
-import type { Version } from '@herald/core';
+import type { Address, Version } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from './retry-policy.ts';
 import type { TryEnd } from './retry-policy.ts';
@@ -74,7 +74,8 @@ export async function runAt<T>(
   known: KnownRecord,
 ): Promise<TryEnd<T>> {
   const { clock, counters } = followed.parts;
-  if (!(await isListed(followed, call, leader))) return retry;
+  const unlisted = unlistedElector(followed, leader);
+  if (unlisted !== undefined) return awaitListing(followed, call, unlisted, leader);
   if (!idempotent && isLeaving(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
@@ -196,22 +197,27 @@ export function observeRefusal(
   belief.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
 }
 
-/** Whether the client may send work to this leader: its elector is a member, or the user allows its address. */
-async function isListed(
-  { belief, parts }: Followed,
-  call: PendingCall,
-  { address, electorAddress, source, version }: LeaderResult,
-): Promise<boolean> {
-  const { lists, targets } = parts;
+/** The elector of a leader that gets no work until a member has confirmed that elector. */
+function unlistedElector({ parts }: Followed, leader: LeaderResult): Address | undefined {
+  const { targets } = parts;
+  const { electorAddress } = leader;
   // A leader from outside Herald has no elector whose membership could be checked.
-  if (electorAddress === undefined || targets.mayAsk(electorAddress)) return true;
-  if (targets.hasAllowList) return true;
-  const isMember = await call.waitFor(lists.mayAsk(electorAddress, source.endpoint));
-  // The leader may have been replaced meanwhile, and the work would never hear of that.
-  if (isMember !== false) return isMember === true && isSameLeadership(belief.known, version);
-  const detail = `its elector ${electorAddress} is not among the members`;
+  if (electorAddress === undefined || targets.hasAllowList) return undefined;
+  return targets.mayAsk(electorAddress) ? undefined : electorAddress;
+}
+
+/** P13.4: waits for a member to confirm `elector`. */
+async function awaitListing(
+  { parts }: Followed,
+  call: PendingCall,
+  elector: Address,
+  { address, source }: LeaderResult,
+): Promise<TryEnd<never>> {
+  const isMember = await call.waitFor(parts.lists.mayAsk(elector, source.endpoint));
+  if (isMember !== false) return { kind: 'waited' };
+  const detail = `its elector ${elector} is not among the members`;
   call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
-  return false;
+  return retry;
 }
 
 /**

@@ -35,6 +35,8 @@ export const channelOptions = {
   /** For requests to members and electors. The clients of one process share connections. */
   query: {
     ...common,
+    // P5.10: requests fail at once during this pause, which adds to the client's own.
+    'grpc.max_reconnect_backoff_ms': 750,
     'grpc.max_receive_message_length': wireBounds.answerBytesMax,
     'grpc.max_send_message_length': wireBounds.listRequestBytesMax,
     // A balancer can drop a connection silently, and TCP then retries for a quarter of an hour. So
