@@ -2,9 +2,48 @@
 import { editsOf } from './edits-of.mjs';
 
 const deployment = ['packages/client/src/deployment'];
+const recovery = ['packages/client/src/recovery'];
+const simulation = ['packages/simulator/src/clients/clients-scenario'];
 const cost = ['packages/client/src/cost'];
 
 export const client = [
+  // Three faults of a release, which the simulation has to find by itself.
+  editsOf('packages/client/src/member-lists.ts', simulation, [
+    [
+      'P5.10',
+      'simulated: only departed members are asked to confirm',
+      'last === undefined',
+      'last === undefined || last === namedBy',
+    ],
+  ]),
+  editsOf('packages/client/src/search.ts', simulation, [
+    [
+      'P5.10',
+      'simulated: a seed that is back is not asked',
+      'if (seed !== undefined)',
+      'if (false)',
+    ],
+  ]),
+  editsOf('packages/client/src/call.ts', simulation, [
+    ['P5.2', 'simulated: a wait outlasts its call', 'resolve(undefined);', ''],
+  ]),
+  editsOf('packages/client/src/watch-keeper.ts', recovery, [
+    ['P5.10', 'failed searches delay a better watch', '!isReopened || ', ''],
+  ]),
+  editsOf('packages/client/src/search.ts', recovery, [
+    ['P5.10', 'a seed waits for its turn', 'this.#seedAfterFailure() ?? ', ''],
+  ]),
+  editsOf('packages/client/src/member-lists.ts', recovery, [
+    ['P5.10', 'an ejected home confirms nothing', ' || namedBy === endpoints.home', ''],
+  ]),
+  editsOf('packages/client/src/second-opinions.ts', recovery, [
+    [
+      'P13.2',
+      'the connections of a search stay open',
+      'behind.\n    transport.keepOnly?.(endpoints.standing);',
+      'behind.',
+    ],
+  ]),
   editsOf('packages/client/src/clock.ts', cost, [
     ['P13.3', "a client's own pause counts against its node", 'lateMs < lateAfterMs ||', 'true ||'],
   ]),

@@ -1,10 +1,11 @@
 /** Runs thousands of engines under virtual time. */
 export { BrokenPromise } from './checks/broken-promise.ts';
 export type { PromiseCode } from './checks/broken-promise.ts';
-export { EventQueue } from './event-queue.ts';
+export { clientsScenario } from './clients/clients-scenario.ts';
 export type { GuestScenario } from './guest-scenario.ts';
 export { lan } from './latency.ts';
 export { runSimulator } from './program.ts';
 export { SimulatedEtcd } from './simulated-etcd.ts';
 export { Simulation } from './simulation.ts';
 export { simulatedRecord } from './records.ts';
+export { VirtualTime } from './virtual-time.ts';

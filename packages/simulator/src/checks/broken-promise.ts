@@ -5,6 +5,8 @@ export type PromiseCode =
   | 'P2'
   | 'P3'
   | 'P4'
+  | 'P5'
+  | 'P13'
   | 'P14'
   | 'P15'
   | 'P11'

@@ -2,11 +2,11 @@
  * Adds the faults of a cluster to the model of etcd: it can stop, lose its quorum, be restored, or
  * answer with old data.
  */
+import type { VirtualTime } from '@herald/simulator';
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Method, RequestOf, ResponseOf } from '../etcd/channel.ts';
 import { EtcdModel } from './etcd-model/index.ts';
 import type { EtcdModelOptions } from './etcd-model/index.ts';
-import type { VirtualTime } from './virtual-time.ts';
 
 /** How often etcd looks for expired leases. */
 const expiryIntervalMs = 500;

@@ -1,5 +1,5 @@
-/** `npm run sim`: the scenarios of the gossip, and that of the electors. */
-import { runSimulator } from '@herald/simulator';
+/** `npm run sim`: the scenarios of the gossip, of the clients and of the electors. */
+import { clientsScenario, runSimulator } from '@herald/simulator';
 import { electorsScenario } from './electors-scenario.ts';
 
-process.exitCode = await runSimulator({ electors: electorsScenario });
+process.exitCode = await runSimulator({ clients: clientsScenario, electors: electorsScenario });

@@ -1,11 +1,11 @@
 /** The network between one machine and etcd. Requests and replies are lost, late and reordered; a watch keeps its order. */
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Random } from '@herald/core';
+import type { VirtualTime } from '@herald/simulator';
 import type { EtcdChannel, Method, RequestOf, ResponseOf } from '../etcd/channel.ts';
 import { Changes } from '../time/wait.ts';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import type { VirtualProcess } from './virtual-process.ts';
-import type { VirtualTime } from './virtual-time.ts';
 
 export interface Call {
   readonly method: Method | 'watch';

@@ -1,6 +1,6 @@
 import type { LeaderRecord, NodeId, Random } from '@herald/core';
+import type { VirtualTime } from '@herald/simulator';
 import type { EtcdCluster } from './etcd-cluster.ts';
-import type { VirtualTime } from './virtual-time.ts';
 
 /** What the machines of a simulation share. */
 export interface Surroundings {

@@ -3,8 +3,8 @@
  * never yields.
  */
 import { BrokenPromise } from '@herald/simulator';
+import type { VirtualTime } from '@herald/simulator';
 import { Clock } from '../time/clock.ts';
-import type { VirtualTime } from './virtual-time.ts';
 
 export interface ClockErrors {
   /** The rate of the monotonic clock; 1 is exact. */

@@ -7,7 +7,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ageMs, parseElectionName, seededRandom } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
-import { BrokenPromise } from '@herald/simulator';
+import { BrokenPromise, VirtualTime } from '@herald/simulator';
 import type { GivenOptions } from '../options/settings.ts';
 import { Checks } from './checks.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
@@ -17,7 +17,6 @@ import { Lines } from './lines.ts';
 import { endpoints, Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { ClockErrors } from './virtual-process.ts';
-import { VirtualTime } from './virtual-time.ts';
 
 export interface WorldOptions {
   readonly seed?: number;

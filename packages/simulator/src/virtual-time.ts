@@ -3,7 +3,7 @@
  * next event.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { EventQueue } from '@herald/simulator';
+import { EventQueue } from './event-queue.ts';
 
 interface Event {
   run: (() => void) | undefined;
