@@ -99,8 +99,8 @@ describe('the reference', () => {
       ],
       EtcdUser: declaredIn('services/elector/src/etcd/sign-in.ts', 'EtcdUser'),
       ClientOptions: [
-        ...declaredIn('packages/client/src/client-options.ts', 'ClientOptions'),
-        ...declaredIn('packages/client/src/grpc/grpc-security.ts', 'SecurityOptions'),
+        ...declaredIn('packages/client/src/options/client-options.ts', 'ClientOptions'),
+        ...declaredIn('packages/client/src/options/security-options.ts', 'SecurityOptions'),
       ],
       LeaderResult: Object.keys(await client.getLeader()),
       ClientStats: Object.keys(client.stats()),

@@ -1,14 +1,14 @@
 /** Edits that break the rules of the client. */
 import { editsOf } from './edits-of.mjs';
 
-const deployment = ['packages/client/src/deployment'];
-const recovery = ['packages/client/src/recovery'];
+const deployment = ['packages/client/src/discovery/deployment'];
+const recovery = ['packages/client/src/discovery/recovery'];
 const simulation = ['packages/simulator/src/clients/clients-scenario'];
-const cost = ['packages/client/src/cost'];
+const cost = ['packages/client/src/discovery/cost'];
 
 export const client = [
   // Three faults of a release, which the simulation has to find by itself.
-  editsOf('packages/client/src/member-lists.ts', simulation, [
+  editsOf('packages/client/src/discovery/member-lists.ts', simulation, [
     [
       'P5.10',
       'simulated: only departed members are asked to confirm',
@@ -16,7 +16,7 @@ export const client = [
       'last === undefined || last === namedBy',
     ],
   ]),
-  editsOf('packages/client/src/search.ts', simulation, [
+  editsOf('packages/client/src/discovery/search.ts', simulation, [
     [
       'P5.10',
       'simulated: a seed that is back is not asked',
@@ -24,19 +24,19 @@ export const client = [
       'if (false)',
     ],
   ]),
-  editsOf('packages/client/src/call.ts', simulation, [
+  editsOf('packages/client/src/call/call.ts', simulation, [
     ['P5.2', 'simulated: a wait outlasts its call', 'resolve(undefined);', ''],
   ]),
-  editsOf('packages/client/src/watch-keeper.ts', recovery, [
+  editsOf('packages/client/src/discovery/watch-keeper.ts', recovery, [
     ['P5.10', 'failed searches delay a better watch', '!isReopened || ', ''],
   ]),
-  editsOf('packages/client/src/search.ts', recovery, [
+  editsOf('packages/client/src/discovery/search.ts', recovery, [
     ['P5.10', 'a seed waits for its turn', 'this.#seedAfterFailure() ?? ', ''],
   ]),
-  editsOf('packages/client/src/member-lists.ts', recovery, [
+  editsOf('packages/client/src/discovery/member-lists.ts', recovery, [
     ['P5.10', 'an ejected home confirms nothing', ' || namedBy === endpoints.home', ''],
   ]),
-  editsOf('packages/client/src/second-opinions.ts', recovery, [
+  editsOf('packages/client/src/discovery/second-opinions.ts', recovery, [
     [
       'P13.2',
       'the connections of a search stay open',
@@ -44,10 +44,10 @@ export const client = [
       'behind.',
     ],
   ]),
-  editsOf('packages/client/src/clock.ts', cost, [
+  editsOf('packages/client/src/base/clock.ts', cost, [
     ['P13.3', "a client's own pause counts against its node", 'lateMs < lateAfterMs ||', 'true ||'],
   ]),
-  editsOf('packages/client/src/work.ts', cost, [
+  editsOf('packages/client/src/work/work.ts', cost, [
     [
       'P12.4',
       "a client's own pause aborts a call that has its answer",
@@ -55,7 +55,7 @@ export const client = [
       'parts.clock.startTimer(lastAnswerMs, abort)',
     ],
   ]),
-  editsOf('packages/client/src/second-opinions.ts', cost, [
+  editsOf('packages/client/src/discovery/second-opinions.ts', cost, [
     [
       'P13.1',
       'second opinions open any number of connections',
@@ -82,7 +82,7 @@ export const client = [
     ],
     ['P13.2', 'every connection is kept', 'transport.keepOnly?.(endpoints.standing);', ''],
   ]),
-  editsOf('packages/client/src/pace.ts', cost, [
+  editsOf('packages/client/src/discovery/pace.ts', cost, [
     [
       'P13.2',
       'every election searches while nobody can be reached',
@@ -97,7 +97,7 @@ export const client = [
       'if (false)',
     ],
   ]),
-  editsOf('packages/client/src/watch-keeper.ts', cost, [
+  editsOf('packages/client/src/discovery/watch-keeper.ts', cost, [
     [
       'P13.4',
       'a client stays on an elector',
@@ -105,7 +105,7 @@ export const client = [
       'false',
     ],
   ]),
-  editsOf('packages/client/src/member-lists.ts', deployment, [
+  editsOf('packages/client/src/discovery/member-lists.ts', deployment, [
     [
       'P13.4',
       'any member confirms an address that it named',
@@ -120,14 +120,14 @@ export const client = [
     ],
     ['P13.4', 'a node overrules its witnesses', 'denier ?? ', ''],
   ]),
-  editsOf('packages/client/src/search.ts', deployment, [
+  editsOf('packages/client/src/discovery/search.ts', deployment, [
     ['P13.2', 'a seed that is back is not asked', 'if (seed !== undefined)', 'if (false)'],
   ]),
-  editsOf('packages/client/src/call.ts', deployment, [
+  editsOf('packages/client/src/call/call.ts', deployment, [
     ['P5.2', 'a wait outlasts its call', 'resolve(undefined);', ''],
   ]),
   editsOf(
-    'packages/client/src/work.ts',
+    'packages/client/src/work/work.ts',
     ['packages/client/src/http/last-answer'],
     [
       ['P5.8', 'a hand-over aborts a POST', 'if (mayBeValid && ', 'if (false && '],
@@ -136,8 +136,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/work.ts',
-    ['packages/client/src/deployment'],
+    'packages/client/src/work/work.ts',
+    ['packages/client/src/discovery/deployment'],
     [
       [
         'P5.9',
@@ -149,8 +149,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/belief.ts',
-    ['packages/client/src/forward-only'],
+    'packages/client/src/leader/belief.ts',
+    ['packages/client/src/leader/forward-only'],
     [
       [
         'P2.3',
@@ -161,23 +161,23 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/belief.ts',
+    'packages/client/src/leader/belief.ts',
     ['packages/client/src/client'],
     [['P4.2', 'a client serves an expired record', 'age >= record.validityMs && ', 'false && ']],
   ),
   editsOf(
-    'packages/client/src/belief.ts',
-    ['packages/client/src/trusted-keys'],
+    'packages/client/src/leader/belief.ts',
+    ['packages/client/src/leader/trusted-keys'],
     [['P7.4', 'a client checks no signature', 'trust?.objectionTo(sealed)', 'undefined']],
   ),
   editsOf(
     'packages/client/src/followed-election.ts',
-    ['packages/client/src/trusted-keys'],
+    ['packages/client/src/leader/trusted-keys'],
     [['P2.6', 'a client keeps the record of a removed key', 'belief.recheckTrust();', '']],
   ),
   editsOf(
-    'packages/client/src/node-watch.ts',
-    ['packages/client/src/leader-watch'],
+    'packages/client/src/discovery/node-watch.ts',
+    ['packages/client/src/leader/leader-watch'],
     [
       [
         'P4.4',
@@ -188,8 +188,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/retry-policy.ts',
-    ['packages/client/src/retry-policy'],
+    'packages/client/src/call/retry-policy.ts',
+    ['packages/client/src/call/retry-policy'],
     [
       [
         'P5.1',
@@ -200,8 +200,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/call.ts',
-    ['packages/client/src/time-limit'],
+    'packages/client/src/call/call.ts',
+    ['packages/client/src/call/time-limit'],
     [
       [
         'P5.2',
@@ -212,12 +212,12 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/work.ts',
-    ['packages/client/src/work-refusals'],
+    'packages/client/src/work/work.ts',
+    ['packages/client/src/work/work-refusals'],
     [['P5.3', 'work that may have run is repeated', 'mayHaveRun && !idempotent && ', 'false && ']],
   ),
   editsOf(
-    'packages/client/src/work.ts',
+    'packages/client/src/work/work.ts',
     ['packages/client/src/grpc/grpc-work-failure'],
     [
       [
@@ -229,8 +229,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/peers.ts',
-    ['packages/client/src/work-refusals'],
+    'packages/client/src/call/peers.ts',
+    ['packages/client/src/work/work-refusals'],
     [
       [
         'P5.3',
@@ -353,8 +353,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/time-limit.ts',
-    ['packages/client/src/time-limit'],
+    'packages/client/src/call/time-limit.ts',
+    ['packages/client/src/call/time-limit'],
     [
       [
         'P5.7',
@@ -366,8 +366,8 @@ export const client = [
     ],
   ),
   editsOf(
-    'packages/client/src/work.ts',
-    ['packages/client/src/work'],
+    'packages/client/src/work/work.ts',
+    ['packages/client/src/work/work'],
     [
       [
         'P12.3',

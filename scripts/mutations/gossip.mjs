@@ -478,7 +478,7 @@ export const gossip = [
   ),
   editsOf(
     'packages/wire/src/tls/credentials.ts',
-    ['packages/client/src/client-options'],
+    ['packages/client/src/options/client-options'],
     [
       [
         'P10.5',

@@ -13,7 +13,7 @@ export const wiring = [
       '',
     ],
   ]),
-  editsOf('packages/client/src/search.ts', client, [
+  editsOf('packages/client/src/discovery/search.ts', client, [
     [
       'P13.5',
       'wiring: the client ignores push-back',

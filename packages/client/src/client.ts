@@ -2,30 +2,30 @@
 import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
-import { parseAddressMap } from './address-map.ts';
-import { parseCall, parseDelays, parseElection, parseSeeds } from './client-options.ts';
-import type { CallOptions, ClientOptions } from './client-options.ts';
-import { systemClock } from './clock.ts';
+import { parseAddressMap } from './leader/address-map.ts';
+import { parseCall, parseDelays, parseElection, parseSeeds } from './options/client-options.ts';
+import type { CallOptions, ClientOptions } from './options/client-options.ts';
+import { systemClock } from './base/clock.ts';
 import type { Election } from './election.ts';
 import { FollowedElection } from './followed-election.ts';
-import { EndpointPool } from './endpoints.ts';
-import type { EndpointInfo } from './endpoints.ts';
+import { EndpointPool } from './discovery/endpoints.ts';
+import type { EndpointInfo } from './discovery/endpoints.ts';
 import { checked, HeraldClientError } from './errors.ts';
-import type { SecurityOptions } from './grpc/grpc-security.ts';
+import type { SecurityOptions } from './options/security-options.ts';
 import { harmlessHooks } from './hooks.ts';
 import { readRequestFailure } from './http/fetch.ts';
-import { parseHttpOptions } from './http/http-options.ts';
-import { MemberLists } from './member-lists.ts';
-import { abort } from './on-abort.ts';
-import { Pace } from './pace.ts';
-import { ClientCounters } from './parts.ts';
-import type { ClientParts } from './parts.ts';
-import { SecondOpinions } from './second-opinions.ts';
-import { parseAllowTargets, Targets } from './targets.ts';
+import { parseHttpOptions } from './options/http-options.ts';
+import { MemberLists } from './discovery/member-lists.ts';
+import { abort } from './base/on-abort.ts';
+import { Pace } from './discovery/pace.ts';
+import { ClientCounters } from './discovery/parts.ts';
+import type { ClientParts } from './work/followed.ts';
+import { SecondOpinions } from './discovery/second-opinions.ts';
+import { parseAllowTargets, Targets } from './leader/targets.ts';
 import type { Transport } from './transport.ts';
-import { clientLimits } from './tuning.ts';
-import { firstOf, readSocketFailure, tolerant } from './work-failure.ts';
-import { checkNames } from './option-names.ts';
+import { clientLimits } from './base/tuning.ts';
+import { firstOf, readSocketFailure, tolerant } from './call/work-failure.ts';
+import { checkNames } from './options/option-names.ts';
 
 /** Counters since the client was created, and its current state. */
 export interface ClientStats extends Readonly<ClientCounters> {

@@ -4,17 +4,17 @@ import { optionCheck } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { createClientOver } from './client.ts';
 import type { Client } from './client.ts';
-import type { ClientOptions } from './client-options.ts';
+import type { ClientOptions } from './options/client-options.ts';
 import { checked, invalid } from './errors.ts';
 import { openSecurity } from './grpc/grpc-security.ts';
-import type { SecurityOptions } from './grpc/grpc-security.ts';
+import type { SecurityOptions } from './options/security-options.ts';
 import { createGrpcTransportOver } from './grpc/grpc-transport.ts';
 import { readGrpcFailure } from './grpc/grpc-work-failure.ts';
 import { createOperatorOver } from './operator.ts';
 import type { Operator, OperatorOptions } from './operator.ts';
 import type { OperatorTransport, Transport } from './transport.ts';
-import { firstOf, tolerant } from './work-failure.ts';
-import { securityNames } from './option-names.ts';
+import { firstOf, tolerant } from './call/work-failure.ts';
+import { securityNames } from './options/option-names.ts';
 
 /**
  * Creates a client that follows one election. It sends no request before the first call.

@@ -6,10 +6,10 @@ import type {
   GetLeaderOptions,
   WatchLeaderOptions,
   WithLeaderOptions,
-} from './client-options.ts';
+} from './options/client-options.ts';
 import type { LeaderFetch } from './http/request.ts';
-import type { LeaderResult, LeaderUpdate } from './results.ts';
-import type { HeardRecord, Work } from './work.ts';
+import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
+import type { HeardRecord, Work } from './work/work.ts';
 
 export interface Election {
   /** Name of the election. */

@@ -3,7 +3,7 @@
  * was tried, and what to do.
  */
 import { brandErrors, InvalidValueError, messageOf } from '@herald/core';
-import type { Attempt } from './attempts.ts';
+import type { Attempt } from './base/attempts.ts';
 
 /**
  * - `NO_LEADER`: nodes answered, but no leader is known: nobody was elected, the leader resigned,
@@ -93,17 +93,6 @@ function foldAway(error: HeraldClientError, field: 'attempts' | 'cause'): void {
       value = given;
     },
   });
-}
-
-/**
- * Sets `mayHaveRun` on `error`, because some work ran before the failed call began. Either the call
- * was nested in other work, or it followed the redirect of an earlier request. The error stays the
- * same object, because callers compare it and may have subclassed it.
- */
-export function afterWorkRan(error: HeraldClientError): HeraldClientError {
-  // An assignment would throw if the program has frozen the error.
-  Reflect.set(error, 'mayHaveRun', true);
-  return error;
 }
 
 /** The error for an invalid option. */

@@ -2,41 +2,40 @@
 import { ifAny, isSameChange, takeFunction, validForMs, withJson } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';
 import type { ConvergenceAnswer } from '@herald/wire';
-import { atLeader, failedCall } from './at-leader.ts';
-import type { TryEnd } from './retry-policy.ts';
-import { anyLeader, Belief, shortfall, transitMs } from './belief.ts';
-import type { KnownRecord, Requirement } from './belief.ts';
-import { PendingCall } from './call.ts';
-import { askInTurn } from './ask-in-turn.ts';
+import { atLeader, failedCall } from './work/at-leader.ts';
+import type { TryEnd } from './call/retry-policy.ts';
+import { anyLeader, Belief, shortfall, transitMs } from './leader/belief.ts';
+import type { KnownRecord, Requirement } from './leader/belief.ts';
+import { PendingCall } from './call/call.ts';
+import { askInTurn } from './discovery/ask-in-turn.ts';
 import type { Election } from './election.ts';
-import { parseCall, parseRequirement, parseYesNo } from './client-options.ts';
+import { parseCall, parseRequirement, parseYesNo } from './options/client-options.ts';
 import type {
   CallOptions,
   ConvergenceOptions,
   GetLeaderOptions,
   WatchLeaderOptions,
   WithLeaderOptions,
-} from './client-options.ts';
-import type { CancelTimer } from './clock.ts';
+} from './options/client-options.ts';
+import type { CancelTimer } from './base/clock.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { CallStart } from './hooks.ts';
 import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
 import { harmless } from './hooks.ts';
-import { LeaderWatch } from './leader-watch.ts';
-import { Monitor } from './monitor.ts';
-import type { Followed } from './monitor.ts';
-import { onAbort } from './on-abort.ts';
-import type { ClientParts } from './parts.ts';
-import { fromCache, leaderResult, leaderUpdate } from './results.ts';
-import type { LeaderResult, LeaderUpdate } from './results.ts';
-import { TimeLimit } from './time-limit.ts';
+import { LeaderWatch } from './leader/leader-watch.ts';
+import { Monitor } from './discovery/monitor.ts';
+import { onAbort } from './base/on-abort.ts';
+import type { ClientParts, Followed } from './work/followed.ts';
+import { fromCache, leaderResult, leaderUpdate } from './leader/results.ts';
+import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
+import { TimeLimit } from './call/time-limit.ts';
 import type { TransportCall } from './transport.ts';
-import { clientLimits, countTuning, defaults } from './tuning.ts';
-import { reportTrouble, warnOfSilence } from './watch-trouble.ts';
-import { observeRefusal, runAt } from './work.ts';
-import type { HeardRecord, OwnWork, Work } from './work.ts';
-import { checkNames } from './option-names.ts';
+import { clientLimits, countTuning, defaults } from './base/tuning.ts';
+import { reportTrouble, warnOfSilence } from './work/watch-trouble.ts';
+import { observeRefusal, runAt } from './work/work.ts';
+import type { HeardRecord, OwnWork, Work } from './work/work.ts';
+import { checkNames } from './options/option-names.ts';
 
 const noOptions: GetLeaderOptions = {};
 
@@ -59,7 +58,7 @@ export class FollowedElection implements Election {
     const belief = new Belief(name, parts);
     this.#parts = parts;
     this.fetch = createFetch((work, options, limit) => this.#work(work, options, limit), parts);
-    this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief) };
+    this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief), hints: {} };
     belief.onChange(changeReporter(belief, parts));
     onAbort(parts.closing, () => {
       this.#isClosed = true;

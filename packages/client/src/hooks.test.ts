@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
-import type { Attempt } from './attempts.ts';
+import type { Attempt } from './base/attempts.ts';
 import { harmless } from './hooks.ts';
-import type { LeaderUpdate } from './results.ts';
+import type { LeaderUpdate } from './leader/results.ts';
 import { claim, failureOf, fixture, vacancy } from './test-support/fixture.ts';
 
 const seeds = ['a:1', 'b:1', 'c:1'];

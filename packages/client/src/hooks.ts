@@ -5,9 +5,9 @@
 import { takeFunction } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { harmless as withReport, warnOfFailure } from '@herald/wire';
-import type { Attempt } from './attempts.ts';
+import type { Attempt } from './base/attempts.ts';
 import { checked } from './errors.ts';
-import type { LeaderResult, LeaderUpdate } from './results.ts';
+import type { LeaderResult, LeaderUpdate } from './leader/results.ts';
 
 /** A call that has to wait. Calls that are answered from the cache are counted in `stats()` only. */
 export interface CallStart {

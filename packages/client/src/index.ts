@@ -11,30 +11,30 @@ export type {
   GetLeaderOptions,
   WatchLeaderOptions,
   WithLeaderOptions,
-} from './client-options.ts';
-export type { HeardRecord, Work, WorkContext } from './work.ts';
-export { NotLeaderError } from './work-failure.ts';
+} from './options/client-options.ts';
+export type { HeardRecord, Work, WorkContext } from './work/work.ts';
+export { NotLeaderError } from './call/work-failure.ts';
 export type {
   FailureReader,
   HttpResponseHead,
   NotLeaderDetails,
   WorkFailure,
-} from './work-failure.ts';
-export type { FetchDispatcher } from './http/dispatch-watch.ts';
-export type { HttpOptions } from './http/http-options.ts';
+} from './call/work-failure.ts';
+export type { FetchDispatcher } from './options/http-options.ts';
+export type { HttpOptions } from './options/http-options.ts';
 export type { LeaderFetch, LeaderRequestInit } from './http/request.ts';
-export type { AddressMap } from './address-map.ts';
-export type { AllowTargets } from './targets.ts';
+export type { AddressMap } from './leader/address-map.ts';
+export type { AllowTargets } from './leader/targets.ts';
 export type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
-export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './results.ts';
+export type { LeaderFacts, LeaderResult, LeaderUpdate, VacancyFacts } from './leader/results.ts';
 export { createTrustSet, TlsKeeper, TrustSet } from '@herald/wire';
 export type { RecordCheck, RecordObjection, TlsMaterial, TrustSetOptions } from '@herald/wire';
-export type { SecurityOptions } from './grpc/grpc-security.ts';
-export type { Source } from './belief.ts';
-export type { EndpointInfo } from './endpoints.ts';
+export type { SecurityOptions } from './options/security-options.ts';
+export type { Source } from './leader/belief.ts';
+export type { EndpointInfo } from './discovery/endpoints.ts';
 export { HeraldClientError } from './errors.ts';
 export type { ClientErrorCode } from './errors.ts';
-export type { Attempt, AttemptOutcome } from './attempts.ts';
+export type { Attempt, AttemptOutcome } from './base/attempts.ts';
 export type {
   JobOptions,
   JobOrderOptions,
@@ -43,10 +43,10 @@ export type {
   StatusOptions,
   StepDownOptions,
 } from './operator.ts';
-export { clientLimits, defaults } from './tuning.ts';
+export { clientLimits, defaults } from './base/tuning.ts';
 export { createGrpcTransport } from './grpc/grpc-transport.ts';
 export type { MemberSample, OperatorTransport, Transport, TransportCall } from './transport.ts';
-export { systemClock } from './clock.ts';
-export type { CancelTimer, Clock } from './clock.ts';
+export { systemClock } from './base/clock.ts';
+export type { CancelTimer, Clock } from './base/clock.ts';
 export { MemoryEndpoint, MemoryNetwork, VirtualClock } from './memory/index.ts';
 export type { MemoryBehaviour, MemoryQuestion } from './memory/index.ts';

@@ -9,10 +9,10 @@ import { SpanKind, SpanStatusCode, context, metrics, trace } from '@opentelemetr
 import type { Attributes, Meter, Span, Tracer } from '@opentelemetry/api';
 import { messageOf, tryRead } from '@herald/core';
 import { optionCheck } from '@herald/wire';
-import type { Attempt } from './attempts.ts';
+import type { Attempt } from './base/attempts.ts';
 import { HeraldClientError } from './errors.ts';
 import type { CallEnd, CallObserver, CallStart, ClientHooks } from './hooks.ts';
-import { fieldsOf } from './thrown.ts';
+import { fieldsOf } from './base/thrown.ts';
 
 export interface OpenTelemetryOptions {
   /** Default: a tracer from the global provider. */

@@ -23,20 +23,20 @@ import type {
   StatusResponse,
   StepDownResponse,
 } from '@herald/wire';
-import { AttemptLog } from './attempts.ts';
-import { ask } from './question.ts';
-import type { Question } from './question.ts';
-import type { Attempt } from './attempts.ts';
-import { parseCall, parseElection, parseYesNo } from './client-options.ts';
-import type { CallOptions } from './client-options.ts';
-import { sleep, systemClock } from './clock.ts';
-import type { Clock } from './clock.ts';
-import { checkTrusted } from './confirm.ts';
+import { AttemptLog } from './base/attempts.ts';
+import { ask } from './call/question.ts';
+import type { Question } from './call/question.ts';
+import type { Attempt } from './base/attempts.ts';
+import { parseCall, parseElection, parseYesNo } from './options/client-options.ts';
+import type { CallOptions } from './options/client-options.ts';
+import { sleep, systemClock } from './base/clock.ts';
+import type { Clock } from './base/clock.ts';
+import { checkTrusted } from './work/confirm.ts';
 import { checked, HeraldClientError } from './errors.ts';
 import type { OperatorTransport, TransportCall } from './transport.ts';
-import { defaults, handOverTuning } from './tuning.ts';
-import { abort } from './on-abort.ts';
-import { callNames } from './option-names.ts';
+import { defaults, handOverTuning } from './base/tuning.ts';
+import { abort } from './base/on-abort.ts';
+import { callNames } from './options/option-names.ts';
 
 export interface OperatorOptions {
   /** `host:port` of the elector. */

@@ -7,8 +7,8 @@ import { parseElectionName } from '@herald/core';
 import type { LeaderClaim } from '@herald/core';
 import { eventually, patienceMs } from '@herald/testbed';
 import { encodeRecord, readCaller } from '@herald/wire';
-import { systemClock } from '../clock.ts';
-import type { Clock } from '../clock.ts';
+import { systemClock } from '../base/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import { VirtualClock } from '../memory/index.ts';
 import {
   deadlineIn,

@@ -5,7 +5,7 @@
 import { experimental, InterceptingCall } from '@grpc/grpc-js';
 import type { ClientOptions as GrpcClientOptions, Interceptor } from '@grpc/grpc-js';
 import { optionCheck } from '@herald/wire';
-import { parseDelays, parseSeeds, parseYesNo } from '../client-options.ts';
+import { parseDelays, parseSeeds, parseYesNo } from '../options/client-options.ts';
 import type { Election } from '../election.ts';
 import { withOpenKeys } from '../grpc/grpc-security.ts';
 import {
@@ -21,7 +21,7 @@ import type { ElectionSource, SharedClientOptions } from './sources.ts';
 import { StubCall } from './stub-call.ts';
 import type { StubCallSettings } from './stub-call.ts';
 import { heraldScheme, heraldTarget, parseTarget } from './target.ts';
-import { checkNames } from '../option-names.ts';
+import { checkNames } from '../options/option-names.ts';
 
 export interface HeraldResolverOptions {
   /** `host:port` of nodes to ask, for targets that name none: `herald:///payments`. */

@@ -5,7 +5,7 @@
  */
 import type { Address, ElectionName } from '@herald/core';
 import type { Client } from '../client.ts';
-import type { ClientOptions } from '../client-options.ts';
+import type { ClientOptions } from '../options/client-options.ts';
 import { createClient } from '../create-client.ts';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';

@@ -19,13 +19,13 @@ import type {
 } from '@grpc/grpc-js';
 import type { Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
-import { systemClock } from '../clock.ts';
+import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
 import { setsTimeout } from '../followed-election.ts';
-import { abort } from '../on-abort.ts';
-import { clientLimits, defaults } from '../tuning.ts';
-import { NotLeaderError } from '../work-failure.ts';
-import type { Work } from '../work.ts';
+import { abort } from '../base/on-abort.ts';
+import { clientLimits, defaults } from '../base/tuning.ts';
+import { NotLeaderError } from '../call/work-failure.ts';
+import type { Work } from '../work/work.ts';
 import { timeLeftMs } from './deadline.ts';
 import { KeptMessage } from './kept-message.ts';
 import { ReplayBuffer } from './replay-buffer.ts';

@@ -3,7 +3,7 @@
  * the nodes to ask.
  */
 import type { Address, ElectionName } from '@herald/core';
-import { parseElection, parseSeeds } from '../client-options.ts';
+import { parseElection, parseSeeds } from '../options/client-options.ts';
 import { invalid } from '../errors.ts';
 
 /** The scheme that `registerHeraldResolver` makes known to grpc-js. */

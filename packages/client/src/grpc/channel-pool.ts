@@ -6,7 +6,7 @@
 import type { ChannelCredentials, Client } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
-import { clientLimits } from '../tuning.ts';
+import { clientLimits } from '../base/tuning.ts';
 
 interface Channel<Stub> {
   readonly stub: Stub;

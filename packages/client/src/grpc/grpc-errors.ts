@@ -4,8 +4,8 @@ import type { Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
 import { readableReason, refusedPeerMark, tlsTroubleIn } from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
-import { fieldsOf } from '../thrown.ts';
-import { endpointTuning } from '../tuning.ts';
+import { fieldsOf } from '../base/thrown.ts';
+import { endpointTuning } from '../base/tuning.ts';
 
 /** A server that answers with one of these understood the request, and would give the same answer again. */
 const rejections: ReadonlySet<number> = new Set([

@@ -11,7 +11,7 @@ import type {
   WatchLeaderRequest,
 } from '@herald/wire';
 import { checked, HeraldClientError } from '../errors.ts';
-import { onAbort } from '../on-abort.ts';
+import { onAbort } from '../base/on-abort.ts';
 import type {
   MemberSample,
   OperatorTransport,
@@ -22,9 +22,9 @@ import type {
 import { ChannelPool } from './channel-pool.ts';
 import { fromServiceError } from './grpc-errors.ts';
 import { openSecurity } from './grpc-security.ts';
-import type { SecurityOptions } from './grpc-security.ts';
+import type { SecurityOptions } from '../options/security-options.ts';
 import { addressedTo, closeWithFirstConnection } from './pinned-channel.ts';
-import { checkNames } from '../option-names.ts';
+import { checkNames } from '../options/option-names.ts';
 
 /** What the `herald` command may add. It is not part of the public interface. */
 interface CommandOptions extends SecurityOptions {

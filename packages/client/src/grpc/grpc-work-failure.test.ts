@@ -8,7 +8,7 @@ import type { ServiceError, handleUnaryCall } from '@grpc/grpc-js';
 import { patienceMs } from '@herald/testbed';
 import { encodeRecord, notLeaderStatus } from '@herald/wire';
 import { createClient } from '../create-client.ts';
-import { areAllAt } from '../peers.ts';
+import { areAllAt } from '../call/peers.ts';
 import { claim, election } from '../test-support/fixture.ts';
 import { answerOf, serve, startNode } from '../test-support/test-node.ts';
 import { readGrpcFailure } from './grpc-work-failure.ts';

@@ -5,9 +5,9 @@
  */
 import { status } from '@grpc/grpc-js';
 import { readNotLeader } from '@herald/wire';
-import { peerAt } from '../peers.ts';
-import { fieldsOf } from '../thrown.ts';
-import type { Reader } from '../work-failure.ts';
+import { peerAt } from '../call/peers.ts';
+import { fieldsOf } from '../base/thrown.ts';
+import type { Reader } from '../call/work-failure.ts';
 import { metadataOf, pushbackOf } from './grpc-errors.ts';
 
 export const readGrpcFailure: Reader = (thrown) => {

@@ -8,12 +8,7 @@
  * body in memory unless `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and
  * in that mode it would drop a redirect.
  */
-
-/** What Node's `fetch` takes as its `dispatcher`, such as an `Agent` of undici. */
-export interface FetchDispatcher {
-  /** Sends one request, as in undici's `Dispatcher`. */
-  dispatch(options: never, handler: never): boolean;
-}
+import type { FetchDispatcher } from '../options/http-options.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
 /**

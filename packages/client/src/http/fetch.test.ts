@@ -16,8 +16,8 @@ import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { refuse, serve } from '../test-support/http-service.ts';
 import type { Handler } from '../test-support/http-service.ts';
-import { clientLimits } from '../tuning.ts';
-import type { FetchDispatcher } from './dispatch-watch.ts';
+import { clientLimits } from '../base/tuning.ts';
+import type { FetchDispatcher } from '../options/http-options.ts';
 import type { LeaderFetch } from './request.ts';
 
 setFlagsFromString('--expose-gc');

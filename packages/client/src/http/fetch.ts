@@ -3,14 +3,15 @@
  * new call. So a failure after a redirect never repeats the request that was redirected.
  */
 import { messageOf } from '@herald/core';
-import type { WithLeaderOptions } from '../client-options.ts';
-import { afterWorkRan, HeraldClientError } from '../errors.ts';
-import { onAbort } from '../on-abort.ts';
-import type { ClientParts } from '../parts.ts';
-import { TimeLimit } from '../time-limit.ts';
-import { NotLeaderError, readSocketFailure } from '../work-failure.ts';
-import type { Reader, Reading } from '../work-failure.ts';
-import type { OwnWork, OwnWorkContext, WorkContext } from '../work.ts';
+import type { WithLeaderOptions } from '../options/client-options.ts';
+import { HeraldClientError } from '../errors.ts';
+import { afterWorkRan } from '../call/may-have-run.ts';
+import { onAbort } from '../base/on-abort.ts';
+import type { ClientParts } from '../work/followed.ts';
+import { TimeLimit } from '../call/time-limit.ts';
+import { NotLeaderError, readSocketFailure } from '../call/work-failure.ts';
+import type { Reader, Reading } from '../call/work-failure.ts';
+import type { OwnWork, OwnWorkContext, WorkContext } from '../work/work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
 import { progressOf, sendOnceOptions } from './other-runtimes.ts';
 import { ReplayBody } from './replay-body.ts';

@@ -7,7 +7,7 @@ import { HeraldClientError } from '../errors.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { refuse, serve } from '../test-support/http-service.ts';
 import type { HttpService } from '../test-support/http-service.ts';
-import { NotLeaderError } from '../work-failure.ts';
+import { NotLeaderError } from '../call/work-failure.ts';
 
 const seed = Number(process.env['SEED'] ?? 1);
 /** The number of POSTs for each of the two ways to send them. */

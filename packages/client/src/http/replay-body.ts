@@ -3,7 +3,7 @@
  * it or an error, never a part that looks complete.
  */
 import { messageOf } from '@herald/core';
-import { clientLimits } from '../tuning.ts';
+import { clientLimits } from '../base/tuning.ts';
 
 type Chunk = Uint8Array | undefined;
 

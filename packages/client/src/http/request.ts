@@ -2,14 +2,14 @@
  * Parses the arguments of `client.fetch` into a request that can be sent more than once, and applies redirects to it.
  */
 import { ifAny, takeObject, takeOneOf, takeText } from '@herald/core';
-import { parseCall, parseYesNo } from '../client-options.ts';
+import { parseCall, parseYesNo } from '../options/client-options.ts';
 import { checked, invalid } from '../errors.ts';
-import type { ClientParts } from '../parts.ts';
+import type { ClientParts } from '../work/followed.ts';
 import { takeBody, takeBodyOf } from './body.ts';
 import type { Body } from './body.ts';
-import { fieldsOf } from '../thrown.ts';
-import type { FetchDispatcher } from './dispatch-watch.ts';
-import { type HttpOptions, takeDispatcher } from './http-options.ts';
+import { fieldsOf } from '../base/thrown.ts';
+import type { FetchDispatcher } from '../options/http-options.ts';
+import { type HttpOptions, takeDispatcher } from '../options/http-options.ts';
 import { ReplayBody } from './replay-body.ts';
 
 export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {

@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { createTestTier } from '../memory/test-tier.ts';
 import { serve } from '../test-support/http-service.ts';
 import type { Handler } from '../test-support/http-service.ts';
-import { clientLimits } from '../tuning.ts';
+import { clientLimits } from '../base/tuning.ts';
 
 let seen: string[] = [];
 

@@ -22,10 +22,10 @@ import type {
   MemberList,
   MemberStanding,
 } from '@herald/wire';
-import { sleep } from '../clock.ts';
-import type { Clock } from '../clock.ts';
+import { sleep } from '../base/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
-import { abort, onAbort } from '../on-abort.ts';
+import { abort, onAbort } from '../base/on-abort.ts';
 import type { Transport, TransportCall } from '../transport.ts';
 
 /**

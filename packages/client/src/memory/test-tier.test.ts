@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NotLeaderError } from '../work-failure.ts';
+import { NotLeaderError } from '../call/work-failure.ts';
 import { createTestTier } from './test-tier.ts';
 import { VirtualClock } from './virtual-clock.ts';
 

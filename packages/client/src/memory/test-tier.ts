@@ -16,8 +16,8 @@ import type { Address, ElectionName, LeaderRecord, Version } from '@herald/core'
 import { optionCheck } from '@herald/wire';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
-import { systemClock } from '../clock.ts';
-import type { Clock } from '../clock.ts';
+import { systemClock } from '../base/clock.ts';
+import type { Clock } from '../base/clock.ts';
 import { MemoryNetwork } from './memory-network.ts';
 
 export interface TestTierOptions {

@@ -2,13 +2,13 @@
 import { parseAddress, parseElectionName, parseNodeId, seededRandom } from '@herald/core';
 import type { LeaderClaim, Vacancy, Version } from '@herald/core';
 import type { RecordCheck } from '@herald/wire';
-import { Belief } from '../belief.ts';
+import { Belief } from '../leader/belief.ts';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { MemoryNetwork, VirtualClock } from '../memory/index.ts';
-import { ClientCounters } from '../parts.ts';
-import { Targets } from '../targets.ts';
+import { ClientCounters } from '../discovery/parts.ts';
+import { Targets } from '../leader/targets.ts';
 
 export const election = parseElectionName('payments');
 

@@ -8,7 +8,7 @@ import type { RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { patienceMs, takeFreePorts } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
-import type { Work } from '../work.ts';
+import type { Work } from '../work/work.ts';
 
 export interface CountingServer extends Disposable {
   readonly address: string;

@@ -25,7 +25,7 @@ import { channelOptions, encodeRecord, notLeaderStatus } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import { createClientOver } from '../client.ts';
 import type { Client, ClientOverOptions } from '../client.ts';
-import { systemClock } from '../clock.ts';
+import { systemClock } from '../base/clock.ts';
 import { MemoryNetwork } from '../memory/index.ts';
 import { claim, election, electorOf, vacancy } from './fixture.ts';
 import { serve } from './test-node.ts';

@@ -1,0 +1,167 @@
+/** The state of one pending call: its requirement, its deadline, why it ended, and its attempts. */
+import { AttemptLog } from '../base/attempts.ts';
+import type { Requirement } from '../leader/belief.ts';
+import type { Clock } from '../base/clock.ts';
+import { HeraldClientError } from '../errors.ts';
+import type { ClientErrorCode } from '../errors.ts';
+import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
+import { WorkTrace } from './may-have-run.ts';
+import { abort, onAbort } from '../base/on-abort.ts';
+import type { LeaderResult } from '../leader/results.ts';
+import type { TimeLimit } from './time-limit.ts';
+
+/** Why a call ended without a result. */
+export type EndReason = 'deadline' | 'aborted' | 'closed';
+
+export interface CallPlan {
+  readonly clock: Clock;
+  readonly hooks: ClientHooks;
+  /** Aborts when the client is closed. */
+  readonly closing: AbortSignal;
+  readonly start: CallStart;
+  readonly requirement: Requirement;
+  readonly limit: TimeLimit;
+  /** The signal that the caller passed. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/** The progress of the work of `withLeader`. `work.ts` updates it. */
+export interface WorkProgress {
+  /** How many times the work was started. */
+  runs: number;
+  readonly trace: WorkTrace;
+  /** The last error that the work threw, among those that can lead to a retry. */
+  lastFailure: unknown;
+  /**
+   * The newest epoch that a server named when it refused the work. It is only a hint, so the client
+   * asks nodes for the record of this epoch.
+   */
+  hintedEpoch: bigint;
+}
+
+export class PendingCall implements Disposable {
+  readonly requirement: Requirement;
+  readonly limit: TimeLimit;
+  readonly startedAtMs: number;
+  readonly log: AttemptLog;
+  readonly callerSignal: AbortSignal | undefined;
+  readonly observer: CallObserver | undefined;
+  readonly work: WorkProgress = {
+    runs: 0,
+    trace: new WorkTrace(),
+    lastFailure: undefined,
+    hintedEpoch: 0n,
+  };
+  /** Why the call ended without a result; `undefined` while it has not. */
+  endReason: EndReason | undefined;
+  readonly #clock: Clock;
+  readonly #cleanups: (() => void)[];
+  readonly #listeners = new Set<() => void>();
+  #ending: AbortController | undefined;
+  #leader: LeaderResult | undefined;
+
+  constructor(plan: CallPlan) {
+    const { clock, closing, hooks, signal } = plan;
+    this.#clock = clock;
+    this.log = new AttemptLog(hooks.onAttempt);
+    this.observer = hooks.onCall?.(plan.start);
+    this.requirement = plan.requirement;
+    this.limit = plan.limit;
+    this.callerSignal = signal;
+    this.startedAtMs = clock.nowMs();
+    const endWith = (reason: EndReason) => () => {
+      this.#end(reason);
+    };
+    this.#cleanups = [];
+    this.#awaitDeadline(this.startedAtMs);
+    this.#cleanups.push(onAbort(closing, endWith('closed')));
+    if (signal !== undefined) this.#cleanups.push(onAbort(signal, endWith('aborted')));
+  }
+
+  /** Aborts when the call ends without a result. Made on demand: most calls need none. */
+  get signal(): AbortSignal {
+    if (this.#ending === undefined) {
+      const ending = new AbortController();
+      this.#ending = ending;
+      this.onEnd(() => {
+        abort(ending);
+      });
+    }
+    return this.#ending.signal;
+  }
+
+  /**
+   * Calls `listener` once when the call ends without a result. If that has already happened, it is
+   * called at once. Returns a function that removes the listener.
+   */
+  onEnd(listener: () => void): () => void {
+    if (this.endReason !== undefined) listener();
+    else this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /** P5.2: waits for something that the call cannot cancel. Resolves to `undefined` if the call ends first. */
+  waitFor<T>(promise: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const stopWaiting = this.onEnd(() => {
+        resolve(undefined);
+      });
+      void promise.then(resolve, reject).finally(stopWaiting);
+    });
+  }
+
+  /**
+   * Remembers the leader that the call used, so that the call's observer can be told at the end.
+   */
+  reportLeader(leader: LeaderResult): LeaderResult {
+    this.#leader = leader;
+    return leader;
+  }
+
+  /** Creates an error that carries the attempts and counters of this call. */
+  error(code: ClientErrorCode, message: string, cause?: unknown): HeraldClientError {
+    const { attempts, redirects, retries } = this.log;
+    const details = { cause, attempts, redirects, retries, mayHaveRun: this.work.trace.mayHaveRun };
+    return new HeraldClientError(code, message, details);
+  }
+
+  /** Runs `body`, and reports to the call's observer how it ended. */
+  async observe<T>(body: () => Promise<T>): Promise<T> {
+    const onEnd = this.observer?.onEnd;
+    if (onEnd === undefined) return body();
+    let error: unknown;
+    try {
+      return await body();
+    } catch (thrown) {
+      error = thrown;
+      throw thrown;
+    } finally {
+      const { attempts, redirects, retries } = this.log;
+      const durationMs = this.#clock.nowMs() - this.startedAtMs;
+      onEnd({ durationMs, error, leader: this.#leader, attempts, redirects, retries });
+    }
+  }
+
+  /** Frees the timer and the listeners. Every call must be disposed of. */
+  [Symbol.dispose](): void {
+    for (const cleanUp of this.#cleanups) cleanUp();
+  }
+
+  #awaitDeadline(nowMs: number): void {
+    const { ms } = this.limit;
+    const cancel = this.#clock.startTimer(Math.max(1, this.limit.leftMs(nowMs)), () => {
+      if (this.limit.ms === ms) this.#end('deadline');
+      else this.#awaitDeadline(this.#clock.nowMs());
+    });
+    this.#cleanups.push(cancel);
+  }
+
+  #end(reason: EndReason): void {
+    if (this.endReason !== undefined) return;
+    this.endReason = reason;
+    this[Symbol.dispose]();
+    for (const listener of this.#listeners) listener();
+  }
+}

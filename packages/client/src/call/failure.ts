@@ -1,0 +1,194 @@
+/**
+ * Builds the error of a call that ended without a result. If a node answered, the answers determine
+ * the code. Otherwise the code depends on how the requests failed. The message tells the user what
+ * to do.
+ */
+import { ageMs } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { namesLocalFailure } from '@herald/wire';
+import { shortfall } from '../leader/belief.ts';
+import type { KnownRecord } from '../leader/belief.ts';
+import type { Attempt } from '../base/attempts.ts';
+import type { PendingCall } from './call.ts';
+import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
+
+export interface FailureContext {
+  readonly election: ElectionName;
+  /** What was asked for, e.g. `the leader of payments`. */
+  readonly question: string;
+  readonly call: PendingCall;
+  readonly known: KnownRecord | undefined;
+  readonly nowMs: number;
+}
+
+type Judgement = readonly [code: ClientErrorCode, message: string, cause?: unknown];
+
+export function failureOf(context: FailureContext): HeraldClientError {
+  return context.call.error(...judge(context));
+}
+
+function judge(context: FailureContext): Judgement {
+  const { call, election, nowMs, question } = context;
+  if (call.endReason === 'closed') return ['CLOSED', `the client of ${election} was closed`];
+  if (call.endReason === 'aborted') {
+    const after = `after ${String(Math.round(nowMs - call.startedAtMs))} ms`;
+    const message = `the search for ${question}, or the work there, was aborted by its signal ${after}`;
+    return ['ABORTED', message, call.callerSignal?.reason];
+  }
+  const { attempts, isAnswered } = call.log;
+  // If the call contacted an elector or a leader, then a leader was known. So the known record
+  // determines the error, even if no node answered this call.
+  const wasLed = attempts.some(({ what }) => what === 'confirm' || what === 'work');
+  return isAnswered || wasLed ? judgeAnswers(context) : judgeSilence(context);
+}
+
+function judgeAnswers(context: FailureContext): Judgement {
+  const { call, election, known, nowMs } = context;
+  const within = withinOf(call);
+  const last = call.log.attempts.at(-1);
+  if (last?.what === 'work' && last.outcome === 'pending') {
+    const work = `the work at the leader of ${election} at ${last.endpoint}`;
+    return ['DEADLINE_EXCEEDED', `${work} did not end ${within}: it may have run`];
+  }
+  const record = known?.sealed.record;
+  const epoch = String(record?.version.epoch ?? 0n);
+  const age = known === undefined ? '' : `${String(Math.round(ageMs(known, nowMs)))} ms`;
+  switch (shortfall(known, call.requirement, nowMs)) {
+    case 'nothing-known':
+      return [
+        'NO_LEADER',
+        `no node that answered ${within} has heard of election ${election}: check the name, that an elector campaigns in it, and that the node you ask is linked to it (herald members)`,
+      ];
+    case 'vacant':
+      return [
+        'NO_LEADER',
+        record?.kind === 'vacancy' && record.unknownHolder === true
+          ? `a candidate that is not Herald's holds ${election} since epoch ${epoch}, and the electors do not name it: end it, or start them with --allow-foreign`
+          : `nobody leads ${election} since epoch ${epoch} ended, and nobody was elected ${within}: check that electors run and reach etcd, and that the node you ask is linked to them (herald members)`,
+      ];
+    case 'epoch-too-low': {
+      const { lineage = record?.version.lineage, minEpoch } = call.requirement;
+      return [
+        'NO_LEADER',
+        `no leader of ${election} with epoch ${String(minEpoch)}${ofLineage(lineage)} or newer became known ${within}; the newest is epoch ${epoch}${ofLineage(record?.version.lineage)}`,
+      ];
+    }
+    case 'expired':
+      return [
+        'EXPIRED',
+        `the leader of ${election} that is known (epoch ${epoch}) has not been renewed for ${age}: check that electors run, reach etcd, and are linked to the nodes; allowExpired returns it all the same`,
+      ];
+    case 'too-old':
+      return [
+        'EXPIRED',
+        `the newest record of ${election} is ${age} old, and no newer one became known ${within}; the call allows ${String(call.requirement.maxAgeMs)} ms`,
+      ];
+    case undefined:
+      return judgeLed(context);
+  }
+}
+
+/** A suitable leader is known, so the call failed at that leader or at its elector. */
+function judgeLed({ call, election }: FailureContext): Judgement {
+  const within = withinOf(call);
+  const last = call.log.attempts.findLast(({ what }) => what === 'confirm' || what === 'work');
+  const cause = call.work.lastFailure;
+  if (last === undefined) {
+    return ['DEADLINE_EXCEEDED', `the nodes did not confirm the leader of ${election} ${within}`];
+  }
+  const { endpoint, outcome } = last;
+  const noNewer = `and no newer leader became known ${within}`;
+  if (last.what === 'work') {
+    const leader = `${endpoint} is known as the leader of ${election}, but`;
+    if (outcome === 'not-leading') {
+      return [
+        'NOT_LEADER',
+        `${leader} refuses the work because it does not lead, ${noNewer}`,
+        cause,
+      ];
+    }
+    if (outcome === 'not-listed') {
+      const advice = 'check who named it, or allow it with allowTargets';
+      return ['REJECTED', `${leader} is not an allowed target${detailOf(last)}; ${advice}`];
+    }
+    const work = `the work could not be done at the leader of ${election} at ${endpoint}`;
+    return ['UNREACHABLE', `${work} (${outcome}), ${noNewer}${detailOf(last)}`, cause];
+  }
+  const elector = `the elector at ${endpoint}`;
+  switch (outcome) {
+    case 'not-leading':
+      return ['NOT_LEADER', `${elector} reports that it does not lead ${election}, ${noNewer}`];
+    case 'leading': {
+      const says = `${elector} reports that it leads ${election}`;
+      return ['EXPIRED', `${says}, but its answers had expired when they arrived`];
+    }
+    case 'pending':
+    case 'timeout': {
+      const silent = `${elector} did not answer ${within}`;
+      return ['DEADLINE_EXCEEDED', `${silent}, so the leader of ${election} is not verified`];
+    }
+    default: {
+      const codes = { untrusted: 'UNTRUSTED', unreachable: 'UNREACHABLE' } as const;
+      const code = outcome in codes ? codes[outcome as keyof typeof codes] : 'REJECTED';
+      return [code, `${elector} could not be asked whether it leads ${election}${detailOf(last)}`];
+    }
+  }
+}
+
+/** No node answered, so the code depends on how the requests failed. */
+function judgeSilence({ call, question }: FailureContext): Judgement {
+  const { attempts } = call.log;
+  const within = withinOf(call);
+  const asked = listOf(attempts.map(({ endpoint }) => endpoint));
+  const lastThatWas = (outcome: Attempt['outcome']): Attempt | undefined =>
+    attempts.findLast((attempt) => attempt.outcome === outcome);
+  const untrusted = lastThatWas('untrusted');
+  if (untrusted !== undefined) {
+    const message = `no node answered the request for ${question} with a record that a trusted key has signed (asked ${asked})`;
+    const advice = 'check that trustedKeys and its cluster are those of the electors';
+    return ['UNTRUSTED', `${message}${detailOf(untrusted)}; ${advice}`];
+  }
+  const unreachable = lastThatWas('unreachable');
+  if (unreachable !== undefined) {
+    const message = `no node could be reached ${within} to ask for ${question} (asked ${asked})`;
+    // If this machine itself failed (it ran out of file descriptors, for example), no seed can be
+    // reached. So only that failure is reported.
+    const local = attempts.findLast(({ detail = '' }) => namesLocalFailure(detail));
+    if (local !== undefined) return ['UNREACHABLE', `${message}${detailOf(local)}`];
+    const isOfTls = unreachable.detail?.includes('certificate') === true;
+    const advice = isOfTls ? 'check the keys of this client and of the nodes' : 'check the seeds';
+    return ['UNREACHABLE', `${message}${detailOf(unreachable)}; ${advice}`];
+  }
+  const rejected = lastThatWas('rejected');
+  if (rejected !== undefined) {
+    const message = `the request for ${question} was refused (by ${asked})${detailOf(rejected)}`;
+    return ['REJECTED', `${message}; check the seeds for addresses that are not Herald nodes`];
+  }
+  if (attempts.length === 0 && call.endReason === undefined) {
+    const why = 'all known nodes are busy and have asked the client to retry later';
+    return ['UNREACHABLE', `nobody could be asked for ${question}: ${why}`];
+  }
+  const why = attempts.length === 0 ? 'nobody was asked' : `no answer came from ${asked}`;
+  return ['DEADLINE_EXCEEDED', `${question} was not found ${within}: ${why}`];
+}
+
+function ofLineage(lineage = 0): string {
+  return lineage === 0 ? '' : ` of lineage ${String(lineage)}`;
+}
+
+function withinOf({ limit }: PendingCall): string {
+  return `within ${String(limit.ms)} ms`;
+}
+
+function detailOf({ detail }: Attempt): string {
+  return detail === undefined ? '' : `: ${detail}`;
+}
+
+const namedMax = 3;
+
+function listOf(addresses: readonly string[]): string {
+  const different = [...new Set(addresses)];
+  const named = different.slice(0, namedMax).join(', ');
+  const more = different.length - namedMax;
+  return more > 0 ? `${named} and ${String(more)} more` : named;
+}

@@ -1,0 +1,80 @@
+/** Sends one request to one endpoint with a time-out, and logs whether it was answered, failed or timed out. */
+import type { Attempt, AttemptLog, AttemptOutcome } from '../base/attempts.ts';
+import { startPatientTimer } from '../base/clock.ts';
+import type { Clock } from '../base/clock.ts';
+import { HeraldClientError } from '../errors.ts';
+import { abort, onAbort } from '../base/on-abort.ts';
+
+export interface Question<Answer> {
+  readonly clock: Clock;
+  readonly endpoint: string;
+  readonly what: Attempt['what'];
+  readonly timeoutMs: number;
+  /** Ends the question early. */
+  readonly signal: AbortSignal;
+  readonly log: AttemptLog;
+  /** @param restart Starts the time-out again. */
+  readonly ask: (call: { readonly signal: AbortSignal }, restart: () => void) => Promise<Answer>;
+  /** Returns the outcome to log for an answer. Default: `answered`. */
+  readonly judge?: (answer: Answer) => AttemptOutcome;
+  /** The outcome to log if `signal` ends the request. Default: `pending`. */
+  readonly whenEnded?: AttemptOutcome;
+}
+
+export type QuestionEnd<Answer> =
+  | { readonly kind: 'answered'; readonly answer: Answer; readonly roundTripMs: number }
+  | {
+      readonly kind: 'failed';
+      readonly outcome: AttemptOutcome;
+      readonly error: HeraldClientError;
+    };
+
+const outcomes: Readonly<Record<string, AttemptOutcome>> = {
+  REJECTED: 'rejected',
+  UNTRUSTED: 'untrusted',
+};
+
+/** Sends the request and logs its outcome. Never rejects. */
+export async function ask<Answer>(question: Question<Answer>): Promise<QuestionEnd<Answer>> {
+  const { clock, endpoint, log, signal, what, whenEnded = 'pending' } = question;
+  const asking = new AbortController();
+  const startedAtMs = clock.nowMs();
+  const attempt = (outcome: AttemptOutcome): Attempt => {
+    return { endpoint, what, durationMs: clock.nowMs() - startedAtMs, outcome };
+  };
+  const pending = (): Attempt => attempt('pending');
+  /** Logs only the first outcome, because an abandoned request may still be answered. */
+  const write = (outcome: AttemptOutcome, detail?: string): void => {
+    if (!log.open.delete(pending)) return;
+    log.add(detail === undefined ? attempt(outcome) : { ...attempt(outcome), detail });
+  };
+  let endedBy: AttemptOutcome | undefined;
+  const endWith = (outcome: AttemptOutcome) => () => {
+    endedBy ??= outcome;
+    write(outcome);
+    abort(asking);
+  };
+  log.open.add(pending);
+  const startTimeout = () => startPatientTimer(clock, question.timeoutMs, endWith('timeout'));
+  let cancelTimeout = startTimeout();
+  const restart = (): void => {
+    cancelTimeout();
+    if (log.open.has(pending)) cancelTimeout = startTimeout();
+  };
+  const stopListening = onAbort(signal, endWith(whenEnded));
+  try {
+    const answer = await question.ask({ signal: asking.signal }, restart);
+    // An answer that arrives after the time-out or an abort is discarded.
+    asking.signal.throwIfAborted();
+    write(question.judge?.(answer) ?? 'answered');
+    return { kind: 'answered', answer, roundTripMs: clock.nowMs() - startedAtMs };
+  } catch (thrown) {
+    const error = HeraldClientError.from(thrown);
+    const outcome = endedBy ?? outcomes[error.code] ?? 'unreachable';
+    write(outcome, error.message);
+    return { kind: 'failed', outcome, error };
+  } finally {
+    cancelTimeout();
+    stopListening();
+  }
+}

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { seededRandom } from '@herald/core';
+import { fc } from '@herald/testbed/properties';
+import { RetryPolicy } from './retry-policy.ts';
+import { clientLimits, defaults, endpointTuning } from '../base/tuning.ts';
+
+const tries = fc.array(
+  fc.record({
+    isOvertaken: fc.boolean(),
+    isPushback: fc.boolean(),
+    retryAfterMs: fc.nat(2 * endpointTuning.ejectCapMs),
+  }),
+);
+
+test('P5: a call follows a newer leader at once, a limited number of times, and otherwise backs off', () => {
+  fc.assert(
+    fc.property(fc.integer(), fc.nat(clientLimits.redirectsMax), tries, (seed, hints, script) => {
+      const log = { redirects: hints };
+      const policy = new RetryPolicy(defaults, seededRandom(seed), log);
+      for (const { isOvertaken, isPushback, retryAfterMs } of script) {
+        const left = clientLimits.redirectsMax - log.redirects;
+        const next = policy.next({ kind: 'retry', isPushback, retryAfterMs }, isOvertaken);
+        if (next.kind === 'follow') {
+          assert.ok(isOvertaken && !isPushback && left > 0);
+          assert.equal(log.redirects, clientLimits.redirectsMax - left + 1);
+          continue;
+        }
+        assert.ok(!isOvertaken || isPushback || left === 0);
+        assert.equal(next.endsWithNews, left > 0);
+        const longestMs = isPushback ? endpointTuning.ejectCapMs : defaults.backoffCapMs;
+        assert.ok(next.delayMs > 0 && next.delayMs >= Math.min(retryAfterMs, longestMs));
+        assert.ok(next.delayMs <= longestMs);
+      }
+    }),
+  );
+});

@@ -1,0 +1,47 @@
+/**
+ * The time limit of a call. A limit that the user has set is exact. The default limit restarts whenever the leader
+ * announces a hand-over, because the leader may wait for its work for longer than a call normally waits.
+ */
+import { defaults, handOverTuning } from '../base/tuning.ts';
+
+/** What a server that does not lead has answered. */
+interface Refusal {
+  /** The epoch of the newest leader that it knows. */
+  readonly epoch: bigint | undefined;
+  readonly retryAfterMs: number;
+}
+
+/**
+ * Whether this refusal announces a hand-over by the leader of `epoch`: it still names itself as the leader, and asks
+ * the caller to retry. Electors of every release answer this way (`retry-after.ts`).
+ */
+export function announcesHandOver(refusal: Refusal, epoch: bigint): boolean {
+  return refusal.epoch === epoch && refusal.retryAfterMs > 0;
+}
+
+export class TimeLimit {
+  readonly #startedAtMs: number;
+  readonly #maxMs: number;
+  #ms: number;
+
+  /** @param givenMs The `timeoutMs` of the call or of its client, if one is set. */
+  constructor(startedAtMs: number, givenMs: number | undefined) {
+    this.#startedAtMs = startedAtMs;
+    this.#ms = givenMs ?? defaults.timeoutMs;
+    this.#maxMs = givenMs ?? handOverTuning.timeoutMaxMs;
+  }
+
+  /** The current limit, in milliseconds from the start of the call. */
+  get ms(): number {
+    return this.#ms;
+  }
+
+  leftMs(nowMs: number): number {
+    return this.#ms - (nowMs - this.#startedAtMs);
+  }
+
+  onHandOver(nowMs: number): void {
+    const wantedMs = Math.ceil(nowMs - this.#startedAtMs) + defaults.timeoutMs;
+    this.#ms = Math.max(this.#ms, Math.min(wantedMs, this.#maxMs));
+  }
+}

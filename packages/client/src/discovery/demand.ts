@@ -1,0 +1,125 @@
+/**
+ * Tracks who needs the leader of one election: pending calls, and followers such as `watchLeader`.
+ * It also keeps the time of the last call. From these it decides how long a node is watched, and
+ * which version the next search must find.
+ */
+import { isNewer } from '@herald/core';
+import type { Version } from '@herald/core';
+import { shortfall } from '../leader/belief.ts';
+import type { Belief, KnownRecord } from '../leader/belief.ts';
+import type { PendingCall } from '../call/call.ts';
+import { clientLimits, monitorTuning as tuning } from '../base/tuning.ts';
+
+export class Demand {
+  /** Each pending call, with the function that ends its wait. */
+  readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
+  #followers = 0;
+  #askedSinceMs = 0;
+  #askedAtMs = -Infinity;
+
+  /** Pending calls. */
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /**
+   * The time at which the client stops watching a node. Once no call or follower is left, the watch
+   * stays open for as long as the preceding series of calls lasted, but at least `keepMinMs` and at
+   * most `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does
+   * not open a new watch for each call.
+   */
+  get endsAtMs(): number {
+    if (this.#followers + this.#waiting.size > 0) return Infinity;
+    const askedForMs = this.#askedAtMs - this.#askedSinceMs;
+    return this.#askedAtMs + Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, askedForMs));
+  }
+
+  addQuestion(nowMs: number): void {
+    if (nowMs - this.#askedAtMs > tuning.keepMaxMs) this.#askedSinceMs = nowMs;
+    this.#askedAtMs = nowMs;
+  }
+
+  /** @returns A function, to be called once, that removes the follower and returns whether it was the last one. */
+  addFollower(): () => boolean {
+    this.#followers++;
+    return () => --this.#followers === 0;
+  }
+
+  /**
+   * Lets `call` wait until `answerCalls` gets a record that meets its requirement.
+   *
+   * @param onLeave Called when the wait ends, for any reason.
+   * @returns `undefined` if the call ended first.
+   */
+  wait(call: PendingCall, onLeave: () => void): Promise<KnownRecord | undefined> {
+    return new Promise((resolve) => {
+      const leave = (known: KnownRecord | undefined): void => {
+        this.#waiting.delete(call);
+        stopListening();
+        onLeave();
+        resolve(known);
+      };
+      const stopListening = call.onEnd(() => {
+        leave(undefined);
+      });
+      this.#waiting.set(call, leave);
+    });
+  }
+
+  /** Resolves the calls whose requirement `known` meets. */
+  answerCalls(known: KnownRecord | undefined, nowMs: number): void {
+    for (const [call, leave] of this.#waiting) {
+      if (shortfall(known, call.requirement, nowMs) === undefined) leave(known);
+    }
+  }
+
+  /** Adds the attempts of a search to all calls that wait for it. */
+  shareLog(log: PendingCall['log']): void {
+    for (const call of this.#waiting.keys()) call.log.append(log);
+  }
+
+  /**
+   * The version that the next search must find. This is the newest known version, unless a call
+   * requires a newer epoch or a refusal has named one.
+   */
+  minVersion(belief: Belief): Version | undefined {
+    const known = belief.known?.sealed.record.version;
+    let version = known && { ...known, renewal: 0 };
+    for (const call of this.#waiting.keys()) {
+      const wanted = wantedBy(call, belief);
+      if (wanted !== undefined && isNewer(wanted, version)) version = wanted;
+    }
+    return version;
+  }
+
+  /** The shortest time limit among the pending calls, or `Infinity` if there are none. */
+  get shortestTimeoutMs(): number {
+    let shortestMs = Infinity;
+    for (const { limit } of this.#waiting.keys()) shortestMs = Math.min(shortestMs, limit.ms);
+    return shortestMs;
+  }
+
+  /**
+   * The redirects that the next search may follow. They count towards the limit of every pending
+   * call, so the call that has followed the most redirects decides.
+   */
+  redirectsLeft(): number {
+    let most = 0;
+    for (const { log } of this.#waiting.keys()) most = Math.max(most, log.redirects);
+    return Math.max(0, clientLimits.redirectsMax - most);
+  }
+}
+
+/**
+ * The first version of the epoch that `call` waits for: its `minEpoch`, or the epoch that a refusal
+ * named, whichever is newer.
+ */
+export function wantedBy({ requirement, work }: PendingCall, belief: Belief): Version | undefined {
+  const firstOf = (epoch: bigint, lineage?: number): Version | undefined =>
+    epoch > 0n
+      ? { lineage: lineage ?? belief.lineageOf(epoch) ?? 0, epoch, sequence: 0n, renewal: 0 }
+      : undefined;
+  const required = firstOf(requirement.minEpoch, requirement.lineage);
+  const hinted = firstOf(work.hintedEpoch);
+  return hinted !== undefined && isNewer(hinted, required) ? hinted : required;
+}

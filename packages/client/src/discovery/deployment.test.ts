@@ -1,0 +1,163 @@
+/** A client whose members are replaced at new addresses, or are out of its reach, in virtual time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MemoryEndpoint } from '../memory/index.ts';
+import { failureOf } from '../test-support/fixture.ts';
+import { Fleet } from '../test-support/fleet.ts';
+import { NotLeaderError } from '../call/work-failure.ts';
+
+const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
+
+function replaceAllBut(fleet: Fleet, kept: MemoryEndpoint, behaviour: 'refuses' | 'hangs'): void {
+  for (const each of [...fleet.electors, ...fleet.nodes]) {
+    if (each !== kept) fleet.stop(each, behaviour);
+  }
+  fleet.addElector();
+  fleet.elect(2);
+}
+
+/** The result of `call`, or 'pending' if it takes longer than `limitMs`. */
+async function within<T>(fleet: Fleet, limitMs: number, call: Promise<T>): Promise<T | string> {
+  await fleet.time.advance(limitMs);
+  return Promise.race([call, Promise.resolve('pending')]);
+}
+
+const callAt = (fleet: Fleet) => fleet.client.withLeader(({ epoch }) => epoch, { minEpoch: 2n });
+
+for (const behaviour of ['refuses', 'hangs'] as const) {
+  test(`P13.4: the seed confirms a new leader at once, while every former address ${behaviour}`, async () => {
+    await using fleet = new Fleet(oneSeed);
+    await fleet.start();
+    replaceAllBut(fleet, fleet.watched, behaviour);
+    assert.equal(await within(fleet, 50, callAt(fleet)), 2n);
+  });
+
+  test(`P13.4: the watched node confirms a new leader if every other address ${behaviour}`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await fleet.start();
+    assert.match(fleet.watched.address, /^node/);
+    replaceAllBut(fleet, fleet.watched, behaviour);
+    assert.equal(await within(fleet, 2_100, callAt(fleet)), 2n);
+  });
+}
+
+for (const trouble of ['dead', 'behind']) {
+  test(`P13.4: a third member confirms what a node has named if the spare is ${trouble}`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await fleet.start();
+    const { network, watched } = fleet;
+    const spare = network.at([...fleet.connections].find((each) => each !== watched.address)!);
+    const before = spare.list();
+    spare.list = () => before;
+    if (trouble === 'dead') spare.behaviour = 'refuses';
+    const from = network.questions.length;
+    fleet.addElector();
+    fleet.elect(2);
+    assert.equal(await within(fleet, trouble === 'dead' ? 50 : 1_600, callAt(fleet)), 2n);
+    const checks = network.questions.slice(from).filter(({ what }) => what === 'members');
+    assert.deepEqual(
+      checks.map(({ endpoint }) => [spare.address, watched.address].indexOf(endpoint)),
+      [0, -1],
+    );
+  });
+}
+
+for (const nodes of [1, 2, 10]) {
+  test(`P13.4: one of ${nodes} nodes cannot confirm an address that the other members deny`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, electors: 1, nodes });
+    await fleet.start();
+    for (const each of [...fleet.electors, ...fleet.nodes]) {
+      const before = each.list();
+      if (each !== fleet.watched) each.list = () => before;
+    }
+    fleet.addElector();
+    fleet.elect(2);
+    const call = failureOf(callAt(fleet)).then(({ code }) => code);
+    assert.equal(await within(fleet, 5_000, call), 'REJECTED');
+  });
+}
+
+for (const awayMs of [2_000, 20_000, 90_000]) {
+  test(`P13.2: the only reachable seed is found again after ${awayMs} ms away`, async () => {
+    for (const seed of [1, 2, 3]) {
+      await using fleet = new Fleet({ ...oneSeed, seed, elections: seed });
+      const [only, ...others] = fleet.electors;
+      for (const each of others) each.behaviour = 'hangs';
+      await fleet.start(13_000);
+      only!.behaviour = 'refuses';
+      only!.dropWatches();
+      const { questions } = await fleet.costOf(awayMs);
+      assert.ok(questions <= seed * (4 + awayMs / 500), `${questions} questions`);
+      only!.behaviour = 'answers';
+      fleet.elect(2);
+      assert.ok((await fleet.informedAfterMs(2_500)) < Infinity, `seed ${seed}`);
+    }
+  });
+}
+
+for (const verify of [false, true]) {
+  test(`P5.2: the deadline and the signal end the wait for a confirmation, verify: ${verify}`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await fleet.start();
+    replaceAllBut(fleet, fleet.watched, 'hangs');
+    await fleet.informedAfterMs(100);
+    const codeOf = async (options: object) => {
+      const work = () => assert.fail('the work must not run');
+      return (await failureOf(fleet.client.withLeader(work, { verify, ...options }))).code;
+    };
+    const caller = new AbortController();
+    const aborted = codeOf({ signal: caller.signal });
+    assert.equal(await within(fleet, 300, codeOf({ timeoutMs: 300 })), 'DEADLINE_EXCEEDED');
+    caller.abort();
+    assert.equal(await within(fleet, 0, aborted), 'ABORTED');
+  });
+}
+
+test('P2: work is not sent to a leader that was replaced during its confirmation', async () => {
+  await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+  await fleet.start();
+  replaceAllBut(fleet, fleet.watched, 'hangs');
+  const call = callAt(fleet);
+  await fleet.time.advance(500);
+  fleet.elect(3);
+  assert.equal(await within(fleet, 2_000, call), 3n);
+});
+
+/** Makes two calls, 1.2 s apart, to a leader that names a later epoch. */
+async function callLeavingLeader(fleet: Fleet, idempotent: boolean) {
+  let refusals = 0;
+  const work = ({ epoch }: { epoch: bigint }): bigint => {
+    if (epoch > 1n) return epoch;
+    refusals++;
+    throw new NotLeaderError('stopping', { epoch: 2n });
+  };
+  const calls: Promise<bigint>[] = [];
+  while (calls.length < 2) {
+    calls.push(fleet.client.withLeader(work, { idempotent }));
+    await fleet.time.advance(1_200);
+  }
+  return { refusals, results: Promise.all(calls) };
+}
+
+for (const [hasWatch, idempotent] of [
+  [false, false],
+  [false, true],
+  [true, false],
+] as const) {
+  const isSpared = !hasWatch && !idempotent;
+  test(`P5.9: ${hasWatch ? 'with' : 'without'} a watch, ${idempotent ? 'idempotent' : 'other'} work is ${isSpared ? 'not ' : ''}sent again to a leader that named a later epoch`, async () => {
+    await using fleet = new Fleet({ ...oneSeed, electors: 1 });
+    await fleet.start();
+    const seed = fleet.watched;
+    const { behaviour } = seed;
+    if (!hasWatch) {
+      seed.behaviour = 'refuses';
+      seed.dropWatches();
+    }
+    const { refusals, results } = await callLeavingLeader(fleet, idempotent);
+    seed.behaviour = behaviour;
+    fleet.elect(2);
+    assert.deepEqual(await within(fleet, 1_500, results), [2n, 2n]);
+    assert.ok(isSpared ? refusals === 1 : refusals > 5, `${refusals} refusals`);
+  });
+}

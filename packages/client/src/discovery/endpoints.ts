@@ -1,0 +1,282 @@
+/**
+ * The members that a client may ask, shared by all of its elections: the seeds, which are never
+ * forgotten, and a sample of the cluster. The client keeps two connections open: one to the *home*,
+ * which it watches, and one to the *spare*, which it asks next if the home fails. Other members are
+ * asked in a random but stable order, so that elections that fail over at the same time share one
+ * new connection.
+ */
+import { jittered, pickSome } from '@herald/core';
+import type { Address, Random, Role } from '@herald/core';
+import { clientLimits, endpointTuning as tuning } from '../base/tuning.ts';
+
+interface Endpoint {
+  readonly address: Address;
+  readonly isSeed: boolean;
+  /** Decides between equally suitable endpoints: the one with the lowest turn is asked first. */
+  turn: number;
+  /** False until a sample of the members lists this endpoint as an elector. */
+  isElector: boolean;
+  /** How often the endpoint was ejected (avoided after a failure) since its last answer. */
+  failures: number;
+  /** Until this time the endpoint is asked only as a last resort. 0 if it is not ejected. */
+  ejectedUntilMs: number;
+  /**
+   * Until this time the endpoint is not asked at all, because it is overloaded and has asked the
+   * client to wait (a push-back). 0 if it sent no push-back.
+   */
+  pushedBackUntilMs: number;
+  /** The smoothed round trip, or `undefined` until it has answered. */
+  roundTripMs: number | undefined;
+}
+
+export interface EndpointInfo {
+  /** `host:port` of the node. */
+  readonly address: Address;
+  /** Whether it is one of `seeds`. */
+  readonly isSeed: boolean;
+  /** Whether the client avoids it for now, after failures. */
+  readonly ejected: boolean;
+  /** The measured round trip to it, in milliseconds; `undefined` until there is a measurement. */
+  readonly roundTripMs: number | undefined;
+}
+
+const nobody: ReadonlySet<string> = new Set();
+
+export class EndpointPool {
+  readonly seeds: readonly Address[];
+  readonly #endpoints = new Map<Address, Endpoint>();
+  readonly #random: Random;
+  #home: Endpoint | undefined;
+  #spare: Endpoint | undefined;
+  /**
+   * The highest `turn` given out so far. New endpoints get a turn below 1, so they come before
+   * endpoints that were already asked.
+   */
+  #lastTurn = 1;
+  #seedRetryAtMs = 0;
+  /** Times an endpoint was ejected. */
+  ejections = 0;
+
+  constructor(seeds: readonly Address[], random: Random) {
+    this.seeds = seeds;
+    this.#random = random;
+    for (const address of seeds) this.#add(address, true);
+  }
+
+  get size(): number {
+    return this.#endpoints.size;
+  }
+
+  get home(): Address | undefined {
+    return this.#home?.address;
+  }
+
+  /** The addresses of the home and the spare, if they exist. */
+  get standing(): readonly Address[] {
+    return [this.#home, this.#spare].flatMap((endpoint) => endpoint?.address ?? []);
+  }
+
+  /**
+   * Picks the member to ask next, in this order: home, spare, other nodes, electors, `avoid`,
+   * ejected members.
+   *
+   * @param exclude Members that are never picked.
+   * @param unanswered The number of requests without an answer so far. If it is at least 1, seeds
+   *   come before other nodes, because the user chose them as reachable. If it is at least
+   *   `electorsAfter`, electors also come before other nodes. Among electors, seeds come first.
+   * @returns `undefined` if all members are excluded or have sent a push-back.
+   */
+  pick(nowMs: number, exclude = nobody, avoid?: string, unanswered = 0): Address | undefined {
+    return this.#best(nowMs, (endpoint) => {
+      const { address, ejectedUntilMs, isElector, isSeed } = endpoint;
+      if (exclude.has(address)) return undefined;
+      if (ejectedUntilMs > nowMs) return 8;
+      if (address === avoid) return 7;
+      if (endpoint === this.#home) return 0;
+      // The spare keeps its rank after one failure, because it may only have been paused, and then
+      // its connection is still open.
+      if (endpoint === this.#spare && endpoint.failures < 2) return 1;
+      const isPreferred = isSeed && unanswered > 0;
+      if (!isElector) return isPreferred ? 2 : 4;
+      return (unanswered >= tuning.electorsAfter ? 3 : 5) + (isPreferred ? 0 : 0.5);
+    });
+  }
+
+  /**
+   * Picks the next member that has `role`, is not ejected, and is neither the home nor the spare.
+   */
+  pickNew(nowMs: number, role: Role): Address | undefined {
+    return this.#best(nowMs, (endpoint) => {
+      const isNew = endpoint !== this.#home && endpoint !== this.#spare;
+      const hasRole = endpoint.isElector === (role === 'elector');
+      return isNew && hasRole && endpoint.ejectedUntilMs <= nowMs ? 0 : undefined;
+    });
+  }
+
+  /**
+   * Picks a seed to ask again: one that has answered, or one that has failed, even if it is still ejected.
+   * All elections together retry one seed in `seedAgainMs`.
+   *
+   * @param isUnanswered The caller has no answer yet, so it need not wait for a seed that another election has reached.
+   */
+  pickSeedAgain(nowMs: number, exclude = nobody, isUnanswered = true): Address | undefined {
+    const isDue = nowMs >= this.#seedRetryAtMs;
+    if (isDue) this.#seedRetryAtMs = nowMs + tuning.seedAgainMs;
+    return this.#best(nowMs, ({ address, failures, isSeed, roundTripMs }) => {
+      const wasAsked = failures > 0 || roundTripMs !== undefined;
+      const isWorthAsking = (isUnanswered && this.isConnected(address)) || (wasAsked && isDue);
+      return isSeed && isWorthAsking && !exclude.has(address) ? 0 : undefined;
+    });
+  }
+
+  isElector(address: Address): boolean {
+    return this.#endpoints.get(address)?.isElector === true;
+  }
+
+  isEjected(address: Address, nowMs: number): boolean {
+    return (this.#endpoints.get(address)?.ejectedUntilMs ?? 0) > nowMs;
+  }
+
+  /**
+   * Whether the client expects an open connection to `address`, so that a request needs no
+   * handshake.
+   */
+  isConnected(address: Address): boolean {
+    const endpoint = this.#endpoints.get(address);
+    return endpoint?.failures === 0 && (endpoint === this.#home || endpoint === this.#spare);
+  }
+
+  /** Smoothed round trip to an endpoint; 0 while it is not known. */
+  roundTripMs(address: Address): number {
+    return this.#endpoints.get(address)?.roundTripMs ?? 0;
+  }
+
+  /** Records an answer of any kind. The endpoint has the newest connection, so it usually becomes the spare. */
+  answered(address: Address, roundTripMs: number): void {
+    const endpoint = this.#endpoints.get(address);
+    if (endpoint === undefined) return;
+    endpoint.failures = 0;
+    endpoint.ejectedUntilMs = 0;
+    endpoint.pushedBackUntilMs = 0;
+    // A shorter round trip replaces the average at once, because the first one includes a handshake.
+    const before = Math.min(endpoint.roundTripMs ?? roundTripMs, roundTripMs);
+    endpoint.roundTripMs = before + (roundTripMs - before) * tuning.roundTripWeight;
+    endpoint.turn = ++this.#lastTurn;
+    this.#home ??= endpoint;
+    const hasSpareNode = this.#spare?.failures === 0 && !this.#spare.isElector;
+    if (endpoint !== this.#home && !(endpoint.isElector && hasSpareNode)) this.#spare = endpoint;
+  }
+
+  /**
+   * Records that a watch of `address` has delivered an answer, which shows that the connection is
+   * open.
+   */
+  heardFrom(address: Address, nowMs: number): void {
+    const endpoint = this.#endpoints.get(address);
+    if (endpoint !== undefined && endpoint.ejectedUntilMs <= nowMs) endpoint.failures = 0;
+  }
+
+  /**
+   * Makes `address` the home, which is the member that the client watches. The former home becomes
+   * the spare.
+   */
+  moveTo(address: Address): void {
+    // A redirect can lead to a member that is not in the pool yet.
+    const endpoint = this.#endpoints.get(address) ?? this.#add(address, false);
+    if (endpoint === this.#home) return;
+    this.#spare = this.#home;
+    this.#home = endpoint;
+  }
+
+  /**
+   * Ejects an endpoint that gave no usable answer. Further failures during the ejection do not
+   * count, because they only mean that other elections have noticed the same failure.
+   *
+   * @param retryAfterMs The delay that its push-back asked for, or 0 if it sent none.
+   */
+  failed(address: Address, nowMs: number, retryAfterMs = 0): void {
+    const endpoint = this.#endpoints.get(address);
+    if (endpoint === undefined) return;
+    // Jitter only lengthens the delay, because the server asked for a minimum.
+    const pushbackMs = Math.min(tuning.ejectCapMs, retryAfterMs);
+    const spread = 1 + tuning.ejectJitter * this.#random();
+    endpoint.pushedBackUntilMs = pushbackMs > 0 ? nowMs + pushbackMs * spread : 0;
+    // A push-back is not counted as a failure, because it shows that the connection works.
+    if (pushbackMs === 0 && endpoint.ejectedUntilMs <= nowMs) endpoint.failures++;
+    const ejectMs = Math.min(tuning.ejectCapMs, tuning.ejectBaseMs * 2 ** (endpoint.failures - 1));
+    const ejectedUntilMs = nowMs + jittered(ejectMs, tuning.ejectJitter, this.#random);
+    endpoint.ejectedUntilMs = Math.max(ejectedUntilMs, endpoint.pushedBackUntilMs);
+    endpoint.turn = ++this.#lastTurn;
+    this.ejections++;
+  }
+
+  /** The time until a member may be asked again if all have sent a push-back, and otherwise 0. */
+  pushbackMs(nowMs: number): number {
+    let firstMs = Infinity;
+    for (const { pushedBackUntilMs } of this.#endpoints.values()) {
+      firstMs = Math.min(firstMs, pushedBackUntilMs);
+    }
+    return Math.max(0, firstMs - nowMs);
+  }
+
+  /** Replaces the learnt endpoints with a random choice of `members`. Seeds, home and spare stay. */
+  learn(members: readonly { readonly address: Address; readonly role: Role }[]): void {
+    const some = (role: Role, max: number): readonly Address[] => {
+      const all = members.filter((member) => member.role === role).map(({ address }) => address);
+      return pickSome(all, max, this.#random);
+    };
+    const chosen = new Set([
+      ...this.standing,
+      ...some('node', clientLimits.learntEndpointsMax),
+      ...some('elector', tuning.electorsMax),
+    ]);
+    for (const { address, isSeed } of this.#endpoints.values()) {
+      if (!isSeed && !chosen.has(address)) this.#endpoints.delete(address);
+    }
+    for (const { address, role } of members) {
+      let endpoint = this.#endpoints.get(address);
+      if (chosen.has(address)) endpoint ??= this.#add(address, false);
+      if (endpoint !== undefined) endpoint.isElector = role === 'elector';
+    }
+  }
+
+  list(nowMs: number): readonly EndpointInfo[] {
+    return [...this.#endpoints.values()].map(
+      ({ address, isSeed, ejectedUntilMs, roundTripMs }) => ({
+        address,
+        isSeed,
+        ejected: ejectedUntilMs > nowMs,
+        roundTripMs,
+      }),
+    );
+  }
+
+  /** The endpoint with the lowest rank. Among equal ranks, the lowest `turn` wins. */
+  #best(nowMs: number, rankOf: (endpoint: Endpoint) => number | undefined): Address | undefined {
+    let best: Endpoint | undefined;
+    let bestRank = Infinity;
+    for (const endpoint of this.#endpoints.values()) {
+      const rank = endpoint.pushedBackUntilMs > nowMs ? undefined : rankOf(endpoint);
+      if (rank === undefined || rank > bestRank) continue;
+      if (rank === bestRank && best !== undefined && best.turn <= endpoint.turn) continue;
+      best = endpoint;
+      bestRank = rank;
+    }
+    return best?.address;
+  }
+
+  #add(address: Address, isSeed: boolean): Endpoint {
+    const endpoint: Endpoint = {
+      address,
+      isSeed,
+      turn: this.#random(),
+      isElector: false,
+      failures: 0,
+      ejectedUntilMs: 0,
+      pushedBackUntilMs: 0,
+      roundTripMs: undefined,
+    };
+    this.#endpoints.set(address, endpoint);
+    return endpoint;
+  }
+}

@@ -1,0 +1,360 @@
+/**
+ * Keeps the record of one election up to date. While calls are made, a single watch of one node
+ * supplies it. Calls wait for that watch, and cause a request only if the watch cannot give them
+ * what they need. Only one search runs at a time, no matter how many calls wait. `watch-keeper.ts`
+ * decides when the watch moves, and `second-opinions.ts` decides when other members are asked as
+ * well.
+ *
+ *   nothing to watch ──find──► watching ──silent: find beside it─────────► the first that answers
+ *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
+ *       │    └──ended, lied─────┘  └──────overdue: second opinions───────► left, if others know more
+ *       └──nobody asked for a while
+ */
+import { Backoff, isNewer, isSameChange } from '@herald/core';
+import type { Address, ElectionName, Version } from '@herald/core';
+import { shortfall } from '../leader/belief.ts';
+import type { Belief, KnownRecord } from '../leader/belief.ts';
+import type { AttemptLog } from '../base/attempts.ts';
+import type { PendingCall } from '../call/call.ts';
+import type { CancelTimer } from '../base/clock.ts';
+import { Demand, wantedBy } from './demand.ts';
+import type { DiscoveryParts } from './parts.ts';
+import { endStream, Search } from './search.ts';
+import type { Found, SearchPlan } from './search.ts';
+import { WatchKeeper } from './watch-keeper.ts';
+
+/**
+ * - `find`: look for a node to watch, because there is none or it is silent.
+ * - `ask`: ask the watched node, for calls that need a confirmation or know of a newer version.
+ * - `reopen`: replace the watch with a better one.
+ */
+type Task = 'find' | 'ask' | 'reopen';
+
+type TaskPlan = Pick<SearchPlan, 'how' | 'hedgesMax'> & Partial<SearchPlan>;
+
+export class Monitor {
+  readonly #election: ElectionName;
+  readonly #parts: DiscoveryParts;
+  readonly #belief: Belief;
+  readonly #demand = new Demand();
+  readonly #backoff: Backoff;
+  readonly #keeper: WatchKeeper;
+  readonly #opinions = new Set<Search>();
+  #running: { readonly task: Task; readonly search: Search } | undefined;
+  /** The log of the last search. Calls that arrive during the back-off after it get a copy. */
+  #lastLog: AttemptLog | undefined;
+  /** The time since which no search has got an answer. */
+  #unansweredSinceMs: number | undefined;
+  #pausedUntilMs = 0;
+  #shouldAsk = false;
+  /**
+   * The last version that a call wanted and the client did not have. The node is asked for this
+   * version only once, and after that the call waits for the watch to deliver it.
+   */
+  #askedFor: Version | undefined;
+  /** No watch could be opened, so the next search uses a lookup, which a node with too many watches still answers. */
+  #hasFailedToWatch = false;
+  #isActive = false;
+  #cancelTimer: CancelTimer = () => undefined;
+
+  constructor(election: ElectionName, parts: DiscoveryParts, belief: Belief) {
+    const { delays, random } = parts;
+    this.#election = election;
+    this.#parts = parts;
+    this.#belief = belief;
+    const { backoffBaseMs: baseMs, backoffCapMs: capMs } = delays;
+    this.#backoff = new Backoff({ baseMs, capMs, random });
+    this.#keeper = new WatchKeeper(parts, belief, {
+      onChange: (hasFailed) => this.#nodeChanged(hasFailed),
+      onStable: () => this.#backoff.reset(),
+      onMove: () => this.#advanceAfter(0),
+      askForOpinion: (endpoint, watched) => this.#askForOpinion(endpoint, watched),
+    });
+    belief.onChange(() => {
+      this.#answerCalls();
+    });
+  }
+
+  /** Pending calls. */
+  get waiting(): number {
+    return this.#demand.waiting;
+  }
+
+  /** Whether renewals reach the client, and with their true age. */
+  get seesRenewals(): boolean {
+    return this.#keeper.responsiveWatch?.isProvisional === false;
+  }
+
+  /** Why there is no record, or why the last node was left. The text is for people. */
+  get trouble(): string | undefined {
+    const last = this.#lastLog?.attempts.findLast(({ outcome }) => outcome === 'unknown');
+    if (last === undefined || this.#belief.known !== undefined) return this.#keeper.trouble;
+    return `${last.endpoint}: has not heard of election ${this.#election}`;
+  }
+
+  /** Keeps the record up to date for a while, because a call was made. */
+  keepFresh(nowMs: number): void {
+    this.#demand.addQuestion(nowMs);
+    if (!this.#isActive) this.#advance();
+  }
+
+  /**
+   * Keeps the record up to date for a follower.
+   *
+   * @returns A function, to be called once, that removes the follower.
+   */
+  follow(): () => void {
+    const release = this.#demand.addFollower();
+    if (!this.#isActive) this.#advance();
+    return () => {
+      if (release()) this.#advanceAfter(0);
+    };
+  }
+
+  /**
+   * Waits for a record that meets the call's requirement. The known record is enough if a node has confirmed it
+   * recently. It is also enough if nodes do not answer, because their failure does not make a valid record invalid.
+   *
+   * @returns `undefined` if the call ended first.
+   */
+  wait(call: PendingCall): Promise<KnownRecord | undefined> {
+    const { clock, delays } = this.#parts;
+    const nowMs = clock.nowMs();
+    if (call.endReason !== undefined) return Promise.resolve(undefined);
+    const { confirmedAtMs, known } = this.#belief;
+    const isEnough = shortfall(known, call.requirement, nowMs) === undefined;
+    const isNews = this.#isNews(wantedBy(call, this.#belief));
+    const isFresh = nowMs - confirmedAtMs < delays.cacheMs && !isNews;
+    const isPaused = nowMs < this.#searchAllowedAtMs;
+    if (isEnough && (isFresh || isPaused || nowMs >= this.#stalledAtMs)) {
+      this.keepFresh(nowMs);
+      return Promise.resolve(known);
+    }
+    // A call that arrives during a back-off gets the attempts of the last search, because they explain its wait.
+    const last = this.#parts.pace.failedSearch ?? this.#lastLog;
+    if (isPaused && last !== undefined && call.log.attempts.length === 0) call.log.append(last);
+    const found = this.#demand.wait(call, () => {
+      this.#tell(call);
+      if (this.#demand.waiting === 0) this.#advanceAfter(0);
+    });
+    this.#shouldAsk ||= isEnough || isNews;
+    this.#demand.addQuestion(nowMs);
+    this.#advance();
+    return found;
+  }
+
+  /**
+   * Copies to `log` the attempts of the last search and of the running search, and then the watch's
+   * last answer.
+   */
+  copySearchesTo(log: AttemptLog): void {
+    const last = this.#lastLog ?? this.#parts.pace.failedSearch;
+    for (const each of [last, this.#running?.search.log]) if (each !== undefined) log.append(each);
+    if (this.#keeper.responsiveWatch !== undefined) log.note(this.#keeper.responsiveWatch.attempt);
+  }
+
+  /**
+   * Reports that a call failed at the leader that the watched node names. The node may be behind,
+   * or may be lying.
+   */
+  leaderFailed(): void {
+    this.#keeper.leaderFailed();
+  }
+
+  /** Stops all requests and the watch, until the next call or follower. */
+  stop(): void {
+    this.#isActive = false;
+    this.#unansweredSinceMs = undefined;
+    this.#cancelTimer();
+    this.#abortSearch();
+    for (const search of this.#opinions) search.abort();
+    this.#keeper.leave();
+  }
+
+  get #searchAllowedAtMs(): number {
+    const forAllMs =
+      this.#keeper.responsiveWatch === undefined ? this.#parts.pace.pausedUntilMs : 0;
+    return Math.max(this.#pausedUntilMs, forAllMs);
+  }
+
+  /** The time after which calls no longer wait for a node to confirm the known record. */
+  get #stalledAtMs(): number {
+    return (this.#unansweredSinceMs ?? Infinity) + this.#parts.delays.attemptTimeoutMs;
+  }
+
+  #isNews(wanted: Version | undefined): boolean {
+    if (wanted === undefined || !isNewer(wanted, this.#belief.known?.sealed.record.version))
+      return false;
+    const askedFor = this.#askedFor;
+    this.#askedFor = wanted;
+    return askedFor === undefined || !isSameChange(wanted, askedFor);
+  }
+
+  /**
+   * Called when a call stops waiting. Copies the attempts of the running search to the call's log.
+   * Also logs the watch's last answer, if the log is empty or the call has ended without a result.
+   */
+  #tell({ endReason, log }: PendingCall): void {
+    if (this.#running !== undefined) log.append(this.#running.search.log);
+    const watch = this.#keeper.responsiveWatch;
+    if (watch && (log.attempts.length === 0 || endReason !== undefined)) log.note(watch.attempt);
+  }
+
+  /** Begins the search that is due, and sets the timer for what comes next. */
+  #advance(): void {
+    const { clock, closing } = this.#parts;
+    const nowMs = clock.nowMs();
+    const { endsAtMs } = this.#demand;
+    if (closing.aborted || nowMs >= endsAtMs) {
+      this.stop();
+      return;
+    }
+    this.#isActive = true;
+    const task = this.#running === undefined ? this.#nextTask(nowMs) : undefined;
+    const dueAtMs =
+      task === 'reopen' ? this.#keeper.reopenAtMs : task ? this.#searchAllowedAtMs : Infinity;
+    if (task !== undefined && dueAtMs <= nowMs) void this.#run(task, nowMs);
+    const future = [dueAtMs, this.#stalledAtMs].filter((atMs) => atMs > nowMs);
+    this.#advanceAfter(Math.min(endsAtMs, ...future) - nowMs);
+  }
+
+  #advanceAfter(delayMs: number): void {
+    this.#cancelTimer();
+    if (delayMs === Infinity || !this.#isActive) return;
+    this.#cancelTimer = this.#parts.clock.startTimer(delayMs, () => {
+      if (this.#parts.clock.nowMs() >= this.#stalledAtMs) this.#answerCalls();
+      this.#advance();
+    });
+  }
+
+  #nextTask(nowMs: number): Task | undefined {
+    if (this.#keeper.responsiveWatch === undefined) return 'find';
+    this.#shouldAsk &&= this.#demand.waiting > 0;
+    if (this.#shouldAsk) return 'ask';
+    return this.#keeper.betterPlace(nowMs) && 'reopen';
+  }
+
+  #plan(task: Task, nowMs: number): TaskPlan {
+    const watched = this.#keeper.watch?.endpoint;
+    switch (task) {
+      case 'find':
+        return {
+          how: this.#hasFailedToWatch ? 'lookup' : 'watch',
+          hedgesMax: Infinity,
+          avoid: watched,
+        };
+      case 'ask': {
+        const isEjected = watched && this.#parts.endpoints.isEjected(watched, nowMs);
+        return { how: 'lookup', hedgesMax: 1, first: isEjected ? undefined : watched };
+      }
+      case 'reopen':
+        return {
+          how: 'watch',
+          hedgesMax: 0,
+          redirectsMax: 0,
+          first: this.#keeper.betterPlace(nowMs),
+        };
+    }
+  }
+
+  #newSearch(plan: TaskPlan): Search {
+    return new Search(this.#parts, this.#belief, {
+      election: this.#election,
+      minVersion: this.#demand.minVersion(this.#belief),
+      redirectsMax: this.#demand.redirectsLeft(),
+      sinceMs: this.#unansweredSinceMs ?? this.#parts.clock.nowMs(),
+      timeoutMs: this.#demand.shortestTimeoutMs,
+      ...plan,
+    });
+  }
+
+  async #run(task: Task, startedAtMs: number): Promise<void> {
+    const { clock, lists, pace } = this.#parts;
+    if (task === 'find') pace.searchBegins(startedAtMs);
+    this.#unansweredSinceMs ??= startedAtMs;
+    this.#shouldAsk = false;
+    const plan = this.#plan(task, startedAtMs);
+    const search = this.#newSearch(plan);
+    this.#running = { task, search };
+    const found = await search.run();
+    if (!this.#isRunning(search)) {
+      if (found !== undefined) endStream(found);
+      return;
+    }
+    const nowMs = clock.nowMs();
+    const { log } = search;
+    this.#running = undefined;
+    this.#lastLog = log;
+    this.#demand.shareLog(log);
+    const useless = log.attempts.findLast(({ detail }) => detail !== undefined);
+    if (useless !== undefined)
+      this.#keeper.trouble = `${useless.endpoint}: ${String(useless.detail)}`;
+    this.#hasFailedToWatch = task === 'find' && plan.how === 'watch' && found === undefined;
+    if (plan.how === 'watch') this.#keeper.offer(found, nowMs);
+    this.#answerCalls();
+    this.#pauseAfter(task, search, found, nowMs);
+    if (found !== undefined) lists.reached(found.endpoint);
+    this.#advance();
+  }
+
+  /**
+   * Sets the pause before the next search. If no member could be reached, all elections pause
+   * together. After any other failure, only this election pauses.
+   */
+  #pauseAfter(task: Task, search: Search, found: Found | undefined, nowMs: number): void {
+    const { endpoints, pace, transport } = this.#parts;
+    const { log, pushbackMs } = search;
+    const leastMs = Math.max(pushbackMs, endpoints.pushbackMs(nowMs));
+    const isRefused = log.attempts.some(
+      ({ outcome }) => outcome === 'rejected' || outcome === 'untrusted',
+    );
+    if (found !== undefined) pace.reachedSomebody();
+    if (found !== undefined || task !== 'find') this.#unansweredSinceMs = undefined;
+    if (task === 'find' && found === undefined && !isRefused) {
+      pace.reachedNobody(log, leastMs, nowMs);
+      // Each open channel would keep dialling by itself.
+      transport.keepOnly?.([...endpoints.seeds, ...endpoints.standing]);
+    } else if (
+      this.#keeper.responsiveWatch === undefined ||
+      (task === 'ask' && found?.isBehind !== false)
+    ) {
+      this.#pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
+    }
+  }
+
+  #isRunning(search: Search): boolean {
+    return this.#running?.search === search;
+  }
+
+  #abortSearch(): void {
+    const search = this.#running?.search;
+    if (search === undefined) return;
+    this.#running = undefined;
+    search.abort();
+    this.#demand.shareLog(search.log);
+  }
+
+  async #askForOpinion(first: Address, avoid: Address): Promise<Found | undefined> {
+    const search = this.#newSearch({ how: 'lookup', hedgesMax: 0, redirectsMax: 0, first, avoid });
+    this.#opinions.add(search);
+    const found = await search.run();
+    this.#opinions.delete(search);
+    this.#demand.shareLog(search.log);
+    return found;
+  }
+
+  /**
+   * Called when the watched node fell silent, answered again, or was left. Aborts the running
+   * search, because the reason for that search may no longer hold.
+   */
+  #nodeChanged(hasFailed: boolean): void {
+    this.#abortSearch();
+    this.#unansweredSinceMs = undefined;
+    if (hasFailed) this.#pausedUntilMs = this.#parts.clock.nowMs() + this.#backoff.nextMs();
+    this.#advance();
+  }
+
+  #answerCalls(): void {
+    this.#demand.answerCalls(this.#belief.known, this.#parts.clock.nowMs());
+  }
+}

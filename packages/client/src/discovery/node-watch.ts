@@ -1,0 +1,171 @@
+/**
+ * The watch of one node, which passes its records to `Belief`. It detects two conditions. The node
+ * is *silent* if it or the network hangs. Its leader is *overdue* if renewals are missing, because
+ * the node is cut off or there is no leader. Both are detected with `startPatientTimer`, which
+ * waits longer after a pause of this process, so the node is not blamed for the pause.
+ */
+import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
+import type { Address, Version } from '@herald/core';
+import type { LeaderAnswer } from '@herald/wire';
+import type { Attempt } from '../base/attempts.ts';
+import type { Belief } from '../leader/belief.ts';
+import { startPatientTimer } from '../base/clock.ts';
+import type { CancelTimer } from '../base/clock.ts';
+import type { DiscoveryParts } from './parts.ts';
+import { endStream } from './search.ts';
+import type { Found } from './search.ts';
+import { monitorTuning as tuning } from '../base/tuning.ts';
+
+export interface WatchListener {
+  /** `isSilent` has changed. */
+  onSilenceChanged(): void;
+  onOverdue(): void;
+  /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
+  onStable(): void;
+  /** @param trouble Why the watch ended, as a text for people. */
+  onEnd(trouble: string): void;
+}
+
+export class NodeWatch {
+  readonly endpoint: Address;
+  /**
+   * Whether this watch should be replaced by a new one. That is the case if its first answer was
+   * slow, or if it asked for a version that the node does not have and may never get.
+   */
+  readonly isProvisional: boolean;
+  isSilent = false;
+  isOverdue = false;
+  /** The node's last answer. */
+  answer: LeaderAnswer;
+  /**
+   * The time from which the node names no valid leader: when its last leader's record expires, or
+   * when it stopped naming a leader.
+   */
+  leaderlessAtMs: number;
+  readonly #parts: DiscoveryParts;
+  readonly #belief: Belief;
+  readonly #found: Found;
+  readonly #listener: WatchListener;
+  readonly #linkClock = new LinkClock();
+  /** The one-way delay of an answer that is not queued anywhere. */
+  readonly #oneWayMs: number;
+  readonly #silenceMs: number;
+  #heardAtMs = 0;
+  #overdueAtMs = Infinity;
+  /** The version of the leader that the node names; `undefined` while the node names none. */
+  #named: Version | undefined;
+  #cancelTimer: CancelTimer = () => undefined;
+  #isLeft = false;
+
+  constructor(parts: DiscoveryParts, belief: Belief, found: Found, listener: WatchListener) {
+    const { answer, endpoint, receivedAtMs, roundTripMs, usualMs } = found;
+    this.endpoint = endpoint;
+    this.isProvisional = answer.behind || roundTripMs > tuning.slowStartMs;
+    this.answer = answer;
+    this.leaderlessAtMs = receivedAtMs;
+    this.#parts = parts;
+    this.#belief = belief;
+    this.#found = found;
+    this.#listener = listener;
+    this.#silenceMs = tuning.silenceMs + tuning.silenceSpreadMs * parts.random();
+    this.#oneWayMs = Math.min(roundTripMs, usualMs || Infinity) / 2;
+    // The first answer may have been delayed too, so the baseline is the time when it should have arrived.
+    const waitedMs = roundTripMs - (usualMs === 0 ? 1 : 2) * this.#oneWayMs;
+    this.#linkClock.delayMs(answer.sentAtMs, receivedAtMs - waitedMs);
+    this.#assess(0, parts.clock.nowMs());
+    void this.#read().then((trouble) => {
+      if (!this.#isLeft) listener.onEnd(trouble);
+    });
+  }
+
+  /** The node's last answer, as an entry for a call's log. */
+  get attempt(): Attempt {
+    const outcome = this.answer.behind ? 'behind' : this.answer.status;
+    return { endpoint: this.endpoint, what: 'lookup', durationMs: 0, outcome };
+  }
+
+  leave(): void {
+    this.#isLeft = true;
+    this.#cancelTimer();
+    endStream(this.#found);
+  }
+
+  /** Reads the node's answers until the watch ends, and returns the reason as a text for people. */
+  async #read(): Promise<string> {
+    try {
+      for (;;) {
+        const step = await this.#found.answers?.next();
+        if (step === undefined || step.done === true || this.#isLeft) return 'the watch ended';
+        const { carried } = step.value;
+        const objection = carried && this.#belief.objectionTo(carried.sealed);
+        if (objection !== undefined) return objection.detail;
+        this.#receive(step.value);
+      }
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+
+  #receive(answer: LeaderAnswer): void {
+    const { clock, endpoints, pace } = this.#parts;
+    const { carried, nodeId, sentAtMs } = answer;
+    const { endpoint, isSilent: wasSilent } = this;
+    const receivedAtMs = clock.nowMs();
+    // If this answer took longer than the quickest one, it spent the extra time in the network, or
+    // in our socket while this process was paused.
+    const waitedMs = this.#linkClock.delayMs(sentAtMs, receivedAtMs);
+    this.answer = answer;
+    this.isSilent = false;
+    endpoints.heardFrom(endpoint, receivedAtMs);
+    if (wasSilent) pace.falseAlarm(receivedAtMs - this.#heardAtMs - this.#silenceMs, receivedAtMs);
+    this.#assess(waitedMs, receivedAtMs);
+    if (receivedAtMs - this.#found.receivedAtMs >= tuning.stableAfterMs) this.#listener.onStable();
+    if (wasSilent) this.#listener.onSilenceChanged();
+    if (carried === undefined) return;
+    const source = { endpoint, nodeId, via: 'watch' } as const;
+    this.#belief.observe({ carried, receivedAtMs, transitMs: this.#oneWayMs + waitedMs, source });
+  }
+
+  #assess(waitedMs: number, nowMs: number): void {
+    const { random } = this.#parts;
+    const { carried, status } = this.answer;
+    const record = carried?.sealed.record;
+    const isLate = isBehind(record?.version, this.#belief.known?.sealed.record.version);
+    if (carried === undefined || record?.kind !== 'leader' || status !== 'current' || isLate) {
+      // Further answers without a leader do not postpone `leaderlessAtMs` or `#overdueAtMs`.
+      this.#named = undefined;
+      this.leaderlessAtMs = Math.min(this.leaderlessAtMs, nowMs);
+      const changedAtMs = nowMs + jittered(tuning.changeMs, 0.5, random);
+      this.#overdueAtMs = Math.min(this.#overdueAtMs, changedAtMs);
+    } else if (isNewer(record.version, this.#named)) {
+      // A record is renewed every third of its validity, so two renewals are missing once this
+      // share of the validity has passed. The jitter keeps all clients from reacting at once.
+      const share = tuning.overdueShare + tuning.overdueSpread * random();
+      const issuedAtMs = nowMs - carried.ageMs - waitedMs;
+      this.#named = record.version;
+      this.leaderlessAtMs = issuedAtMs + record.validityMs;
+      this.#overdueAtMs = issuedAtMs + record.validityMs * share;
+      this.isOverdue &&= this.#overdueAtMs <= nowMs;
+    }
+    this.#heardAtMs = nowMs;
+    this.#armTimer(nowMs);
+  }
+
+  #armTimer(nowMs: number): void {
+    const silenceMs = this.#silenceMs + this.#parts.pace.slackMs(nowMs);
+    const silentAtMs = this.#heardAtMs + Math.min(tuning.silenceMaxMs, silenceMs);
+    const isOverdueFirst = !this.isOverdue && this.#overdueAtMs < silentAtMs;
+    const atMs = isOverdueFirst ? this.#overdueAtMs : silentAtMs;
+    this.#cancelTimer();
+    this.#cancelTimer = startPatientTimer(this.#parts.clock, atMs - nowMs, () => {
+      if (isOverdueFirst) {
+        this.isOverdue = true;
+        this.#armTimer(this.#parts.clock.nowMs());
+        this.#listener.onOverdue();
+      } else {
+        this.isSilent = true;
+        this.#listener.onSilenceChanged();
+      }
+    });
+  }
+}

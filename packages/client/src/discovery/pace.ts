@@ -1,0 +1,99 @@
+/**
+ * Decides how long a client waits for members, for all of its elections. A delay that the program has set is used
+ * exactly. The defaults grow when members have been slow, because a late answer is cheaper than another connection.
+ */
+import { Backoff } from '@herald/core';
+import type { Random } from '@herald/core';
+import type { AttemptLog } from '../base/attempts.ts';
+import { paceTuning as tuning } from '../base/tuning.ts';
+import type { Delays } from '../base/tuning.ts';
+
+/** The inputs that decide when a search asks one more member. */
+export interface Hedge {
+  /** The usual round trip to the member that was asked last; `undefined` if it needs a new connection. */
+  readonly roundTripMs: number | undefined;
+  /** How long the client has waited without an answer from any member. */
+  readonly waitedMs: number;
+  /** The shortest time limit among the pending calls. */
+  readonly timeoutMs: number;
+}
+
+export class Pace {
+  readonly #delays: Delays;
+  readonly #isHedgeFixed: boolean;
+  readonly #isTimeoutFixed: boolean;
+  readonly #backoff: Backoff;
+  #slackMs = 0;
+  #slackUntilMs = -Infinity;
+  /**
+   * The log of the last search that reached no member. It is cleared when a member answers again.
+   */
+  failedSearch: AttemptLog | undefined;
+  /** No election starts a search before this time. */
+  pausedUntilMs = 0;
+
+  /** @param given The options as the program wrote them. */
+  constructor(delays: Delays, given: Partial<Delays>, random: Random) {
+    this.#delays = delays;
+    this.#isHedgeFixed = typeof given.hedgeDelayMs === 'number';
+    this.#isTimeoutFixed = typeof given.attemptTimeoutMs === 'number';
+    const { backoffBaseMs: baseMs, backoffCapMs: capMs } = delays;
+    this.#backoff = new Backoff({ baseMs, capMs, random });
+  }
+
+  /**
+   * P13.3: the time limit of a request that can stay open while other members are asked. The limit
+   * is long, so a slow answer is still used.
+   */
+  get openTimeoutMs(): number {
+    return this.#isTimeoutFixed ? this.#delays.attemptTimeoutMs : tuning.questionMaxMs;
+  }
+
+  /**
+   * The time limit of a request that must end before the next member is asked. The limit doubles
+   * with each time-out in the given log.
+   */
+  attemptTimeoutMs({ attempts }: AttemptLog): number {
+    const timeouts = attempts.filter(({ outcome }) => outcome === 'timeout').length;
+    return Math.min(this.openTimeoutMs, this.#delays.attemptTimeoutMs * 2 ** timeouts);
+  }
+
+  hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }: Hedge, nowMs: number): number {
+    const { hedgeDelayMs } = this.#delays;
+    if (this.#isHedgeFixed) return hedgeDelayMs;
+    const usualMs = roundTripMs === undefined ? tuning.connectMs : 2 * roundTripMs;
+    const expectedMs = Math.min(usualMs + this.slackMs(nowMs), timeoutMs / 4);
+    return Math.min(tuning.questionMaxMs, Math.max(hedgeDelayMs, expectedMs) + waitedMs / 2);
+  }
+
+  /** Extra time that members get because they were slow recently. */
+  slackMs(nowMs: number): number {
+    return nowMs < this.#slackUntilMs ? this.#slackMs : 0;
+  }
+
+  /**
+   * Records that a node answered after it was marked as silent. `lateMs` is how far the silence
+   * exceeded the usual limit.
+   */
+  falseAlarm(lateMs: number, nowMs: number): void {
+    this.#slackMs = Math.min(tuning.slackMaxMs, Math.max(this.slackMs(nowMs), 2 * lateMs));
+    this.#slackUntilMs = nowMs + tuning.slackLastsMs;
+  }
+
+  /** P13.2: while no member can be reached, only one election searches at a time. */
+  searchBegins(nowMs: number): void {
+    if (this.failedSearch !== undefined) this.pausedUntilMs = nowMs + this.#delays.backoffCapMs;
+  }
+
+  /** @param leastMs The delay that members asked for in their push-back. */
+  reachedNobody(log: AttemptLog, leastMs: number, nowMs: number): void {
+    this.failedSearch = log;
+    this.pausedUntilMs = nowMs + Math.max(this.#backoff.nextMs(), leastMs);
+  }
+
+  reachedSomebody(): void {
+    this.failedSearch = undefined;
+    this.pausedUntilMs = 0;
+    this.#backoff.reset();
+  }
+}

@@ -1,0 +1,45 @@
+/** The state and services that the modules of a client share. */
+import type { Random } from '@herald/core';
+import type { BeliefParts } from '../leader/belief.ts';
+import type { ListParts, MemberLists } from './member-lists.ts';
+import type { SecondOpinions } from './second-opinions.ts';
+
+/** What the monitors of all elections of one client have in common. */
+export interface DiscoveryParts extends ListParts, BeliefParts {
+  readonly random: Random;
+  readonly lists: MemberLists;
+  readonly opinions: SecondOpinions;
+  readonly counters: ClientCounters;
+}
+
+/** What a client has done since it was created, for all its elections. */
+export class ClientCounters {
+  /** Calls of `getLeader`. */
+  calls = 0;
+  /** Calls of `getLeader` that were answered from the cache. */
+  cacheHits = 0;
+  /** Calls that ended in an error. */
+  failures = 0;
+  /** Searches among the nodes, each shared by all calls that waited for it. */
+  lookups = 0;
+  /** Requests that searches sent to nodes. */
+  asks = 0;
+  /** Requests among `asks` that were sent because another one was slow. */
+  hedges = 0;
+  /** Requests among `asks` that were sent right after a failure, or because another one was slow. */
+  retries = 0;
+  /** Redirects from nodes and electors that were followed. */
+  redirects = 0;
+  /** Requests to electors, for `verify`. */
+  confirms = 0;
+  /** Runs of the work of `withLeader`. */
+  runs = 0;
+  /** Runs that failed in a way that can lead to a retry, such as a refusal or a lost connection. */
+  repeats = 0;
+  /** Records adopted, renewals included. */
+  adopted = 0;
+  /** Watches opened to nodes. */
+  watches = 0;
+  /** Records that were ignored because no trusted key has signed them. */
+  untrusted = 0;
+}

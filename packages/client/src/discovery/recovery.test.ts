@@ -1,0 +1,90 @@
+/** Faults that `npm run sim -- --scenario clients` has found, each in its smallest form. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Fleet } from '../test-support/fleet.ts';
+
+const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
+
+/** The epoch at which work has run within `limitMs`. */
+async function workWithin(fleet: Fleet, limitMs: number): Promise<bigint | undefined> {
+  let ranAt: bigint | undefined;
+  const options = { minEpoch: BigInt(fleet.epoch ?? 0), timeoutMs: limitMs };
+  const call = fleet.client.withLeader(({ epoch }) => (ranAt = epoch), options).catch(() => 0n);
+  await fleet.time.advance(limitMs);
+  await call;
+  return ranAt;
+}
+
+test('P5.10: a watch whose first answer was late is replaced at once, however many searches failed before', async () => {
+  for (const seed of [1, 2, 3, 4]) {
+    await using fleet = new Fleet({ ...oneSeed, electors: 1, seed });
+    await fleet.start();
+    const only = fleet.watched;
+    only.behaviour = 'refuses';
+    only.dropWatches();
+    await fleet.time.advance(10_000);
+    only.behaviour = 'answers';
+    fleet.stallMembers(5_000);
+    await fleet.time.advance(5_000);
+    assert.ok((await fleet.informedAfterMs(2_000)) < Infinity, `seed ${seed}`);
+  }
+});
+
+test('P5.10: a seed that is back does not wait for its turn among members that refuse', async () => {
+  for (const seed of [1, 2, 3]) {
+    await using fleet = new Fleet({ ...oneSeed, nodes: 30, seed });
+    await fleet.start();
+    for (const member of [...fleet.electors, ...fleet.nodes]) {
+      member.behaviour = 'refuses';
+      member.dropWatches();
+    }
+    await fleet.time.advance(60_000);
+    fleet.electors[0]!.behaviour = 'answers';
+    assert.ok((await fleet.informedAfterMs(1_000)) < Infinity, `seed ${seed}`);
+  }
+});
+
+test('P2: work that has waited for a confirmation gets the newest renewal', async () => {
+  await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+  await fleet.start();
+  const { client, watched } = fleet;
+  for (const each of [...fleet.electors, ...fleet.nodes]) {
+    if (each !== watched) fleet.stop(each, 'hangs');
+  }
+  fleet.addElector();
+  fleet.elect(2);
+  const call = client.withLeader(({ version }) => [version, client.leader?.version], {
+    minEpoch: 2n,
+  });
+  await fleet.time.advance(3_000);
+  const [given, known] = await call;
+  assert.deepEqual(given, known);
+});
+
+test('P5.10: a watched member confirms a new leader although it was ejected while it was silent', async () => {
+  await using fleet = new Fleet(oneSeed);
+  await fleet.start();
+  const { watched } = fleet;
+  for (const each of fleet.electors.slice(1)) fleet.stop(each, 'hangs');
+  watched.behaviour = 'hangs';
+  const seed = () => fleet.client.stats().endpoints.find(({ isSeed }) => isSeed);
+  await fleet.time.advance(60_000);
+  for (let step = 0; step < 600 && seed()?.ejected !== true; step++) await fleet.time.advance(100);
+  assert.equal(seed()?.ejected, true);
+  watched.behaviour = 'answers';
+  fleet.addElector();
+  fleet.elect(2);
+  assert.equal(await workWithin(fleet, 200), 2n);
+});
+
+test('P13.2: the connections that a search has opened are closed, although no second opinion is due', async () => {
+  await using fleet = new Fleet({ nodes: 8 });
+  await fleet.start();
+  for (const node of fleet.nodes) node.ask = fleet.nodes.map(({ address }) => address);
+  const call = fleet.client.getLeader({ minEpoch: 2n, timeoutMs: 500 }).catch(() => undefined);
+  await fleet.time.advance(400);
+  assert.ok(fleet.connections.size > 2);
+  await fleet.time.advance(17_000);
+  await call;
+  assert.equal(fleet.connections.size, 2);
+});

@@ -1,0 +1,346 @@
+/**
+ * One hedged search for the leader, which all pending calls share. It decides when another node is asked as well, and
+ * which redirect is followed. It ends with the first answer that is not behind, or when no further member is worth
+ * asking right now. The monitor decides when to search again.
+ */
+import { isBehind } from '@herald/core';
+import type { Address, ElectionName, Version } from '@herald/core';
+import type { LeaderAnswer } from '@herald/wire';
+import { transitMs } from '../leader/belief.ts';
+import type { Belief } from '../leader/belief.ts';
+import { AttemptLog } from '../base/attempts.ts';
+import { ask } from '../call/question.ts';
+import type { QuestionEnd } from '../call/question.ts';
+import { startPatientTimer } from '../base/clock.ts';
+import type { CancelTimer } from '../base/clock.ts';
+import { HeraldClientError } from '../errors.ts';
+import { abort, onAbort } from '../base/on-abort.ts';
+import type { DiscoveryParts } from './parts.ts';
+import { clientLimits, endpointTuning, paceTuning } from '../base/tuning.ts';
+
+export interface SearchPlan {
+  readonly election: ElectionName;
+  /** With `watch`, the node that answers keeps sending updates on the stream in `Found`. */
+  readonly how: 'lookup' | 'watch';
+  /**
+   * The newest version that the client knows, or that a call waits for. A node that holds an older
+   * version answers *behind*.
+   */
+  readonly minVersion: Version | undefined;
+  /** How many redirects the search may still follow. */
+  readonly redirectsMax: number;
+  /**
+   * How many further members may be asked because others are slow, busy or behind. Asking another
+   * member after a failure does not count towards this limit.
+   */
+  readonly hedgesMax: number;
+  /** The member to ask first. Default: the best one. */
+  readonly first?: Address | undefined;
+  /** A member that is asked only if all others have failed. */
+  readonly avoid?: Address | undefined;
+  /** The time since which no member has answered, in this search or in earlier ones. */
+  readonly sinceMs: number;
+  /** The shortest time limit among the pending calls. */
+  readonly timeoutMs: number;
+}
+
+/** One request, which continues as a stream if it is a watch. */
+export interface Stream {
+  readonly endpoint: Address;
+  readonly controller: AbortController;
+  /** The request retries a seed. The search does not wait for it, and its failure starts no other. */
+  readonly isRetry: boolean;
+  answers?: AsyncIterator<LeaderAnswer>;
+}
+
+/** The answer that a search ends with. */
+export interface Found extends Stream {
+  readonly answer: LeaderAnswer;
+  /** The member knows less than the client. */
+  readonly isBehind: boolean;
+  readonly roundTripMs: number;
+  /**
+   * The usual round trip to the member, as measured before this request; 0 if there was no
+   * measurement.
+   */
+  readonly usualMs: number;
+  readonly receivedAtMs: number;
+}
+
+export class Search {
+  readonly log: AttemptLog;
+  /** How long the client should send no request, because several members are busy. */
+  pushbackMs = 0;
+  readonly #parts: DiscoveryParts;
+  readonly #belief: Belief;
+  readonly #plan: SearchPlan;
+  readonly #asked: Address[] = [];
+  /** In the order in which they were asked. */
+  readonly #open = new Set<Stream>();
+  #hedgesLeft: number;
+  /**
+   * The first answer from a member that is behind. If no better answer arrives, the client watches
+   * that member until it has caught up.
+   */
+  #behind: Found | undefined;
+  #isCheckingHint = false;
+  #cancelHedge: CancelTimer = () => undefined;
+  #cancelRetry: CancelTimer = () => undefined;
+  #resolve: ((found: Found | undefined) => void) | undefined;
+
+  constructor(parts: DiscoveryParts, belief: Belief, plan: SearchPlan) {
+    this.#parts = parts;
+    this.#belief = belief;
+    this.#plan = plan;
+    this.#hedgesLeft = plan.hedgesMax;
+    this.log = new AttemptLog(parts.hooks.onAttempt);
+  }
+
+  /** @returns `undefined` if nobody gave an acceptable answer. */
+  run(): Promise<Found | undefined> {
+    this.#parts.counters.lookups++;
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      if (this.#plan.hedgesMax === Infinity) this.#retrySeeds();
+      const first = this.#plan.first ?? this.#seedAfterFailure() ?? this.#pick();
+      if (first === undefined) this.#finish(undefined);
+      else this.#ask(first);
+    });
+  }
+
+  /** Ends the search without counting a failure against any member. */
+  abort(): void {
+    this.#finish(undefined);
+  }
+
+  #pick(exclude: readonly Address[] = this.#asked): Address | undefined {
+    const { clock, endpoints } = this.#parts;
+    const unanswered = this.#behind === undefined ? this.#asked.length : 0;
+    return endpoints.pick(clock.nowMs(), new Set(exclude), this.#plan.avoid, unanswered);
+  }
+
+  /** After a search that reached nobody, a seed does not wait for its turn among the members that refuse. */
+  #seedAfterFailure(): Address | undefined {
+    const { clock, endpoints, pace } = this.#parts;
+    return pace.failedSearch && endpoints.pickSeedAgain(clock.nowMs());
+  }
+
+  /**
+   * Retries the seeds in turn while the search waits for other members. The client may have no route
+   * to those, or they may have been replaced, whereas a seed that failed usually comes back.
+   */
+  #retrySeeds(): void {
+    const { clock, endpoints } = this.#parts;
+    this.#cancelRetry = clock.startTimer(endpointTuning.seedAgainMs / 3, () => {
+      this.#retrySeeds();
+      const open = new Set(Array.from(this.#open, ({ endpoint }) => endpoint));
+      const seed = endpoints.pickSeedAgain(clock.nowMs(), open, this.#behind === undefined);
+      if (seed !== undefined) this.#send(seed, true);
+    });
+  }
+
+  #ask(endpoint: Address): void {
+    this.#asked.push(endpoint);
+    this.#send(endpoint, false);
+    this.#armHedge(endpoint);
+  }
+
+  #send(endpoint: Address, isRetry: boolean): void {
+    const { clock, counters, pace } = this.#parts;
+    const stream: Stream = { endpoint, isRetry, controller: new AbortController() };
+    counters.asks++;
+    this.#open.add(stream);
+    void ask({
+      clock,
+      endpoint,
+      what: 'lookup',
+      timeoutMs: pace.openTimeoutMs,
+      signal: stream.controller.signal,
+      whenEnded: 'cancelled',
+      log: this.log,
+      ask: ({ signal }) => this.#firstAnswer(stream, signal),
+      judge: (answer) => (this.#isBehind(answer) ? 'behind' : answer.status),
+    }).then((end) => {
+      if (this.#open.has(stream)) this.#conclude(stream, end);
+    });
+  }
+
+  /** @throws HeraldClientError when the record that it carries is not acceptable. */
+  async #firstAnswer(stream: Stream, signal: AbortSignal): Promise<LeaderAnswer> {
+    const { counters, transport } = this.#parts;
+    const { election, how, minVersion } = this.#plan;
+    const { controller, endpoint } = stream;
+    const request = { election, minVersion };
+    let answer: LeaderAnswer;
+    if (how === 'lookup') {
+      answer = await transport.lookup(endpoint, request, { signal });
+    } else {
+      counters.watches++;
+      // The stream stays open after its first answer. It is aborted here if that answer does not
+      // arrive in time.
+      onAbort(signal, () => {
+        abort(controller);
+      });
+      const call = { signal: controller.signal };
+      const watch = transport.watch(endpoint, { ...request, includeRenewals: true }, call);
+      stream.answers = watch[Symbol.asyncIterator]();
+      const step = await stream.answers.next();
+      if (step.done === true) throw new HeraldClientError('UNREACHABLE', 'the watch ended');
+      answer = step.value;
+    }
+    const objection = answer.carried && this.#belief.objectionTo(answer.carried.sealed);
+    if (objection === undefined) return answer;
+    const code = objection.outcome === 'untrusted' ? 'UNTRUSTED' : 'REJECTED';
+    throw new HeraldClientError(code, objection.detail);
+  }
+
+  #isBehind({ behind, carried }: LeaderAnswer): boolean {
+    const known = this.#belief.known?.sealed.record.version;
+    return behind || isBehind(carried?.sealed.record.version, known);
+  }
+
+  #conclude(stream: Stream, end: QuestionEnd<LeaderAnswer>): void {
+    const { clock, endpoints } = this.#parts;
+    const { endpoint } = stream;
+    const receivedAtMs = clock.nowMs();
+    const overtaken = [...this.#open].slice(0, [...this.#open].indexOf(stream));
+    this.#open.delete(stream);
+    if (end.kind === 'failed') {
+      endStream(stream);
+      endpoints.failed(endpoint, receivedAtMs, end.error.retryAfterMs);
+      if (!stream.isRetry) this.#afterFailure(end.error.retryAfterMs);
+      return;
+    }
+    const { answer, roundTripMs } = end;
+    const { carried, nodeId } = answer;
+    const usualMs = endpoints.roundTripMs(endpoint);
+    const isBehind = this.#isBehind(answer);
+    const found = { ...stream, answer, isBehind, roundTripMs, usualMs, receivedAtMs };
+    endpoints.answered(endpoint, roundTripMs);
+    if (carried !== undefined) {
+      const source = { endpoint, nodeId, via: this.#plan.how };
+      const onItsWayMs = transitMs(roundTripMs, usualMs);
+      this.#belief.observe({ carried, receivedAtMs, transitMs: onItsWayMs, source });
+    }
+    if (this.#resolve === undefined) {
+      // A listener of the belief has closed the client.
+      endStream(stream);
+    } else if (isBehind) {
+      if (this.#behind === undefined) this.#behind = found;
+      else endStream(stream);
+      void this.#follow(endpoint, answer.ask);
+    } else {
+      // Members that were asked earlier and have not answered are ejected, so that they do not slow every search.
+      for (const slow of overtaken) endpoints.failed(slow.endpoint, receivedAtMs);
+      this.#finish(found);
+    }
+  }
+
+  #afterFailure(retryAfterMs: number): void {
+    if (retryAfterMs === 0) {
+      this.#goOn(true);
+    } else if (this.#asked.length === 1) {
+      this.#goOn(this.#hedgesLeft > 0);
+    } else {
+      // P13.3: if the second member is busy too, a third connection would only add to the load.
+      this.pushbackMs = Math.min(retryAfterMs, paceTuning.pushbackMaxMs);
+      this.#cancelHedge();
+      this.#goOn(false);
+    }
+  }
+
+  /**
+   * Follows the redirect of a member that is behind, if the target is a member too and the limit on
+   * redirects is not reached.
+   */
+  async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
+    const { counters, endpoints, lists, targets } = this.#parts;
+    const mayFollow = (address: Address): boolean =>
+      this.#hasRoom &&
+      this.log.redirects < this.#plan.redirectsMax &&
+      !this.#asked.includes(address);
+    const hints = named.flatMap((address) => targets.routeTo(address) ?? []).filter(mayFollow);
+    const hint =
+      hints.find((address) => endpoints.isConnected(address)) ??
+      hints.find((address) => targets.mayAsk(address)) ??
+      hints[0];
+    if (hint !== undefined && !targets.mayAsk(hint)) {
+      this.#isCheckingHint = true;
+      await lists.mayAsk(hint, adviser);
+      this.#isCheckingHint = false;
+      if (this.#resolve === undefined) return;
+    }
+    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint)) {
+      this.#goOn(this.#hedgesLeft > 0 && this.#asked.length === 1);
+      return;
+    }
+    this.log.redirects++;
+    counters.redirects++;
+    this.#ask(hint);
+  }
+
+  get #hasRoom(): boolean {
+    return this.#asked.length < clientLimits.asksPerSearchMax;
+  }
+
+  /**
+   * Continues after a request without a usable answer. Ejected members are not asked here, but the
+   * next search may ask them.
+   */
+  #goOn(mayAskAnother: boolean): void {
+    const { clock, endpoints } = this.#parts;
+    const next = mayAskAnother && this.#hasRoom ? this.#pick() : undefined;
+    const isWaiting = this.#isCheckingHint || [...this.#open].some(({ isRetry }) => !isRetry);
+    if (next !== undefined && !endpoints.isEjected(next, clock.nowMs())) this.#askExtra(next);
+    else if (!isWaiting) this.#finish(this.#behind);
+  }
+
+  /**
+   * Schedules the next hedge: a request to one more member, while the earlier requests stay open.
+   * If all members have been asked, one of them is asked again, because a request can get lost.
+   */
+  #armHedge(asked: Address): void {
+    const { clock, counters, delays, endpoints, pace } = this.#parts;
+    this.#cancelHedge();
+    if (this.#hedgesLeft === 0 || !this.#hasRoom) return;
+    const nowMs = clock.nowMs();
+    const { sinceMs, timeoutMs } = this.#plan;
+    const waitedMs = nowMs - sinceMs;
+    const roundTripMs = endpoints.isConnected(asked) ? endpoints.roundTripMs(asked) : undefined;
+    const hedge = (): void => {
+      const next = this.#pick() ?? this.#pick([]);
+      if (next === undefined) return;
+      this.#hedgesLeft--;
+      counters.hedges++;
+      this.#askExtra(next);
+    };
+    const hedgeMs = pace.hedgeDelayMs({ roundTripMs, timeoutMs, waitedMs }, nowMs);
+    const isFull =
+      this.#open.size >= clientLimits.asksAtOnceMax || this.#open.size >= endpoints.size;
+    const overdueMs = isFull ? delays.attemptTimeoutMs + waitedMs / 2 : 0;
+    this.#cancelHedge = startPatientTimer(clock, Math.max(hedgeMs, overdueMs), hedge);
+  }
+
+  #askExtra(endpoint: Address): void {
+    this.log.retries++;
+    this.#parts.counters.retries++;
+    this.#ask(endpoint);
+  }
+
+  #finish(found: Found | undefined): void {
+    this.#cancelHedge();
+    this.#cancelRetry();
+    for (const stream of this.#open) endStream(stream);
+    this.#open.clear();
+    if (this.#behind !== undefined && this.#behind !== found) endStream(this.#behind);
+    this.#behind = undefined;
+    this.#resolve?.(found);
+    this.#resolve = undefined;
+  }
+}
+
+/** Ends a request and its stream, because an unread stream does not free its resources by itself. */
+export function endStream({ answers, controller }: Stream): void {
+  abort(controller);
+  void answers?.return?.();
+}

@@ -1,0 +1,174 @@
+/**
+ * Holds the watch of one election, and decides when it moves: away from a node that fell silent or
+ * knows less than others, from an elector to a node, and from a provisional watch (see
+ * `NodeWatch.isProvisional`) to a better one. The monitor runs the searches.
+ */
+import { Backoff, isNewer } from '@herald/core';
+import type { Address } from '@herald/core';
+import type { LeaderAnswer } from '@herald/wire';
+import type { Belief } from '../leader/belief.ts';
+import { NodeWatch } from './node-watch.ts';
+import type { DiscoveryParts } from './parts.ts';
+import { endStream } from './search.ts';
+import type { Found } from './search.ts';
+import type { Subject } from './second-opinions.ts';
+import { monitorTuning as tuning } from '../base/tuning.ts';
+
+/** What the keeper needs of its monitor. */
+export interface WatchOwner {
+  /** The node fell silent, answered again, or was left. `hasFailed` is true if its watch has ended. */
+  onChange(hasFailed: boolean): void;
+  /** The watch has delivered an answer at least `stableAfterMs` after its first answer. */
+  onStable(): void;
+  /** There may be a better place for the watch. */
+  onMove(): void;
+  askForOpinion(endpoint: Address, watched: Address): Promise<Found | undefined>;
+}
+
+interface Watched extends Subject {
+  readonly watch: NodeWatch;
+}
+
+export class WatchKeeper {
+  readonly #parts: DiscoveryParts;
+  readonly #belief: Belief;
+  readonly #owner: WatchOwner;
+  readonly #reopenBackoff: Backoff;
+  #subject: Watched | undefined;
+  #overdueAtMs = -Infinity;
+  /** The watch is not opened again before this time. */
+  reopenAtMs = 0;
+  /** Why the last node was left, or the last search failed; for people. */
+  trouble: string | undefined;
+
+  constructor(parts: DiscoveryParts, belief: Belief, owner: WatchOwner) {
+    this.#parts = parts;
+    this.#belief = belief;
+    this.#owner = owner;
+    this.#reopenBackoff = new Backoff({ ...tuning.reopen, random: parts.random });
+  }
+
+  get watch(): NodeWatch | undefined {
+    return this.#subject?.watch;
+  }
+
+  /** The watch, unless its node is silent. */
+  get responsiveWatch(): NodeWatch | undefined {
+    return this.watch?.isSilent === false ? this.watch : undefined;
+  }
+
+  /**
+   * The member at which the watch should be opened again, or `undefined` if the watch should stay.
+   * P13.2, P13.4: a watch moves to the client's home, if the home is a node.
+   */
+  betterPlace(nowMs: number): Address | undefined {
+    const { endpoints } = this.#parts;
+    const { watch } = this;
+    if (watch === undefined) return undefined;
+    const { home = watch.endpoint } = endpoints;
+    const isNode = !endpoints.isElector(home) && !endpoints.isEjected(home, nowMs);
+    if (isNode && watch.endpoint !== home) return home;
+    return watch.isProvisional ? watch.endpoint : undefined;
+  }
+
+  /**
+   * Called when a search for a watch has ended. Switches to `found`, unless the watched node is responsive and better
+   * informed.
+   */
+  offer(found: Found | undefined, nowMs: number): void {
+    const { responsiveWatch } = this;
+    if (
+      found !== undefined &&
+      (responsiveWatch === undefined || isAsGood(found, responsiveWatch))
+    ) {
+      this.#switchTo(found, nowMs);
+    } else if (found !== undefined) endStream(found);
+    this.reopenAtMs = nowMs + this.#reopenBackoff.nextMs();
+  }
+
+  /**
+   * Reports that a call failed at the leader that the watched node names. The node may be behind,
+   * or may be lying.
+   */
+  leaderFailed(): void {
+    if (this.#subject !== undefined) this.#parts.opinions.leaderFailed(this.#subject);
+  }
+
+  /** @param trouble Why the node is left; `undefined` if it has done nothing wrong. */
+  leave(trouble?: string): void {
+    if (this.#subject !== undefined) this.#drop(this.#subject, trouble);
+    this.#subject = undefined;
+  }
+
+  #drop(subject: Watched, trouble: string | undefined): void {
+    this.#parts.opinions.remove(subject);
+    subject.watch.leave();
+    if (trouble !== undefined) this.trouble = `${subject.watch.endpoint}: ${trouble}`;
+  }
+
+  #switchTo(found: Found, nowMs: number): void {
+    const { endpoints, opinions } = this.#parts;
+    const former = this.#subject;
+    const isReopened = this.responsiveWatch !== undefined;
+    this.#subject = this.#open(found);
+    opinions.add(this.#subject);
+    if (former !== undefined) this.#drop(former, isReopened ? undefined : 'fell silent');
+    // Only failures to improve this watch delay the next attempt, not the searches that led to it.
+    if (!isReopened || !this.#subject.watch.isProvisional) this.#reopenBackoff.reset();
+    if (isReopened) return;
+    const silent = former?.watch.endpoint;
+    if (silent !== undefined && silent !== found.endpoint) endpoints.failed(silent, nowMs);
+    opinions.moveTo(found.endpoint);
+  }
+
+  #open(found: Found): Watched {
+    const { clock, endpoints, opinions } = this.#parts;
+    const owner = this.#owner;
+    const watch = new NodeWatch(this.#parts, this.#belief, found, {
+      onSilenceChanged: () => owner.onChange(false),
+      onStable: () => owner.onStable(),
+      onOverdue: () => {
+        const nowMs = clock.nowMs();
+        if (nowMs - this.#overdueAtMs >= tuning.sameTroubleMs) opinions.suspect(subject);
+        this.#overdueAtMs = nowMs;
+      },
+      onEnd: (trouble) => {
+        endpoints.failed(watch.endpoint, clock.nowMs());
+        this.leave(trouble);
+        owner.onChange(true);
+      },
+    });
+    const subject: Watched = {
+      watch,
+      ask: (endpoint) => this.#compare(watch, endpoint),
+      onMove: () => owner.onMove(),
+    };
+    return subject;
+  }
+
+  async #compare(watch: NodeWatch, other: Address): Promise<void> {
+    const { endpoints, opinions } = this.#parts;
+    const found = await this.#owner.askForOpinion(other, watch.endpoint);
+    if (found === undefined || found.endpoint === watch.endpoint || watch !== this.responsiveWatch)
+      return;
+    const isNodeForElector =
+      endpoints.isElector(watch.endpoint) && !endpoints.isElector(found.endpoint);
+    if (watch.isOverdue && knowsMore(found.answer, watch.answer)) {
+      this.leave('others know more');
+      opinions.moveTo(found.endpoint);
+      this.#owner.onChange(false);
+    } else if (isNodeForElector && isAsGood(found, watch)) {
+      opinions.moveTo(found.endpoint);
+    }
+  }
+}
+
+function knowsMore({ carried }: LeaderAnswer, other: LeaderAnswer): boolean {
+  const version = carried?.sealed.record.version;
+  return version !== undefined && isNewer(version, other.carried?.sealed.record.version);
+}
+
+/** Renewals are not compared, because a node hears of each a moment after an elector. */
+function isAsGood({ answer, isBehind }: Found, watch: NodeWatch): boolean {
+  return !isBehind && (answer.status === 'current' || watch.answer.status !== 'current');
+}

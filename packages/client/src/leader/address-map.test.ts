@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseAddressMap } from './address-map.ts';
+import { Fleet } from '../test-support/fleet.ts';
+
+test('a map is an object, a Map or a text', () => {
+  const map = new Map([
+    ['a:1', 'b:2'],
+    ['[::1]:3', 'c:4'],
+  ]);
+  for (const given of [map, Object.fromEntries(map), 'a:1=b:2, [::1]:3 = c:4'])
+    assert.deepEqual(parseAddressMap(given), map);
+  for (const none of [undefined, null, '']) assert.equal(parseAddressMap(none).size, 0);
+});
+
+test('an invalid map is refused with its entry', () => {
+  for (const [given, message] of [
+    ['a:1', /host:port=host:port/],
+    [{ a: 'b:2' }, /a key of addressMap/],
+    [{ 'a:1': 8080 }, /addressMap\['a:1'\]/],
+    [[1], /addressMap/],
+    [7, /an object such as/],
+  ] as const)
+    assert.throws(() => parseAddressMap(given as never), { code: 'INVALID_ARGUMENT', message });
+});
+
+test('a client whose map names a member asks only its seed and that member', async () => {
+  await using fleet = new Fleet({ seedCount: 1, addressMap: { 'node-5:1': 'node-6:1' } });
+  await fleet.start();
+  fleet.stop(fleet.watched);
+  fleet.elect(2);
+  assert.ok((await fleet.informedAfterMs(1_000)) < Infinity);
+  const asked = new Set(fleet.network.questions.map(({ endpoint }) => endpoint));
+  assert.deepEqual([...asked], ['node-0:1', 'node-6:1']);
+});
+
+test('work goes to the mapped address, and allowTargets judges the advertised one', async () => {
+  await using plain = new Fleet();
+  await plain.start();
+  const { address } = await plain.client.getLeader();
+  await using fleet = new Fleet({ addressMap: { [address]: 'near:1' }, allowTargets: [address] });
+  await fleet.start();
+  assert.equal(await fleet.client.withLeader((leader) => leader.address), 'near:1');
+});

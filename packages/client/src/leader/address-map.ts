@@ -1,0 +1,37 @@
+/** The option `addressMap`, for callers that have no route to the addresses that a cluster advertises. */
+import { refuse, takeAddress, takeList, takeObject, takeText } from '@herald/core';
+import type { Address } from '@herald/core';
+import { checked } from '../errors.ts';
+
+/** From an advertised `host:port` to the one that is dialled. As a text: `FROM=TO,FROM=TO`. */
+export type AddressMap = Readonly<Record<string, string>> | ReadonlyMap<string, string> | string;
+
+type Pair = readonly [from: unknown, to: unknown];
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` that names the entry. */
+export function parseAddressMap(
+  given: AddressMap | null | undefined,
+): ReadonlyMap<string, Address> {
+  return checked(() => {
+    const map = new Map<string, Address>();
+    for (const [from, to] of pairsIn(given ?? {})) {
+      const advertised = takeAddress(from, 'a key of addressMap');
+      map.set(advertised, takeAddress(to, `addressMap['${advertised}']`));
+    }
+    return map;
+  });
+}
+
+function pairsIn(given: AddressMap): Iterable<Pair> {
+  if (given === '') return [];
+  if (typeof given === 'string' || Array.isArray(given))
+    return takeList(given, 'addressMap', takePair, { max: Infinity });
+  takeObject(given, 'addressMap', "an object such as { 'elector-1:7400': '127.0.0.1:7401' }");
+  return Symbol.iterator in given ? given : Object.entries(given);
+}
+
+function takePair(given: unknown, field: string): Pair {
+  const sides = takeText(given, field).split('=');
+  if (sides.length !== 2) refuse(field, 'must be host:port=host:port', given);
+  return [sides[0]?.trim(), sides[1]?.trim()];
+}

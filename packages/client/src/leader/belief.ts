@@ -1,0 +1,216 @@
+/**
+ * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. P2 is
+ * enforced here: only `observe` stores a record, and it never replaces a record with an older one.
+ */
+import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
+import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
+import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
+import type { Targets } from './targets.ts';
+
+/** Where a record came from. */
+export interface Source {
+  /** `host:port` of the sender. */
+  readonly endpoint: string;
+  /** The id of the member that answered. For a refusal, see `via`. */
+  readonly nodeId: NodeId;
+  /**
+   * How the record arrived. `refusal` means that a service answered NOT_LEADER, and `nodeId` is then the elector that
+   * issued the record.
+   */
+  readonly via: 'lookup' | 'watch' | 'confirm' | 'refusal';
+}
+
+export interface KnownRecord extends HeldRecord {
+  readonly source: Source;
+  /** Where this client reaches the leader's service, after `addressMap`. */
+  readonly address?: string | undefined;
+}
+
+/** A record that arrived. */
+export interface Observation {
+  readonly carried: CarriedRecord;
+  readonly receivedAtMs: number;
+  /** The estimated time in transit, which is added to the record's age. */
+  readonly transitMs: number;
+  readonly source: Source;
+}
+
+/** Why a record is rejected: the outcome to log for the request that brought it, and a text for people. */
+export interface Objection {
+  readonly outcome: 'rejected' | 'untrusted';
+  readonly detail: string;
+}
+
+export const untrustedDetails: Readonly<Record<RecordObjection, string>> = {
+  unsigned: 'its record is not signed',
+  'unknown-key': 'its record is signed by a key that is not among the trusted keys',
+  'bad-signature': 'its record does not carry the signature that it claims',
+};
+
+/** The parts of the client that decide which records are accepted. */
+export interface BeliefParts {
+  /** Checks the signatures of records. If `undefined`, signatures are not checked. */
+  readonly trust: RecordCheck | undefined;
+  readonly targets: Targets;
+  readonly counters: { untrusted: number };
+}
+
+export class Belief {
+  readonly #election: ElectionName;
+  readonly #parts: BeliefParts;
+  readonly #listeners = new Set<() => void>();
+  #known: KnownRecord | undefined;
+  #confirmedAtMs = -Infinity;
+  /** The last version that was known before the lineage was raised. */
+  #beforeRaise: Version | undefined;
+
+  constructor(election: ElectionName, parts: BeliefParts) {
+    this.#election = election;
+    this.#parts = parts;
+  }
+
+  get known(): KnownRecord | undefined {
+    return this.#known;
+  }
+
+  /** When a node last confirmed that there is nothing newer. */
+  get confirmedAtMs(): number {
+    return this.#confirmedAtMs;
+  }
+
+  /**
+   * Calls `listener` after each newer record, renewals included, and after `recheckTrust` has dropped the record.
+   *
+   * @returns A function that removes the listener.
+   */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => {
+      this.#listeners.delete(listener);
+    };
+  }
+
+  /**
+   * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is
+   * known.
+   *
+   * Normally this is the current lineage. But epochs can restart when the lineage is raised. So the
+   * former lineage is returned if two conditions hold: `epoch` equals the last epoch before the
+   * raise or is one higher, and `epoch` is more than one ahead of the current epoch.
+   */
+  lineageOf(epoch: bigint): number | undefined {
+    const current = this.#known?.sealed.record.version;
+    const former = this.#beforeRaise;
+    if (current === undefined || former === undefined) return current?.lineage;
+    const namesFormer = epoch === former.epoch || epoch === former.epoch + 1n;
+    return namesFormer && epoch > current.epoch + 1n ? former.lineage : current.lineage;
+  }
+
+  /** @returns `undefined` if the record is acceptable. */
+  objectionTo(sealed: SealedRecord): Objection | undefined {
+    const { counters, targets, trust } = this.#parts;
+    const { record } = sealed;
+    // The signature is checked first, because no field can be trusted without it.
+    const untrusted = trust?.objectionTo(sealed);
+    if (untrusted !== undefined) {
+      counters.untrusted++;
+      return { outcome: 'untrusted', detail: untrustedDetails[untrusted] };
+    }
+    if (record.election !== this.#election) {
+      return { outcome: 'rejected', detail: `it spoke of election ${record.election}` };
+    }
+    if (record.kind === 'vacancy' || targets.acceptsLeaderAt(record.leader.address))
+      return undefined;
+    const detail = `it named a leader at ${record.leader.address}, which allowTargets does not allow`;
+    return { outcome: 'rejected', detail };
+  }
+
+  /**
+   * Stores a record if it is newer than the known one.
+   *
+   * @returns `same` if the record repeats the known one or an earlier renewal of it, `older` if the
+   *   sender is behind, and `refused` if the record is not acceptable.
+   */
+  observe(observation: Observation): 'newer' | 'same' | 'older' | 'refused' {
+    const { carried, receivedAtMs, source, transitMs } = observation;
+    const { hops, sealed } = carried;
+    if (this.objectionTo(sealed) !== undefined) return 'refused';
+    const known = this.#known?.sealed.record.version;
+    if (known !== undefined && !isNewer(sealed.record.version, known)) {
+      // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
+      if (!isSameChange(sealed.record.version, known)) return 'older';
+      this.#confirmedAtMs = receivedAtMs;
+      return 'same';
+    }
+    const version = withJson(sealed.record.version);
+    if (known !== undefined && known.lineage !== version.lineage) this.#beforeRaise = known;
+    const ageAtApplyMs = carried.ageMs + transitMs;
+    const { record } = sealed;
+    const address =
+      record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
+    this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
+    this.#confirmedAtMs = receivedAtMs;
+    this.#notifyListeners();
+    return 'newer';
+  }
+
+  /**
+   * Called after the trusted keys were replaced. Drops the known record if it is no longer acceptable, because a record
+   * signed by an untrusted key must not block records signed by a trusted one.
+   */
+  recheckTrust(): void {
+    if (this.#known === undefined || this.objectionTo(this.#known.sealed) === undefined) return;
+    this.#known = undefined;
+    this.#confirmedAtMs = -Infinity;
+    this.#notifyListeners();
+  }
+
+  #notifyListeners(): void {
+    for (const listener of [...this.#listeners]) listener();
+  }
+}
+
+/** The conditions that a record must meet for one call. */
+export interface Requirement {
+  /** The lowest epoch that the call accepts. */
+  readonly minEpoch: bigint;
+  /** The lineage of `minEpoch`. Any leader of a later lineage is accepted. Default: the record's lineage. */
+  readonly lineage?: number | undefined;
+  /** The maximum age of the record. */
+  readonly maxAgeMs: number;
+  /** Whether the call accepts a leader whose record has expired. */
+  readonly allowExpired: boolean;
+}
+
+/** A call without options: any leader whose record is valid. */
+export const anyLeader: Requirement = { minEpoch: 0n, maxAgeMs: Infinity, allowExpired: false };
+
+export type Shortfall = 'nothing-known' | 'vacant' | 'epoch-too-low' | 'expired' | 'too-old';
+
+/** Why `known` does not meet the requirement now, or `undefined` if it does. */
+export function shortfall(
+  known: KnownRecord | undefined,
+  requirement: Requirement,
+  nowMs: number,
+): Shortfall | undefined {
+  if (known === undefined) return 'nothing-known';
+  const { record } = known.sealed;
+  if (record.kind === 'vacancy') return 'vacant';
+  const { epoch, lineage } = record.version;
+  const wanted = requirement.lineage ?? lineage;
+  if (lineage === wanted ? epoch < requirement.minEpoch : lineage < wanted) return 'epoch-too-low';
+  const age = ageMs(known, nowMs);
+  if (age >= record.validityMs && !requirement.allowExpired) return 'expired';
+  return age > requirement.maxAgeMs ? 'too-old' : undefined;
+}
+
+/**
+ * Estimates how long an answer was in transit: half of the usual round trip, plus all of any extra delay. The extra
+ * delay counts in full because all of it may have come after the answer was sent, in the network or in this process.
+ *
+ * @param usualMs The smoothed round trip to that endpoint, or 0 if there is none yet.
+ */
+export function transitMs(roundTripMs: number, usualMs: number): number {
+  const ordinaryMs = usualMs === 0 ? roundTripMs : Math.min(roundTripMs, usualMs);
+  return roundTripMs - ordinaryMs / 2;
+}

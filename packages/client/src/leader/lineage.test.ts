@@ -1,0 +1,53 @@
+/** `minEpoch` when epochs begin anew, after `herald lineage raise`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { GetLeaderOptions } from '../options/client-options.ts';
+import { HeraldClientError } from '../errors.ts';
+import { claim, fixture, version } from '../test-support/fixture.ts';
+import type { Fixture } from '../test-support/fixture.ts';
+
+function elect(f: Fixture, lineage: number, epoch: number): void {
+  const record = claim(epoch, { validityMs: 60_000 });
+  f.network.at('a:1').hold({ ...record, version: version(epoch, epoch, 0, lineage) });
+}
+
+/** The leader's id, or the error's message. */
+async function ask(f: Fixture, options: GetLeaderOptions = {}): Promise<string> {
+  const answer = f.client.getLeader({ ...options, timeoutMs: 1_000 }).then(
+    ({ leaderId }) => leaderId,
+    (error: unknown) => HeraldClientError.from(error).message,
+  );
+  await f.clock.advance(1_001);
+  return answer;
+}
+
+test('a leader of a later lineage ends the wait for an epoch', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  elect(f, 0, 500);
+  assert.equal(await ask(f), 'l500');
+  const waiting = ask(f, { minEpoch: 600n });
+  elect(f, 1, 3);
+  assert.equal(await waiting, 'l3');
+});
+
+test('the epoch of the last leader before a raise is older than the new lineage', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  elect(f, 0, 500);
+  assert.equal(await ask(f), 'l500');
+  elect(f, 1, 3);
+  await f.clock.advance(1);
+  assert.equal(await ask(f, { minEpoch: 500n }), 'l3');
+  assert.equal(await ask(f, { minEpoch: 501n }), 'l3');
+  assert.match(await ask(f, { minEpoch: 4n }), /epoch 4 of lineage 1 or newer/);
+  assert.match(await ask(f, { minEpoch: 9n }), /epoch 9 of lineage 1 or newer/);
+});
+
+test('a token as minEpoch is compared by lineage first', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  elect(f, 1, 3);
+  assert.equal(await ask(f, { minEpoch: version(500) }), 'l3');
+  assert.equal(await ask(f, { minEpoch: '1:3' }), 'l3');
+  assert.match(await ask(f, { minEpoch: '1:4' }), /^no leader/);
+  assert.match(await ask(f, { minEpoch: { lineage: 2, epoch: '1' } }), /^no leader/);
+  assert.match(await ask(f, { minEpoch: '1:' }), /^minEpoch: must be lineage:epoch/);
+});

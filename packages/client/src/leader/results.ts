@@ -1,0 +1,163 @@
+/**
+ * The public form of a record. Values that change with time are computed by the client's own clock when the result is
+ * created.
+ */
+import { ageMs, fieldsToJson, withJson } from '@herald/core';
+import type { Address, LeaderClaim, NodeId, Version } from '@herald/core';
+import type { KnownRecord, Source } from './belief.ts';
+import type { Attempt } from '../base/attempts.ts';
+
+interface RecordFacts {
+  /** Grows with each leadership of a lineage. The fencing token is `version.lineage` and the epoch together. */
+  readonly epoch: bigint;
+  /** The record's lineage, epoch, sequence and renewal. */
+  readonly version: Version;
+  /** How long ago the record was issued, in milliseconds. */
+  readonly ageMs: number;
+  /** Hops between the issuing elector and the node that answered. */
+  readonly hops: number;
+  /** Where the record came from. */
+  readonly source: Source;
+}
+
+/** A leader; `expired` if the record is no longer valid. */
+export interface LeaderFacts extends RecordFacts {
+  /** `expired` if the lease may have ended. */
+  readonly status: 'current' | 'expired';
+  /** Id of the elector that leads. */
+  readonly leaderId: NodeId;
+  /** Where the service that leads is reached: Herald's electors publish `host:port`, which `addressMap` may replace. */
+  readonly address: string;
+  /** The address of the leader's elector; `undefined` for a leader that is not Herald's. */
+  readonly electorAddress: Address | undefined;
+  /** The leader's metadata, such as a zone or a version. */
+  readonly metadata: Readonly<Record<string, string>>;
+  /** How much longer the record is valid, in milliseconds. 0 if it has expired. */
+  readonly validForMs: number;
+}
+
+/**
+ * No leader can be named: it resigned, its key vanished from etcd, or the key that signed the record is no longer
+ * trusted.
+ */
+export interface VacancyFacts extends RecordFacts {
+  /** Marks an election that has no leader to call. */
+  readonly status: 'vacant';
+  /**
+   * True if the election is held by a candidate from outside Herald that the electors do not vouch
+   * for.
+   */
+  readonly unknownHolder: boolean;
+}
+
+/** A leader or a vacancy. `status` tells them apart. */
+export type LeaderUpdate = LeaderFacts | VacancyFacts;
+
+export interface LeaderResult extends LeaderFacts {
+  /** The elector of the leader has confirmed, during this call, that it leads. */
+  readonly verified: boolean;
+  /** True if the answer came from the cache, without a request. */
+  readonly cached: boolean;
+  /**
+   * The newest attempts of this call, oldest first. The attempts of a shared lookup appear in every call that waited
+   * for it.
+   */
+  readonly attempts: readonly Attempt[];
+  /** Redirects that the call followed. */
+  readonly redirects: number;
+  /** Requests after the first one, not counting redirects. */
+  readonly retries: number;
+}
+
+/** How a result came about. */
+export type ResultOrigin = Omit<LeaderResult, keyof LeaderFacts>;
+
+export const fromCache: ResultOrigin = {
+  verified: false,
+  cached: true,
+  attempts: [],
+  redirects: 0,
+  retries: 0,
+};
+
+/**
+ * This is a class only to make cached calls fast. Hiding `toJSON` on each object, as `withJson` does, takes three times
+ * as long, and spreading objects takes a hundred times as long.
+ */
+class Leader implements LeaderResult {
+  readonly status: LeaderResult['status'];
+  readonly leaderId: NodeId;
+  readonly address: string;
+  readonly electorAddress: Address | undefined;
+  readonly metadata: LeaderResult['metadata'];
+  readonly epoch: bigint;
+  readonly version: Version;
+  readonly ageMs: number;
+  readonly validForMs: number;
+  readonly hops: number;
+  readonly source: Source;
+  readonly verified: boolean;
+  readonly cached: boolean;
+  readonly attempts: readonly Attempt[];
+  readonly redirects: number;
+  readonly retries: number;
+
+  constructor(record: LeaderClaim, known: KnownRecord, nowMs: number, origin: ResultOrigin) {
+    const { leader, version } = record;
+    this.ageMs = ageMs(known, nowMs);
+    this.validForMs = Math.max(0, record.validityMs - this.ageMs);
+    this.status = this.validForMs > 0 ? 'current' : 'expired';
+    this.leaderId = leader.id;
+    this.address = known.address ?? leader.address;
+    this.electorAddress = leader.electorAddress;
+    this.metadata = leader.metadata;
+    this.epoch = version.epoch;
+    this.version = version;
+    this.hops = known.hops;
+    this.source = known.source;
+    this.verified = origin.verified;
+    this.cached = origin.cached;
+    this.attempts = origin.attempts;
+    this.redirects = origin.redirects;
+    this.retries = origin.retries;
+  }
+
+  toJSON(): Record<string, unknown> {
+    return fieldsToJson.call(this);
+  }
+}
+// Consoles and test frameworks look at the constructor. Without it they show and compare a plain object.
+Reflect.deleteProperty(Leader.prototype, 'constructor');
+
+/** The leader, if the record names one. */
+export function leaderResult(
+  known: KnownRecord,
+  nowMs: number,
+  origin: ResultOrigin,
+): LeaderResult | undefined {
+  const { record } = known.sealed;
+  return record.kind === 'leader' ? new Leader(record, known, nowMs, origin) : undefined;
+}
+
+/** The public form of the known record, which is a leader or a vacancy. */
+export function leaderUpdate(known: KnownRecord, nowMs: number): LeaderUpdate {
+  const leader = leaderResult(known, nowMs, fromCache);
+  if (leader !== undefined) {
+    const { verified, cached, attempts, redirects, retries, ...facts } = leader;
+    return withJson(facts);
+  }
+  const { record } = known.sealed;
+  const { hops, source } = known;
+  const { version } = record;
+  const unknownHolder = record.kind === 'vacancy' && record.unknownHolder === true;
+  const age = ageMs(known, nowMs);
+  return withJson({
+    status: 'vacant',
+    unknownHolder,
+    epoch: version.epoch,
+    version,
+    ageMs: age,
+    hops,
+    source,
+  });
+}

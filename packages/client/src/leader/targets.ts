@@ -1,0 +1,99 @@
+/**
+ * Limits the addresses that a client follows: the members that a node may redirect it to, and the
+ * leaders that it accepts from records. The client may contact its seeds, the members that a node
+ * listed, and the addresses that its user allows. This limits the harm that a bad node can do. It
+ * does not prove that a record is authentic, which only the record's signature can do.
+ */
+import { refuse, takeList, takeText } from '@herald/core';
+import type { Address } from '@herald/core';
+import { checked } from '../errors.ts';
+import { clientLimits } from '../base/tuning.ts';
+
+/**
+ * Patterns of `host:port`, where `*` stands for any characters but a colon: `10.0.*:8080`, `*.payments.svc:*`. Or a
+ * function that is given an address and returns whether it is allowed.
+ */
+export type AllowTargets = readonly string[] | ((address: string) => boolean);
+
+type Predicate = (address: string) => boolean;
+
+export class Targets {
+  /** The addresses that the user has given to dial. */
+  readonly #chosen: ReadonlySet<string>;
+  readonly #isAllowed: Predicate | undefined;
+  readonly #map: ReadonlyMap<string, Address>;
+  #members: Set<string> | undefined;
+  /** The map names a member, so the client is outside the members' network. */
+  #isOutside = false;
+
+  constructor(
+    seeds: readonly Address[],
+    isAllowed?: Predicate,
+    map: ReadonlyMap<string, Address> = new Map(),
+  ) {
+    this.#chosen = new Set([...seeds, ...map.values()]);
+    this.#map = map;
+    this.#isAllowed = isAllowed;
+  }
+
+  /** Replaces the list of members. */
+  setMembers(members: readonly Address[]): void {
+    this.#members = new Set(members);
+    this.#isOutside ||= members.some((address) => this.#map.has(address));
+  }
+
+  /** The address to dial for an advertised one. */
+  mapped<Given extends string>(address: Given): Given | Address {
+    return this.#map.get(address) ?? address;
+  }
+
+  /** The address to dial for a member, or `undefined` if the client has no route to it. */
+  routeTo(address: Address): Address | undefined {
+    const mapped = this.mapped(address);
+    return this.#isOutside && !this.#chosen.has(mapped) ? undefined : mapped;
+  }
+
+  /** Adds a member that was missing from the sample, after a member has confirmed it. */
+  addMember(address: Address): void {
+    this.#members?.add(address);
+  }
+
+  /** Whether the client may contact `address`, which a node named. Until there is a list, any address is allowed. */
+  mayAsk(address: string): boolean {
+    if (this.#members === undefined || this.#members.has(address)) return true;
+    return this.#chosen.has(address) || this.allows(address);
+  }
+
+  /** Whether `allowTargets` is set and allows `address`. */
+  allows(address: string): boolean {
+    return this.#isAllowed?.(address) === true;
+  }
+
+  /** Whether `allowTargets` is set. Every leader that the client has accepted is then allowed by it. */
+  get hasAllowList(): boolean {
+    return this.#isAllowed !== undefined;
+  }
+
+  /** Whether records of a leader at `address` are accepted. */
+  acceptsLeaderAt(address: string): boolean {
+    return this.#isAllowed === undefined || this.#isAllowed(address);
+  }
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` that names the pattern. */
+export function parseAllowTargets(allow: AllowTargets | null | undefined): Predicate | undefined {
+  if (allow === undefined || allow === null) return undefined;
+  if (typeof allow === 'function') return allow;
+  const { allowTargetsMax: max } = clientLimits;
+  const patterns = checked(() => takeList(allow, 'allowTargets', takePattern, { max }));
+  return (address) => patterns.some((pattern) => pattern.test(address));
+}
+
+function takePattern(given: unknown, field: string): RegExp {
+  const text = takeText(given, field);
+  if (!/^[^\s]+:([0-9]+|\*)$/.test(text)) {
+    return refuse(field, 'must be host:port, with * for any characters', text);
+  }
+  const literal = text.replace(/[\\^$.|?+()[\]{}]/g, '\\$&').replace(/\*+/g, '[^:]*');
+  return new RegExp(`^${literal}$`, 'i');
+}

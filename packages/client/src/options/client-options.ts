@@ -1,0 +1,216 @@
+/** The options of the client and of its calls, and their validation. */
+import {
+  ifAny,
+  parseElectionName,
+  parseEpoch,
+  parseToken,
+  takeAddress,
+  takeList,
+  takeName,
+  takeNumber,
+  takeObject,
+  takeSignal,
+  takeYesNo,
+} from '@herald/core';
+import type { Address, ElectionName, Random, TokenLike, WholeNumber } from '@herald/core';
+import type { AddressMap } from '../leader/address-map.ts';
+import type { Requirement } from '../leader/belief.ts';
+import type { Clock } from '../base/clock.ts';
+import { checked, invalid } from '../errors.ts';
+import type { HeraldClientError } from '../errors.ts';
+import type { SecurityOptions } from './security-options.ts';
+import type { ClientHooks } from '../hooks.ts';
+import type { HttpOptions } from './http-options.ts';
+import type { AllowTargets } from '../leader/targets.ts';
+import type { Transport } from '../transport.ts';
+import { clientLimits, defaults } from '../base/tuning.ts';
+import type { Delays } from '../base/tuning.ts';
+import type { FailureReader } from '../call/work-failure.ts';
+
+export interface ClientOptions extends SecurityOptions {
+  /**
+   * `host:port` of some nodes. It is enough that one of them answers, because the client learns of
+   * other nodes from that one.
+   */
+  readonly seeds: readonly string[];
+  /** Name of the election whose leader is wanted, e.g. `payments`. `client.election` follows others as well. */
+  readonly election: string;
+  /** Default time limit of a call, in milliseconds. Default: 5000, and up to 15000 while the leader hands over. */
+  readonly timeoutMs?: number;
+  /**
+   * `getLeader` answers from its cache if a node confirmed the record within this many milliseconds; 0 sends a request
+   * each time. While calls are made, a watched node confirms it every second. Default: 1500.
+   */
+  readonly cacheMs?: number;
+  /**
+   * How long one node may take to answer, in milliseconds. Default: 1000, but the client waits up
+   * to 8000 for a slow node if no other node answers first.
+   */
+  readonly attemptTimeoutMs?: number;
+  /**
+   * How long to wait for a slow node before a second one is asked, in milliseconds. Default: 50, 500 for a new
+   * connection, and more while nodes are far away or slow.
+   */
+  readonly hedgeDelayMs?: number;
+  /** First back-off between requests, in milliseconds. Default: 20. */
+  readonly backoffBaseMs?: number;
+  /** Longest back-off, in milliseconds. Default: 500. */
+  readonly backoffCapMs?: number;
+  /**
+   * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
+   * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
+   * leader's elector is a member.
+   */
+  readonly allowTargets?: AllowTargets;
+  /**
+   * For a caller outside the cluster's network: from an advertised `host:port` to the one that is dialled, such as
+   * `{ 'elector-1:8080': '127.0.0.1:8081' }`, or the text `FROM=TO,FROM=TO`. It applies to members, and to the `address`
+   * of a leader. If it names a member, the client watches only its seeds and the members in the map. Default: none.
+   */
+  readonly addressMap?: AddressMap | undefined;
+  /** How `fetch` reaches the leader's service: `{ scheme, dispatcher }`. Default: plain HTTP for a path. */
+  readonly http?: HttpOptions;
+  /** Callbacks for calls, attempts and changes of leader, for metrics and traces. */
+  readonly hooks?: ClientHooks;
+  /**
+   * Classifies errors of `withLeader`'s work, for protocols with their own way to report "not the leader" or "nothing
+   * was sent". Default: errors of gRPC and sockets are recognised.
+   */
+  readonly readFailure?: FailureReader;
+  /**
+   * A custom or shared transport, which its creator disposes of. With it, `keys`, `tls` and `insecure` are ignored.
+   * Default: gRPC.
+   */
+  readonly transport?: Transport;
+  /** For tests. Default: the monotonic clock of the platform. */
+  readonly clock?: Clock;
+  /** For tests: uniform in [0, 1). Default: `Math.random`. */
+  readonly random?: Random;
+}
+
+export interface CallOptions {
+  /** Ends this call with `ABORTED`. */
+  readonly signal?: AbortSignal;
+  /** How long the call may take, in milliseconds. Default: the client's `timeoutMs`. */
+  readonly timeoutMs?: number;
+}
+
+export interface ConvergenceOptions extends CallOptions {
+  /**
+   * Also lists each member, and the member from which it received the change. This shows the tree
+   * along which the change spread. Default: false.
+   */
+  readonly details?: boolean;
+}
+
+export interface GetLeaderOptions extends CallOptions {
+  /**
+   * Waits for a leader of this epoch or a later one. Epochs can restart when the lineage is raised, so prefer a token
+   * or a `version`, which name their lineage.
+   */
+  readonly minEpoch?: WholeNumber | TokenLike;
+  /**
+   * Maximum age of the record, in milliseconds. Records are renewed every third of the lease time, so a lower value may
+   * wait for the next renewal.
+   */
+  readonly maxAgeMs?: number;
+  /** Also asks the leader's elector to confirm that it leads. This costs one more request per call. Default: false. */
+  readonly verify?: boolean;
+  /** Also returns a leader whose record has expired, with the `status` `expired`. Default: false. */
+  readonly allowExpired?: boolean;
+}
+
+export interface WithLeaderOptions extends GetLeaderOptions {
+  /**
+   * Declares that the work can run twice without harm. It is then also retried if it may have run, for example after
+   * the connection was lost or the leader was replaced. Default: false.
+   */
+  readonly idempotent?: boolean;
+}
+
+export interface WatchLeaderOptions {
+  /** Ends the watch. */
+  readonly signal?: AbortSignal;
+  /** Also yields each renewal of the same leader. Default: false. */
+  readonly includeRenewals?: boolean;
+  /**
+   * Called when the watch has had no current leader for 2 to 4 s, with the error that `getLeader` would throw. Each
+   * `code` is reported once until there is a leader again, and the watch continues. Default: a process warning, if the
+   * watch has no record 2 s after its start.
+   */
+  readonly onTrouble?: (error: HeraldClientError) => void;
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseSeeds(seeds: unknown, field = 'seeds'): readonly Address[] {
+  const range = { min: 1, max: clientLimits.seedsMax };
+  return [...new Set(checked(() => takeList(seeds, field, takeAddress, range)))];
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseElection(name: unknown): ElectionName {
+  return checked(() => takeName(name, 'election', parseElectionName));
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseDelays(options: Partial<Delays>): Delays {
+  const delay = (field: keyof Delays, min: number): number =>
+    checked(() => takeDuration(options[field] ?? defaults[field], field, min));
+  const delays = {
+    timeoutMs: delay('timeoutMs', 1),
+    cacheMs: delay('cacheMs', 0),
+    attemptTimeoutMs: delay('attemptTimeoutMs', 1),
+    hedgeDelayMs: delay('hedgeDelayMs', 1),
+    backoffBaseMs: delay('backoffBaseMs', clientLimits.backoffMinMs),
+    backoffCapMs: delay('backoffCapMs', clientLimits.backoffMinMs),
+  };
+  if (delays.backoffCapMs < delays.backoffBaseMs) {
+    throw invalid('backoffCapMs', 'must not be less than backoffBaseMs');
+  }
+  return delays;
+}
+
+/**
+ * Parses the options that all calls have.
+ *
+ * @throws HeraldClientError `INVALID_ARGUMENT`
+ */
+export function parseCall<Default extends number | undefined>(
+  options: CallOptions,
+  defaultTimeoutMs: Default,
+): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number | Default } {
+  return checked(() => {
+    const { signal, timeoutMs } = takeObject(options, 'options');
+    const ms = timeoutMs ?? defaultTimeoutMs;
+    return {
+      signal: ifAny(signal, 'signal', takeSignal),
+      timeoutMs: ms === undefined ? defaultTimeoutMs : takeDuration(ms, 'timeoutMs', 1),
+    };
+  });
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseRequirement(options: GetLeaderOptions): Requirement {
+  const { allowExpired, maxAgeMs, minEpoch } = options;
+  return checked(() => ({
+    maxAgeMs: takeNumber(maxAgeMs ?? Infinity, 'maxAgeMs'),
+    allowExpired: takeYesNo(allowExpired, 'allowExpired'),
+    ...parseMinEpoch(minEpoch ?? 0n),
+  }));
+}
+
+function parseMinEpoch(given: WholeNumber | TokenLike): Pick<Requirement, 'minEpoch' | 'lineage'> {
+  const isToken = typeof given === 'object' || (typeof given === 'string' && given.includes(':'));
+  if (!isToken) return { minEpoch: parseEpoch(given, 'minEpoch') };
+  const { epoch, lineage } = parseToken(given, 'minEpoch');
+  return { minEpoch: epoch, lineage };
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseYesNo(value: unknown, field: string): boolean {
+  return checked(() => takeYesNo(value, field));
+}
+
+function takeDuration(value: unknown, field: string, min: number): number {
+  return takeNumber(value, field, { min, max: clientLimits.durationMsMax });
+}

@@ -1,0 +1,61 @@
+/**
+ * Lists the options of each public function of the client, so that the function can warn about
+ * unknown options.
+ */
+import { optionCheck } from '@herald/wire';
+import type {
+  CallOptions,
+  ClientOptions,
+  ConvergenceOptions,
+  GetLeaderOptions,
+  WatchLeaderOptions,
+  WithLeaderOptions,
+} from './client-options.ts';
+import type { SecurityOptions } from './security-options.ts';
+import type { HttpOptions } from './http-options.ts';
+
+export const securityNames = { keys: true, tls: true, trustedKeys: true, insecure: true } as const;
+export const callNames = { signal: true, timeoutMs: true } as const;
+const leaderNames = {
+  ...callNames,
+  minEpoch: true,
+  maxAgeMs: true,
+  verify: true,
+  allowExpired: true,
+} as const;
+
+export const checkNames = {
+  client: optionCheck<ClientOptions>('createClient', {
+    ...securityNames,
+    seeds: true,
+    election: true,
+    timeoutMs: true,
+    cacheMs: true,
+    attemptTimeoutMs: true,
+    hedgeDelayMs: true,
+    backoffBaseMs: true,
+    backoffCapMs: true,
+    allowTargets: true,
+    addressMap: true,
+    http: true,
+    hooks: true,
+    readFailure: true,
+    transport: true,
+    clock: true,
+    random: true,
+  }),
+  http: optionCheck<HttpOptions>('http', { scheme: true, dispatcher: true }),
+  transport: optionCheck<SecurityOptions & { pinnedTo: string }>('createGrpcTransport', {
+    ...securityNames,
+    pinnedTo: true,
+  }),
+  getLeader: optionCheck<GetLeaderOptions>('getLeader', leaderNames),
+  withLeader: optionCheck<WithLeaderOptions>('withLeader', { ...leaderNames, idempotent: true }),
+  watchLeader: optionCheck<WatchLeaderOptions>('watchLeader', {
+    signal: true,
+    includeRenewals: true,
+    onTrouble: true,
+  }),
+  convergence: optionCheck<ConvergenceOptions>('convergence', { ...callNames, details: true }),
+  listMembers: optionCheck<CallOptions>('listMembers', callNames),
+} as const;

@@ -1,0 +1,136 @@
+/**
+ * The loop behind `getLeader` and `withLeader`. It finds the leader, has its elector confirm it if
+ * `verify` is set, runs `act` at the leader, and tries again if that server does not lead.
+ * `retry-policy.ts` decides when to try again. Each try goes to the leader in the newest record, so
+ * a call never returns to an older leader.
+ */
+import { isSameChange, withJson } from '@herald/core';
+import { shortfall } from '../leader/belief.ts';
+import type { KnownRecord } from '../leader/belief.ts';
+import type { PendingCall } from '../call/call.ts';
+import { sleep } from '../base/clock.ts';
+import { confirm } from './confirm.ts';
+import type { Confirmed } from './confirm.ts';
+import type { HeraldClientError } from '../errors.ts';
+import { failureOf } from '../call/failure.ts';
+import type { Followed } from './followed.ts';
+import { abort } from '../base/on-abort.ts';
+import { fromCache, leaderResult } from '../leader/results.ts';
+import type { LeaderResult } from '../leader/results.ts';
+import { retry, RetryPolicy } from '../call/retry-policy.ts';
+import type { TryEnd } from '../call/retry-policy.ts';
+
+/**
+ * @param first The cached record, if it is fresh.
+ * @throws HeraldClientError if the call ends before it has a result. Errors of `act` are passed on.
+ */
+export async function atLeader<Result>(
+  followed: Followed,
+  call: PendingCall,
+  isVerifying: boolean,
+  first: KnownRecord | undefined,
+  act: (leader: LeaderResult, known: KnownRecord) => TryEnd<Result> | Promise<TryEnd<Result>>,
+): Promise<Result> {
+  const { belief, monitor, parts } = followed;
+  const policy = new RetryPolicy(parts.delays, parts.random, call.log);
+  let known = first ?? (await monitor.wait(call));
+  while (known !== undefined && call.endReason === undefined) {
+    const confirmed = isVerifying ? await confirm(followed, call, known) : undefined;
+    let end: TryEnd<Result> = retry;
+    if (confirmed?.kind === 'retry') {
+      end = confirmed;
+    } else {
+      const leader = resultOf(followed, call, confirmed);
+      if (leader !== undefined && belief.known !== undefined) {
+        known = belief.known;
+        end = await act(call.reportLeader(leader), known);
+      }
+    }
+    if (end.kind === 'done') return end.result;
+    if (end.kind === 'waited') continue;
+    const tried = known;
+    const isOvertaken = (): boolean => hasSuccessor(followed, call, tried);
+    const next = policy.next(end, isOvertaken());
+    if (next.kind === 'follow') {
+      parts.counters.redirects++;
+      known = belief.known;
+      continue;
+    }
+    // The node that named this leader may be behind, or may be lying.
+    monitor.leaderFailed();
+    await untilDue(followed, call, next.delayMs, () => next.endsWithNews && isOvertaken());
+    known = await monitor.wait(call);
+    if (known !== undefined) call.log.retries++;
+  }
+  throw failedCall(followed, call);
+}
+
+/**
+ * Sleeps for `delayMs`. Wakes early if the call ends, or if `isOver` is true after the known record
+ * has changed.
+ */
+async function untilDue(
+  { belief, parts }: Followed,
+  call: PendingCall,
+  delayMs: number,
+  isOver: () => boolean,
+): Promise<void> {
+  const waiting = new AbortController();
+  const end = (): void => {
+    abort(waiting);
+  };
+  const cleanups = [call.onEnd(end), belief.onChange(() => isOver() && end())];
+  await sleep(parts.clock, delayMs, waiting.signal);
+  for (const cleanUp of cleanups) cleanUp();
+}
+
+/** The error for a call that ended without a result. */
+export function failedCall(
+  { belief, name, parts }: Followed,
+  call: PendingCall,
+  question = `the leader of ${name}`,
+): HeraldClientError {
+  const nowMs = parts.clock.nowMs();
+  return failureOf({ election: name, question, call, known: belief.known, nowMs });
+}
+
+/**
+ * Builds the result from the record that is known now, not from the one that the search found. Otherwise this call
+ * could return an older record after another call has returned a newer one (P2).
+ *
+ * @returns `undefined` if the record does not meet the call's requirement, or is not the one that was confirmed. The
+ *   call then continues.
+ */
+function resultOf(
+  { belief, parts }: Followed,
+  call: PendingCall,
+  confirmed: Confirmed | undefined,
+): LeaderResult | undefined {
+  const { known } = belief;
+  const nowMs = parts.clock.nowMs();
+  if (known === undefined || shortfall(known, call.requirement, nowMs) !== undefined)
+    return undefined;
+  const { attempts, redirects, retries } = call.log;
+  // The attempts are copied, so that later ones do not appear in this result.
+  const origin = { verified: false, cached: false, attempts: [...attempts], redirects, retries };
+  const result = leaderResult(known, nowMs, attempts.length === 0 ? fromCache : origin);
+  if (confirmed === undefined || result === undefined) return result;
+  if (!isSameChange(result.version, confirmed.known.sealed.record.version)) return undefined;
+  return withJson({
+    ...result,
+    status: 'current',
+    validForMs: confirmed.leadingForMs,
+    verified: true,
+  });
+}
+
+/**
+ * Whether the newest record meets the call's requirement and is more than a renewal of `tried`. It
+ * may name another leader, or the same leader after a further change.
+ */
+function hasSuccessor({ belief, parts }: Followed, call: PendingCall, tried: KnownRecord): boolean {
+  const { known } = belief;
+  if (known === undefined || shortfall(known, call.requirement, parts.clock.nowMs()) !== undefined)
+    return false;
+  return !isSameChange(known.sealed.record.version, tried.sealed.record.version);
+}

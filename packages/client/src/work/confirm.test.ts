@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { claim, electorOf, failureOf, fixture, vacancy } from '../test-support/fixture.ts';
+import type { Fixture } from '../test-support/fixture.ts';
+import { clientLimits } from '../base/tuning.ts';
+
+/** Node `a:1` and the elector of `epoch` hold its claim; the elector leads for `leadsForMs`. */
+function lead(f: Fixture, epoch: number, leadsForMs = 2_000): void {
+  f.network.at('a:1').hold(claim(epoch));
+  f.network.at(electorOf(epoch)).hold(claim(epoch));
+  f.network.at(electorOf(epoch)).leadsUntilMs = f.clock.nowMs() + leadsForMs;
+}
+
+test('P4: verify asks the elector of the leader, and marks the result as verified', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  f.network.at(electorOf(7)).latencyMs = 10;
+  const call = f.client.getLeader({ verify: true });
+  await f.clock.advance(10);
+  const leader = await call;
+  assert.equal(leader.verified, true);
+  assert.equal(leader.epoch, 7n);
+  // The elector's remaining time, minus the round trip.
+  assert.equal(leader.validForMs, 1_980);
+  assert.deepEqual(
+    leader.attempts.map(({ what, outcome }) => [what, outcome]),
+    [
+      ['lookup', 'current'],
+      ['confirm', 'leading'],
+    ],
+  );
+});
+
+test('verify asks the elector each time, and no node while the record is fresh', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  await f.client.getLeader();
+  const asked = f.network.questions.length;
+  const leader = await f.client.getLeader({ verify: true });
+  assert.deepEqual(
+    leader.attempts.map(({ what }) => what),
+    ['confirm'],
+  );
+  await f.client.getLeader({ verify: true });
+  assert.equal(f.network.questions.slice(asked).filter(({ what }) => what === 'confirm').length, 2);
+});
+
+test('P5: NOT_LEADER with a newer record is followed at once, and counts as a redirect', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7, 0);
+  f.network.at(electorOf(7)).hold(claim(9));
+  f.network.at(electorOf(9)).hold(claim(9));
+  f.network.at(electorOf(9)).leadsUntilMs = 2_000;
+  const leader = await f.client.getLeader({ verify: true });
+  assert.equal(leader.epoch, 9n);
+  assert.equal(leader.verified, true);
+  assert.equal(leader.redirects, 1);
+  assert.equal(f.clock.nowMs(), 0);
+  assert.equal(f.client.leader?.epoch, 9n, 'what an elector said is known from then on');
+});
+
+test('P5: NOT_LEADER without a newer record is repeated after a back-off, until the deadline', async () => {
+  for (const hint of [claim(7), claim(7, { renewal: 5 }), claim(5)]) {
+    await using f = fixture({ seeds: ['a:1'] });
+    f.network.at('a:1').hold(claim(7));
+    f.network.at(electorOf(7)).hold(hint);
+    const error = failureOf(f.client.getLeader({ verify: true, timeoutMs: 2_000 }));
+    await f.clock.advance(2_000);
+    assert.equal((await error).code, 'NOT_LEADER');
+    assert.equal((await error).redirects, 0);
+    assert.match((await error).message, /elector-7:70 reports that it does not lead payments/);
+    assert.ok(f.client.stats().confirms < 60, `${String(f.client.stats().confirms)} confirms`);
+  }
+});
+
+test('P5: a call that was refused ends at the successor as soon as the nodes know it', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7, 0);
+  const call = f.client.getLeader({ verify: true });
+  await f.clock.advance(300);
+  lead(f, 9);
+  await f.clock.advance(1_100);
+  const leader = await call;
+  assert.equal(leader.epoch, 9n);
+  assert.equal(leader.verified, true);
+});
+
+test('P5: if the leader is dead, a call asks nodes until there is a successor', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  f.network.at('a:1').hold(claim(7));
+  f.network.at(electorOf(7)).behaviour = 'refuses';
+  const call = f.client.getLeader({ verify: true });
+  await f.clock.advance(500);
+  f.network.at('a:1').hold(vacancy(7));
+  await f.clock.advance(500);
+  lead(f, 9);
+  await f.clock.advance(1_100);
+  assert.equal((await call).epoch, 9n);
+});
+
+test('P5: an elector that refuses connections ends a call with UNREACHABLE, one that hangs with DEADLINE_EXCEEDED', async () => {
+  for (const [behaviour, code] of [
+    ['refuses', 'UNREACHABLE'],
+    ['hangs', 'DEADLINE_EXCEEDED'],
+  ] as const) {
+    await using f = fixture({ seeds: ['a:1'] });
+    f.network.at('a:1').hold(claim(7));
+    f.network.at(electorOf(7)).behaviour = behaviour;
+    const error = failureOf(f.client.getLeader({ verify: true, timeoutMs: 1_500 }));
+    await f.clock.advance(1_500);
+    assert.equal((await error).code, code);
+    assert.match((await error).message, /elector-7:70/);
+  }
+});
+
+test('P4: a confirmation that took longer than it is valid ends the call with EXPIRED', async () => {
+  await using f = fixture({ seeds: ['a:1'], random: () => 0.99 });
+  lead(f, 7, 600);
+  f.network.at(electorOf(7)).latencyMs = 400;
+  const failure = failureOf(f.client.getLeader({ verify: true, timeoutMs: 401 }));
+  await f.clock.advance(401);
+  const error = await failure;
+  assert.equal(error.code, 'EXPIRED');
+  assert.equal(error.attempts.at(-1)?.outcome, 'leading');
+  assert.match(error.message, /had expired when they arrived/);
+});
+
+test('verify fails with an explanation if the leader is not an elector of Herald', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  f.network.at('a:1').hold(claim(7, { electorAddress: undefined }));
+  const error = await failureOf(f.client.getLeader({ verify: true }));
+  assert.equal(error.code, 'REJECTED');
+  assert.match(
+    error.message,
+    /l7 leads payments, but cannot be verified: it is not a Herald elector/,
+  );
+  assert.equal((await f.client.getLeader()).electorAddress, undefined);
+});
+
+test('the elector can verify a record that has expired at the nodes', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  f.network.at('a:1').hold(claim(7), 10_000);
+  f.network.at(electorOf(7)).hold(claim(7, { renewal: 4 }));
+  f.network.at(electorOf(7)).leadsUntilMs = 2_000;
+  const leader = await f.client.getLeader({ verify: true });
+  assert.equal(leader.status, 'current');
+  assert.equal(leader.version.renewal, 4);
+});
+
+test('P5: a call follows at most five redirects from electors that keep naming newer leaders', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  f.network.at('a:1').hold(claim(1));
+  for (let epoch = 1; epoch < 100; epoch++) f.network.at(electorOf(epoch)).hold(claim(epoch + 1));
+  const error = failureOf(f.client.getLeader({ verify: true, timeoutMs: 2_000 }));
+  await f.clock.advance(2_000);
+  assert.equal((await error).redirects, clientLimits.redirectsMax);
+  assert.equal((await error).code, 'NOT_LEADER');
+});
+
+test('P2: a confirmation is dropped if a newer leader has become known', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7);
+  f.network.at(electorOf(7)).latencyMs = 100;
+  await f.client.getLeader();
+  const call = f.client.getLeader({ verify: true });
+  await f.clock.advance(50);
+  lead(f, 9);
+  const newer = f.client.getLeader({ minEpoch: 9n });
+  await f.clock.advance(0);
+  assert.equal((await newer).epoch, 9n);
+  await f.clock.advance(50);
+  assert.equal((await call).epoch, 9n);
+});
+
+test('P5: news of a successor ends the back-off', async () => {
+  await using f = fixture({ seeds: ['a:1'], backoffBaseMs: 400, backoffCapMs: 400 });
+  f.network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
+  f.network.at(electorOf(7)).behaviour = 'refuses';
+  const call = f.client.getLeader({ verify: true });
+  await f.clock.advance(1_000);
+  const asked = f.clock.nowMs();
+  lead(f, 9);
+  await f.clock.advance(1);
+  assert.equal((await call).epoch, 9n);
+  assert.ok(f.clock.nowMs() - asked <= 1);
+});

@@ -1,0 +1,111 @@
+/**
+ * Implements `verify` by asking the leader's elector. The leader is confirmed only if the elector
+ * answers that it leads. If the elector does not lead and sends a newer record, the call follows
+ * that record. In other cases the call asks again later.
+ */
+import { isSameChange, parseAddress } from '@herald/core';
+import type { Address } from '@herald/core';
+import type { LeaderAnswer, RecordCheck } from '@herald/wire';
+import { retry } from '../call/retry-policy.ts';
+import type { Retry } from '../call/retry-policy.ts';
+import { shortfall, transitMs, untrustedDetails } from '../leader/belief.ts';
+import type { KnownRecord } from '../leader/belief.ts';
+import { ask } from '../call/question.ts';
+import type { PendingCall } from '../call/call.ts';
+import { HeraldClientError } from '../errors.ts';
+import type { Followed } from './followed.ts';
+import { announcesHandOver } from '../call/time-limit.ts';
+
+/** The leader, as confirmed by its elector. */
+export interface Confirmed {
+  readonly kind: 'confirmed';
+  readonly known: KnownRecord;
+  /** How long the elector can lead without another renewal, minus the round trip. */
+  readonly leadingForMs: number;
+}
+
+export async function confirm(
+  followed: Followed,
+  call: PendingCall,
+  known: KnownRecord,
+): Promise<Confirmed | Retry> {
+  const { belief, hints, name: election, parts } = followed;
+  const { clock, counters, lists, pace, transport, trust } = parts;
+  const { record } = known.sealed;
+  const elector = record.kind === 'leader' ? record.leader.electorAddress : undefined;
+  if (elector === undefined) throw foreignLeader(known, call);
+  const detour = hints.unreachedElector === elector ? detourTo(known) : undefined;
+  const endpoint = detour ?? parts.targets.mapped(elector);
+  const facts = { endpoint, what: 'confirm' } as const;
+  const isListed = await call.waitFor(lists.mayAsk(elector, known.source.endpoint));
+  if (isListed === undefined) return retry;
+  if (!isListed) {
+    call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed' });
+    return retry;
+  }
+  counters.confirms++;
+  const version = { ...record.version, renewal: 0 };
+  const end = await ask({
+    ...facts,
+    clock,
+    timeoutMs: pace.attemptTimeoutMs(call.log),
+    signal: call.signal,
+    log: call.log,
+    ask: async (sent) => {
+      const answer = await transport.confirm(endpoint, { election, version }, sent);
+      checkTrusted(answer.best, trust);
+      return answer;
+    },
+    judge: ({ leading }) => (leading ? 'leading' : 'not-leading'),
+  });
+  // The two addresses take turns until one works. A balancer may lead the detour to another elector.
+  if (detour === undefined) hints.unreachedElector = end.kind === 'failed' ? elector : undefined;
+  else if (end.kind === 'failed' || !end.answer.leading) hints.unreachedElector = undefined;
+  if (end.kind === 'failed') {
+    const { retryAfterMs } = end.error;
+    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
+  }
+  const { answer, roundTripMs } = end;
+  const { carried } = answer.best;
+  if (carried !== undefined) {
+    const source = { endpoint, nodeId: answer.electorId, via: 'confirm' } as const;
+    const receivedAtMs = clock.nowMs();
+    belief.observe({ carried, receivedAtMs, transitMs: transitMs(roundTripMs, 0), source });
+  }
+  const best = carried?.sealed.record.version;
+  const epoch = answer.best.status === 'current' ? best?.epoch : undefined;
+  if (announcesHandOver({ epoch, retryAfterMs: answer.retryAfterMs }, version.epoch))
+    call.limit.onHandOver(clock.nowMs());
+  const newest = belief.known ?? known;
+  const isAboutNewest = best !== undefined && isSameChange(best, newest.sealed.record.version);
+  const isEnough = shortfall(newest, call.requirement, clock.nowMs()) === undefined;
+  const leadingForMs = answer.leadingForMs - roundTripMs;
+  return answer.leading && isAboutNewest && isEnough && leadingForMs > 0
+    ? { kind: 'confirmed', known: newest, leadingForMs }
+    : { kind: 'retry', retryAfterMs: answer.retryAfterMs, isPushback: false };
+}
+
+/** The address at which the leader's own elector has sent the record, for example a forwarded port. */
+function detourTo({ sealed: { record }, source }: KnownRecord): Address | undefined {
+  const isOwn = record.kind === 'leader' && record.leader.id === source.nodeId;
+  return isOwn && source.via !== 'refusal' ? parseAddress(source.endpoint) : undefined;
+}
+
+/** @throws HeraldClientError `UNTRUSTED` when the answer carries a record that no trusted key has signed. */
+export function checkTrusted({ carried }: LeaderAnswer, trust: RecordCheck | undefined): void {
+  const untrusted = carried && trust?.objectionTo(carried.sealed);
+  if (untrusted !== undefined)
+    throw new HeraldClientError('UNTRUSTED', untrustedDetails[untrusted]);
+}
+
+/** A leader from outside Herald has no elector that could confirm it, so the call fails instead of waiting. */
+function foreignLeader({ sealed: { record } }: KnownRecord, call: PendingCall): HeraldClientError {
+  const id = record.kind === 'leader' ? record.leader.id : 'nobody';
+  const { attempts, redirects, retries } = call.log;
+  return new HeraldClientError(
+    'REJECTED',
+    `${id} leads ${record.election}, but cannot be verified: it is not a Herald elector, so ` +
+      `no elector can confirm it; call without verify, or let an elector campaign for it`,
+    { attempts, redirects, retries },
+  );
+}

@@ -1,0 +1,70 @@
+/**
+ * Reports why a watch has no leader to yield. A watch never gives up, so wrong seeds, keys or names would otherwise
+ * look like a quiet cluster. This file reads the monitor's attempts, and sends no requests of its own.
+ */
+import { failedCall } from './at-leader.ts';
+import { anyLeader, shortfall } from '../leader/belief.ts';
+import { PendingCall } from '../call/call.ts';
+import type { CancelTimer } from '../base/clock.ts';
+import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
+import { harmless } from '../hooks.ts';
+import type { Followed } from './followed.ts';
+import { TimeLimit } from '../call/time-limit.ts';
+
+/** Longer than a first connection or a change of leader usually takes. */
+const patienceMs = 2_000;
+
+/** Reports each kind of trouble once, if two checks in a row find no current leader. */
+export function reportTrouble(
+  followed: Followed,
+  onTrouble: (error: HeraldClientError) => void,
+): CancelTimer {
+  const { belief, parts } = followed;
+  const reported = new Set<ClientErrorCode>();
+  let wasLeaderless = false;
+  let cancel: CancelTimer;
+  const check = (): void => {
+    cancel = parts.clock.startTimer(patienceMs, check);
+    const isLeaderless = shortfall(belief.known, anyLeader, parts.clock.nowMs()) !== undefined;
+    const error = isLeaderless && wasLeaderless ? troubleOf(followed) : undefined;
+    wasLeaderless = isLeaderless;
+    if (!isLeaderless) reported.clear();
+    if (error === undefined || reported.has(error.code)) return;
+    reported.add(error.code);
+    harmless('onTrouble', onTrouble)(error);
+  };
+  check();
+  return () => {
+    cancel();
+  };
+}
+
+const warnedOf = new WeakSet<Followed>();
+
+/** For a program without `onTrouble`: one warning for each election, if a watch begins with nothing to yield. */
+export function warnOfSilence(followed: Followed): CancelTimer {
+  return followed.parts.clock.startTimer(patienceMs, () => {
+    if (followed.belief.known !== undefined || warnedOf.has(followed)) return;
+    warnedOf.add(followed);
+    const { code, message } = troubleOf(followed);
+    // Not every platform has a process.
+    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
+    process?.emitWarning?.(`watchLeader keeps trying: ${code}: ${message}`, 'HeraldWarning');
+  });
+}
+
+/** The error that `getLeader` would throw after waiting for `patienceMs`. */
+function troubleOf(followed: Followed): HeraldClientError {
+  const { monitor, name, parts } = followed;
+  using call = new PendingCall({
+    clock: parts.clock,
+    closing: parts.closing,
+    hooks: {},
+    requirement: anyLeader,
+    start: { what: 'getLeader', election: name },
+    signal: undefined,
+    limit: new TimeLimit(parts.clock.nowMs(), patienceMs),
+  });
+  monitor.copySearchesTo(call.log);
+  return failedCall(followed, call);
+}

@@ -1,0 +1,409 @@
+/**
+ * Runs the work of `withLeader`, and decides whether to retry it. Work that was refused before it ran is retried at the
+ * current leader. Work that may have run is retried only if it is declared idempotent. The work's own errors go to the
+ * caller.
+ *
+ *   find ──leader──► run ──returned──────────────────────────────► done
+ *    ▲                ├──threw an error of its own───────────────► rethrown
+ *    │                ├──may have run, and is not idempotent─────► UNREACHABLE, ABORTED
+ *    └───follow, or───┴──refused by this leader, or idempotent
+ *        back off
+ */
+import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
+import type { Address, Version } from '@herald/core';
+import type { CarriedRecord } from '@herald/wire';
+import { retry } from '../call/retry-policy.ts';
+import type { TryEnd } from '../call/retry-policy.ts';
+import type { KnownRecord } from '../leader/belief.ts';
+import type { AttemptOutcome } from '../base/attempts.ts';
+import type { PendingCall } from '../call/call.ts';
+import { startPatientTimer } from '../base/clock.ts';
+import { checked, HeraldClientError } from '../errors.ts';
+import { afterWorkRan } from '../call/may-have-run.ts';
+import type { Followed } from './followed.ts';
+import { areAllAt } from '../call/peers.ts';
+import type { LeaderResult } from '../leader/results.ts';
+import { causesOf } from '../base/thrown.ts';
+import type { Fields } from '../base/thrown.ts';
+import { announcesHandOver } from '../call/time-limit.ts';
+import { lastAnswerMs } from '../base/tuning.ts';
+import type { Reading, WorkFailure } from '../call/work-failure.ts';
+
+/** The second argument of the work. */
+export interface WorkContext {
+  /**
+   * Aborts when the leader is replaced or resigns, and when the call ends. If the leader is gone
+   * and the work is not idempotent, the abort waits 500 ms, because an answer may be on its way.
+   * Pass the signal on to the work's requests: the work is not retried until it has ended, and its
+   * result is discarded after the deadline. The signal never aborts once the work has returned. So
+   * if a stream should end when the leader changes, read it inside the work.
+   */
+  readonly signal: AbortSignal;
+  /**
+   * The newest version that the client knows, for the leader's guard: `herald-election`, `herald-lineage`,
+   * `herald-epoch`. Send them as headers of HTTP or as metadata of gRPC.
+   */
+  readonly headers: Readonly<Record<string, string>>;
+  /** 1 at first, then one more each time the work is repeated. */
+  readonly attempt: number;
+}
+
+/** The function that `withLeader` runs. It sends its request to `leader.address`. */
+export type Work<T> = (leader: LeaderResult, context: WorkContext) => Promise<T> | T;
+
+/** The work of `client.fetch`, which knows more about its request than a user's work can tell. */
+export type OwnWork<T> = (leader: LeaderResult, context: OwnWorkContext) => Promise<T> | T;
+
+export interface OwnWorkContext extends WorkContext {
+  /** Set by the work: whether its request may have reached the leader, so that an abort would fail the call. */
+  awaitsAnswer?: () => boolean;
+}
+
+type WorkEnd<T> =
+  | { readonly kind: 'returned'; readonly value: T }
+  | { readonly kind: 'threw'; readonly error: unknown }
+  /** The call ended first. The work continues, and its result is discarded. */
+  | { readonly kind: 'left' };
+
+/** Does `work` at one leader. */
+export async function runAt<T>(
+  followed: Followed,
+  call: PendingCall,
+  work: OwnWork<T>,
+  idempotent: boolean,
+  leader: LeaderResult,
+  known: KnownRecord,
+): Promise<TryEnd<T>> {
+  const { clock, counters } = followed.parts;
+  const unlisted = unlistedElector(followed, leader);
+  if (unlisted !== undefined) return awaitListing(followed, call, unlisted, leader);
+  if (!idempotent && isLeaving(followed, call, leader)) return retry;
+  counters.runs++;
+  const startedAtMs = clock.nowMs();
+  using term = new Term(followed, call, known, idempotent);
+  const end = await run(call, work, leader, term);
+  const durationMs = clock.nowMs() - startedAtMs;
+  const log = (outcome: AttemptOutcome, detail?: string): void => {
+    const attempt = { endpoint: leader.address, what: 'work', durationMs, outcome } as const;
+    call.log.add(detail === undefined ? attempt : { ...attempt, detail });
+  };
+  if (end.kind === 'returned') {
+    log('done');
+    return { kind: 'done', result: end.value };
+  }
+  if (end.kind === 'left') {
+    call.work.trace.noteRun();
+    log('pending');
+    return retry;
+  }
+  const { error } = end;
+  const failure = readFailure(followed, term, error, leader, idempotent);
+  log(failure === undefined ? 'failed' : outcomes[failure.kind], messageOf(error));
+  if (failure === undefined) {
+    // A `HeraldClientError` here comes from a call nested in the work. The caller will take it for
+    // the error of the outer call, so it must show that the outer work has partly run.
+    throw error instanceof HeraldClientError ? afterWorkRan(error) : error;
+  }
+  call.work.lastFailure = error;
+  const retryAfterMs = 'retryAfterMs' in failure ? failure.retryAfterMs : 0;
+  const mayHaveRun = !(await provesNothingRan(call, failure, leader));
+  if (mayHaveRun) call.work.trace.noteRun();
+  const { final } = failure;
+  if (final !== undefined) throw call.error(final.code, final.message, final.cause);
+  counters.repeats++;
+  // If the call has ended meanwhile, its error reports why it ended, and not this failure.
+  if (mayHaveRun && !idempotent && call.endReason === undefined)
+    throw notRepeated(followed, call, leader, failure, error);
+  if (failure.kind !== 'not-leader')
+    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
+  const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
+  if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
+  if (epoch > leader.epoch && !mayHaveRun) followed.hints.disowned = known;
+  const { known: carried } = failure;
+  const named = carried?.sealed.record;
+  const refusal = { epoch: named?.kind === 'leader' ? named.version.epoch : epoch, retryAfterMs };
+  if (leader.status === 'current' && announcesHandOver(refusal, leader.epoch))
+    call.limit.onHandOver(clock.nowMs());
+  // The refusal may date from any moment of the run, so the whole run is added to the record's age.
+  if (carried !== undefined)
+    observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
+  return { kind: 'retry', retryAfterMs, isPushback: false };
+}
+
+/**
+ * P5.3: only a refusal by this leader proves that nothing ran. Any other refusal may have come after the request ran,
+ * for example from a database or from the target of a redirect.
+ */
+function provesNothingRan(
+  call: PendingCall,
+  { kind, peers }: Reading,
+  { address }: LeaderResult,
+): boolean | Promise<boolean | undefined> {
+  if (kind !== 'not-sent' && kind !== 'not-leader') return false;
+  return peers === undefined || call.waitFor(areAllAt(peers, address));
+}
+
+const outcomes = {
+  'not-leader': 'not-leading',
+  'not-sent': 'unreachable',
+  cancelled: 'overtaken',
+  lost: 'lost',
+  busy: 'busy',
+} satisfies Record<WorkFailure['kind'], AttemptOutcome>;
+
+/** Runs the work, and resolves when it or the call ends. Never rejects. */
+function run<T>(
+  call: PendingCall,
+  work: OwnWork<T>,
+  leader: LeaderResult,
+  context: OwnWorkContext,
+): Promise<WorkEnd<T>> {
+  // The async wrapper turns a synchronous throw of the work into a rejection.
+  const start = async (): Promise<T> => work(leader, context);
+  return new Promise((resolve) => {
+    call.onEnd(() => {
+      resolve({ kind: 'left' });
+    });
+    const running = call.observer?.aroundWork?.(leader, start) ?? start();
+    running.then(
+      (value) => {
+        resolve({ kind: 'returned', value });
+      },
+      (error: unknown) => {
+        resolve({ kind: 'threw', error });
+      },
+    );
+  });
+}
+
+/** A record that the program received from a source other than this client's own requests. */
+export interface HeardRecord {
+  /** The signed record, with its age and hops as the sender stated them. */
+  readonly carried: CarriedRecord;
+  /** `host:port` of the sender. */
+  readonly endpoint: string;
+  /** How long the answer that carried it took, in milliseconds; counted into the record's age. */
+  readonly roundTripMs: number;
+}
+
+/** Adopts the record of a refusal, if it is newer than the known one. */
+export function observeRefusal(
+  { belief, name, parts }: Followed,
+  { carried, endpoint }: Pick<HeardRecord, 'carried' | 'endpoint'>,
+  transitMs: number,
+): void {
+  const { record } = carried.sealed;
+  if (record.election !== name) return;
+  const source = { endpoint, nodeId: record.issuer, via: 'refusal' } as const;
+  belief.observe({ carried, receivedAtMs: parts.clock.nowMs(), transitMs, source });
+}
+
+/** The elector of a leader that gets no work until a member has confirmed that elector. */
+function unlistedElector({ parts }: Followed, leader: LeaderResult): Address | undefined {
+  const { targets } = parts;
+  const { electorAddress } = leader;
+  // A leader from outside Herald has no elector whose membership could be checked.
+  if (electorAddress === undefined || targets.hasAllowList) return undefined;
+  return targets.mayAsk(electorAddress) ? undefined : electorAddress;
+}
+
+/** P13.4: waits for a member to confirm `elector`. */
+async function awaitListing(
+  { parts }: Followed,
+  call: PendingCall,
+  elector: Address,
+  { address, source }: LeaderResult,
+): Promise<TryEnd<never>> {
+  const isMember = await call.waitFor(parts.lists.mayAsk(elector, source.endpoint));
+  if (isMember !== false) return { kind: 'waited' };
+  const detail = `its elector ${elector} is not among the members`;
+  call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
+  return retry;
+}
+
+/**
+ * P5.9: a leader that has named a successor may close its server at any moment, and a request that meets the closing
+ * connection cannot be repeated. A client with a working watch hears of the successor long before that.
+ */
+function isLeaving(
+  { belief, hints, monitor }: Followed,
+  call: PendingCall,
+  leader: LeaderResult,
+): boolean {
+  const { address: endpoint, status } = leader;
+  if (hints.disowned !== belief.known || monitor.seesRenewals || status !== 'current') return false;
+  const detail = 'not sent, because this leader has named a later epoch';
+  call.log.add({ endpoint, what: 'work', durationMs: 0, outcome: 'not-leading', detail });
+  return true;
+}
+
+function isSameLeadership(known: KnownRecord | undefined, { epoch, lineage }: Version): boolean {
+  const record = known?.sealed.record;
+  return (
+    record?.kind === 'leader' &&
+    record.version.epoch === epoch &&
+    record.version.lineage === lineage
+  );
+}
+
+/** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
+function readFailure(
+  { name, parts }: Followed,
+  term: Term,
+  error: unknown,
+  { address }: LeaderResult,
+  idempotent: boolean,
+): Reading | undefined {
+  const { abortReason } = term;
+  const causes = abortReason === undefined ? [] : causesOf(error);
+  if (causes.some((cause) => cause === abortReason)) return { kind: 'cancelled' };
+  const failure = parts.readFailure(error, address);
+  switch (failure?.kind) {
+    case undefined:
+      // Each library has its own error for an abort, and many drop the signal's reason.
+      return tryRead(() => causes.some(mentionsAbort)) ? { kind: 'cancelled' } : undefined;
+    case 'not-leader':
+      // A refusal about another election comes from a call that the work made on its own.
+      return (failure.election ?? name) === name || failure.final ? failure : undefined;
+    case 'cancelled':
+      // A cancellation is Herald's doing only if the leader was replaced or resigned. Otherwise it
+      // is the work's own error.
+      return term.isOver ? failure : undefined;
+    case 'busy':
+      return idempotent ? failure : undefined;
+    default:
+      return failure;
+  }
+}
+
+function mentionsAbort({ name, code, message }: Fields): boolean {
+  return [name, code, message].some(
+    (text) => typeof text === 'string' && /abort|cancel/i.test(text),
+  );
+}
+
+function notRepeated(
+  { name }: Followed,
+  call: PendingCall,
+  { address, epoch }: LeaderResult,
+  failure: WorkFailure,
+  cause: unknown,
+): HeraldClientError {
+  const isOvertaken = failure.kind === 'cancelled';
+  const who = `the leader of ${name} at ${address} (epoch ${String(epoch)})`;
+  const lost = `the connection to ${who} was lost during the work: ${messageOf(cause)}`;
+  const refused = `the work met a refusal that may not come from ${who}, or came after a redirect: ${messageOf(cause)}`;
+  const what = {
+    cancelled: `${who} was overtaken during the work`,
+    lost,
+    busy: lost,
+    'not-sent': refused,
+    'not-leader': refused,
+  }[failure.kind];
+  return call.error(
+    isOvertaken ? 'ABORTED' : 'UNREACHABLE',
+    `${what}; the work may have run and is not declared idempotent, so it is not repeated: find out whether it ran`,
+    cause,
+  );
+}
+
+/**
+ * The context of one run at one leader. It aborts the work's signal when a newer epoch is known, when the leader has
+ * resigned, and when the call ends. A run at a replaced leader is still awaited, because work that the leader has
+ * acknowledged is done.
+ */
+class Term implements OwnWorkContext, Disposable {
+  declare awaitsAnswer?: () => boolean;
+  readonly attempt: number;
+  /** The client has learnt of a newer epoch, or that the leader resigned. */
+  isOver = false;
+  readonly #followed: Followed;
+  readonly #known: KnownRecord;
+  readonly #cleanups: (() => void)[];
+  #controller: AbortController | undefined;
+  #reason: unknown;
+
+  constructor(followed: Followed, call: PendingCall, known: KnownRecord, idempotent: boolean) {
+    const { belief, monitor, name, parts } = followed;
+    const { version } = known.sealed.record;
+    let renewed = known;
+    this.attempt = ++call.work.runs;
+    this.#followed = followed;
+    this.#known = known;
+    this.#cleanups = [
+      belief.onChange(() => {
+        if (belief.known === undefined || this.isOver) return;
+        const nowMs = parts.clock.nowMs();
+        // If only the leader's address has changed, work at the old address continues.
+        if (isSameLeadership(belief.known, version)) {
+          // A leader that steps down withdraws its record, which does not show that it fell silent.
+          if (validForMs(belief.known, nowMs) > 0) renewed = belief.known;
+          return;
+        }
+        this.isOver = true;
+        const { epoch, lineage } = belief.known.sealed.record.version;
+        const hasResigned = epoch === version.epoch && lineage === version.lineage;
+        const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
+        const reason = new HeraldClientError('ABORTED', `the leader of ${name} ${what}`);
+        // A deployment stops the watched member too, so the client's copy can expire although it was renewed.
+        const mayBeValid = validForMs(renewed, nowMs) > 0 || !monitor.seesRenewals;
+        if (idempotent) this.#abort(reason);
+        else this.#abortSoon(reason, mayBeValid);
+      }),
+      call.onEnd(() => {
+        const { callerSignal, endReason } = call;
+        const code = endReason === 'closed' ? 'CLOSED' : 'DEADLINE_EXCEEDED';
+        const message = `the call to the leader of ${name} ended: ${String(endReason)}`;
+        const isAborted = endReason === 'aborted';
+        this.#abort(isAborted ? callerSignal?.reason : new HeraldClientError(code, message));
+      }),
+    ];
+  }
+
+  /** Created on demand, because creating a signal takes longer than the rest of a call. */
+  get signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      if (this.#reason !== undefined) this.#controller.abort(this.#reason);
+    }
+    return this.#controller.signal;
+  }
+
+  get headers(): Readonly<Record<string, string>> {
+    const { belief, name } = this.#followed;
+    const { epoch, lineage } = (belief.known ?? this.#known).sealed.record.version;
+    return {
+      'herald-election': name,
+      'herald-lineage': String(lineage),
+      'herald-epoch': String(epoch),
+    };
+  }
+
+  /** `undefined` unless the work has taken the signal, and the signal has aborted. */
+  get abortReason(): unknown {
+    const reason: unknown = this.#controller?.signal.reason;
+    return reason;
+  }
+
+  [Symbol.dispose](): void {
+    for (const cleanUp of this.#cleanups) cleanUp();
+  }
+
+  /**
+   * P5.8: a leader that was replaced while its record was valid has handed over, or its last will has. It will
+   * answer or close the connection, so a request that it has received is left to the call's limit.
+   */
+  #abortSoon(reason: unknown, mayBeValid: boolean): void {
+    const { parts } = this.#followed;
+    const abort = (): void => {
+      if (mayBeValid && this.awaitsAnswer?.() === true) this.#abortSoon(reason, mayBeValid);
+      else this.#abort(reason);
+    };
+    this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));
+  }
+
+  #abort(reason: unknown): void {
+    this.#reason ??= reason;
+    this.#controller?.abort(reason);
+  }
+}
