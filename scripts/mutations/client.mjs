@@ -80,7 +80,12 @@ export const client = [
       'this.#open > 0 || nowMs < this.#busyUntilMs',
       'false',
     ],
-    ['P13.2', 'every connection is kept', 'transport.keepOnly?.(endpoints.standing);', ''],
+    [
+      'P13.2',
+      'every connection is kept',
+      'restMs);\n      transport.keepOnly?.(endpoints.standing);',
+      'restMs);',
+    ],
   ]),
   editsOf('packages/client/src/discovery/pace.ts', cost, [
     [
