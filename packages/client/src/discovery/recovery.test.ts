@@ -16,16 +16,13 @@ async function workWithin(fleet: Fleet, limitMs: number): Promise<bigint | undef
 }
 
 test('P5.10: a watch whose first answer was late is replaced at once, however many searches failed before', async () => {
-  for (const seed of [1, 2, 3, 4]) {
+  for (const seed of [1, 2, 3, 4, 5, 6]) {
     await using fleet = new Fleet({ ...oneSeed, electors: 1, seed });
     await fleet.start();
-    const only = fleet.watched;
-    only.behaviour = 'refuses';
-    only.dropWatches();
-    await fleet.time.advance(10_000);
-    only.behaviour = 'answers';
-    fleet.stallMembers(5_000);
-    await fleet.time.advance(5_000);
+    const stalledMs = 120_000 + 7_000 * seed;
+    fleet.stallMembers(stalledMs);
+    fleet.watched.dropWatches();
+    await fleet.time.advance(stalledMs);
     assert.ok((await fleet.informedAfterMs(2_000)) < Infinity, `seed ${seed}`);
   }
 });
