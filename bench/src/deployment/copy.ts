@@ -56,7 +56,7 @@ async function speedUpJobs(): Promise<void> {
   const { processClock } = (await inside('time/clock.js')) as {
     processClock: { dayMs: () => number };
   };
-  const { pace } = (await inside('options/config.js')) as { pace: { dayClockStepMs: number } };
+  const { pace } = (await inside('config.js')) as { pace: { dayClockStepMs: number } };
   pace.dayClockStepMs = 50;
   processClock.dayMs = () => Math.floor(monotonicNowMs() * 60);
 }

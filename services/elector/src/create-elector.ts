@@ -16,17 +16,17 @@ import type { ReservedId } from './options/any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
 import { closeOnSignal } from './term/signals.ts';
-import { defaults } from './options/config.ts';
+import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';
 import { whyNoGuardian } from './last-will/index.ts';
-import { ElectorMeter } from './report/metrics.ts';
+import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import { checkedEtcdTls, openProtection } from './options/credentials.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './options/settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './options/settings.ts';
-import { warnOfTwin } from './report/warn-of-twin.ts';
+import { warnOfTwin } from './warn-of-twin.ts';
 
 /**
  * Starts an elector, which campaigns in its elections and publishes the leader to all nodes.

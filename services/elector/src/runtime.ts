@@ -18,7 +18,7 @@ import { ControlLoop } from './campaign/control-loop.ts';
 import type { ControlLoopOptions } from './campaign/control-loop.ts';
 import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './time/clock.ts';
-import { defaults } from './options/config.ts';
+import { defaults } from './config.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { EtcdHistory, raiseLineage } from './lineage/index.ts';
 import type { RaiseAnswer } from './lineage/index.ts';

@@ -2,7 +2,7 @@
  * Fetches the values of candidates' keys, once per change. A read of the elections returns only key
  * names, because other users can store values of any size below an election.
  */
-import { electorLimits } from '../options/config.ts';
+import { electorLimits } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isTooLarge } from '../etcd/etcd-errors.ts';
 import type { Etcd, EtcdKey, KeyHead, KeysRead } from '../etcd/etcd.ts';

@@ -9,7 +9,7 @@
 import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';
 import { encodeRecord, printableText, WireError } from '@herald/wire';
-import { defaults, electorLimits } from '../options/config.ts';
+import { defaults, electorLimits } from '../config.ts';
 import { isText } from '../etcd/bytes.ts';
 import { formatLeaseId } from '../etcd/etcd.ts';
 import type { KeyHead } from '../etcd/etcd.ts';

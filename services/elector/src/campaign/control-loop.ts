@@ -14,7 +14,7 @@
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { Meter } from '../report/meter.ts';

@@ -2,7 +2,7 @@
  * Detects a second elector with the same id or address. The result is only reported to operators.
  */
 import type { Leader } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Profile } from './candidate.ts';
 import type { CandidateKey } from './election-cache.ts';
 

@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';

@@ -6,7 +6,7 @@
  */
 import { isInstance } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { TroubleLog } from '../report/trouble.ts';
 import { isAborted, untilAborted } from '../time/wait.ts';

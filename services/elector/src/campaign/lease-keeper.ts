@@ -4,7 +4,7 @@
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { Clock, processClock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { Lease, Ticket } from './lease.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };

@@ -12,7 +12,7 @@
 import { assert } from '@herald/core';
 import type { Version } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
 import type { Cause, CauseCode } from '../term/cause.ts';

@@ -7,7 +7,7 @@
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { CandidateKey } from './election-cache.ts';
 

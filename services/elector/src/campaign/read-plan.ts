@@ -5,7 +5,7 @@
  * out of the reads), so the others continue. No other failure sets an election aside.
  */
 import type { ElectionName } from '@herald/core';
-import { electorLimits } from '../options/config.ts';
+import { electorLimits } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
 import type { KeyRange } from '../etcd/watch.ts';

@@ -4,7 +4,7 @@
  */
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Campaign, LoopHandle, LoopOptions } from './campaign.ts';
 import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, Situation, Step } from './decide.ts';

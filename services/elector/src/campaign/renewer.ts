@@ -9,7 +9,7 @@
 import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { Changes } from '../time/wait.ts';
 import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';

@@ -5,7 +5,7 @@ import { ProcessError } from '@herald/program';
 import type { History, JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import { formatClusterPath } from '../campaign/candidate.ts';
 import { processClock } from '../time/clock.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { readHistory } from '../history/index.ts';

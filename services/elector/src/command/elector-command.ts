@@ -17,7 +17,7 @@ import type { CommandContext } from '@herald/program';
 import { processLimits } from '@herald/program/embedding';
 import type { Readiness } from '@herald/program/http';
 import { Registry } from 'prom-client';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import { startElector } from '../create-elector.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import type { Elector } from '../elector.ts';

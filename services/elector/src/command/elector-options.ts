@@ -19,7 +19,7 @@ import {
   wholeNumber,
 } from '@herald/program';
 import type { OptionProblem, ParsedOptions } from '@herald/program';
-import { defaults, electorLimits } from '../options/config.ts';
+import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import { parseElection, takeSettings } from '../options/settings.ts';
 import type { GivenOptions } from '../options/settings.ts';

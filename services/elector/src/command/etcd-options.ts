@@ -12,7 +12,7 @@ import {
 import type { KeyOptions, OptionProblem, ParsedOptions } from '@herald/program';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { parsePrefix } from '../campaign/candidate.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 
 export const etcdOptions = defineOptions({
   etcd: {

@@ -2,7 +2,7 @@
  * The commands of this package, their limits, and the health check of the service that runs beside
  * them.
  */
-export { electorLimits } from '../options/config.ts';
+export { electorLimits } from '../config.ts';
 export { electorCommand } from './elector-command.ts';
 export { askEtcdDirectly } from './ask-etcd.ts';
 export type { StoredInEtcd } from './ask-etcd.ts';

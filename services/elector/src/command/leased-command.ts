@@ -1,7 +1,7 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
 import { defineOptions, durationMs } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
-import { electorLimits } from '../options/config.ts';
+import { electorLimits } from '../config.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 

@@ -15,7 +15,7 @@ import type { OptionProblem, ParsedOptions } from '@herald/program';
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import { processClock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
 import type { DueRun } from '../jobs/index.ts';
 import {

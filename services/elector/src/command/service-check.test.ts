@@ -11,7 +11,7 @@ import { heraldWith, ProgramHere } from '@herald/program/testing';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { healthOf } from '../campaign/health.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
 import { electorCommand } from './elector-command.ts';
 import { createHealthCheck } from './service-check.ts';

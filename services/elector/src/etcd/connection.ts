@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Clock } from '../time/clock.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import { untilAborted } from '../time/wait.ts';
 import type {

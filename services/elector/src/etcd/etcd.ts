@@ -6,7 +6,7 @@
  * Leases have a connection of their own. A renewal uses both connections, so neither fails unnoticed.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
-import { electorLimits } from '../options/config.ts';
+import { electorLimits } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';

@@ -10,7 +10,7 @@ import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grp
 import { Etcd3 } from 'etcd3';
 import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import { dialTarget, openOwnedChannel, withoutAddressAsServerName } from '@herald/wire';
-import { defaults, electorLimits } from '../options/config.ts';
+import { defaults, electorLimits } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type {
   EtcdChannel,

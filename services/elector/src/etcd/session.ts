@@ -11,7 +11,7 @@ import { assert } from '@herald/core';
 import type { Random } from '@herald/core';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
-import { defaults, pace } from '../options/config.ts';
+import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import type { OpenChannel } from './channel.ts';
 import { EtcdConnection } from './connection.ts';

@@ -10,7 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
 export interface EtcdUser {

@@ -4,7 +4,7 @@ import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { reasonOf } from './etcd-errors.ts';
 import { untilAborted } from '../time/wait.ts';

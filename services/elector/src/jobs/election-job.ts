@@ -10,7 +10,7 @@ import {
 } from '@herald/core';
 import { silentLogger } from '@herald/program/embedding';
 import { optionCheck } from '@herald/wire';
-import { electorLimits } from '../options/config.ts';
+import { electorLimits } from '../config.ts';
 import { checked, describeTrouble, invalidArgument } from '../errors.ts';
 import { Turns } from '../time/wait.ts';
 import type { JobContext } from './job-context.ts';

@@ -14,7 +14,7 @@ import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import { runAs } from '../term/work.ts';
 import type { Work } from '../term/work.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import { TroubleLog } from '../report/trouble.ts';
 import { Changes, untilAborted } from '../time/wait.ts';

@@ -6,7 +6,7 @@
 import type { ElectionName } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../lineage/index.ts';
 import { isAborted } from '../time/wait.ts';

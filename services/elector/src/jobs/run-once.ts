@@ -4,7 +4,7 @@
  * schedule, and this file only decides when the process is done.
  */
 import type { ElectionName } from '@herald/core';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble, ElectorError, isElectorError } from '../errors.ts';
 import { futureRunError, standingOf } from './decide-run.ts';
 import { refuseHeld } from './give-order.ts';

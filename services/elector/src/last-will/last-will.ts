@@ -16,7 +16,7 @@ import type { Random } from '@herald/core';
 import { systemClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
 import type { LeaseRoute } from '../etcd/etcd.ts';

@@ -23,7 +23,7 @@ import { join } from 'node:path';
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { untilAborted } from '../time/wait.ts';

@@ -42,7 +42,7 @@ import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { LeaseObserver } from '../campaign/lease-keeper.ts';
 import type { Clock } from '../time/clock.ts';
-import { defaults, electorLimits } from './config.ts';
+import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 import { describeTrouble } from '../errors.ts';
 import type { OpenChannel } from '../etcd/channel.ts';

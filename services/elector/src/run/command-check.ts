@@ -11,7 +11,7 @@ import { healthOf } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 
 /**

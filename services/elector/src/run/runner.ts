@@ -23,7 +23,7 @@ import { signalOf } from '../term/cause.ts';
 import { ownManner } from '../term/manner.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { CommandFailed, formatTime, RunRemark } from '../jobs/index.ts';

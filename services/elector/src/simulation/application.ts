@@ -7,7 +7,7 @@ import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
 import type { Patience } from '../term/manner.ts';
 import type { Candidacy } from '../candidacy.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import type { DueRun } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';
 import { HandOverChecks } from './hand-over-checks.ts';

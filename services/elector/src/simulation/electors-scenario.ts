@@ -2,7 +2,7 @@
 import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { GuestScenario } from '@herald/simulator';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import { planned } from '../term/manner.ts';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';

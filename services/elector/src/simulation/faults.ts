@@ -5,7 +5,7 @@
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { Manner } from '../term/manner.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';

@@ -4,7 +4,7 @@
  */
 import type { Campaign } from '../campaign/campaign.ts';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Leadership } from './leadership.ts';
 import type { Term } from './term.ts';
 

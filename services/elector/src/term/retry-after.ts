@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '@herald/core';
 import type { LeaderAnswer } from '@herald/wire';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 
 /**
  * The retry delay in whole milliseconds. It is 0 if the record names another elector that can lead,

@@ -2,7 +2,7 @@
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';
 import { hasSuccessor } from '../campaign/decide.ts';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../options/config.ts';
+import { pace } from '../config.ts';
 import type { Gossip } from '../gossip.ts';
 
 export interface Surroundings {

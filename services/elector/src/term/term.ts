@@ -12,7 +12,7 @@
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
-import { defaults } from '../options/config.ts';
+import { defaults } from '../config.ts';
 import { isAborted } from '../time/wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';

@@ -3,7 +3,7 @@
  * other visible failure.
  */
 import type { Warn } from '@herald/core';
-import type { Elector } from '../elector.ts';
+import type { Elector } from './elector.ts';
 
 const checkEveryMs = 1_000;
 

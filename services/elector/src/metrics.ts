@@ -8,9 +8,9 @@ import {
   samplesOf,
 } from '@herald/gossip-node/metrics';
 import type { Credentials, EtcdMaterial } from '@herald/wire';
-import type { Candidacy } from '../candidacy.ts';
-import type { Elector } from '../elector.ts';
-import type { Meter } from './meter.ts';
+import type { Candidacy } from './candidacy.ts';
+import type { Elector } from './elector.ts';
+import type { Meter } from './report/meter.ts';
 
 /** The buckets range from a loopback round trip to the timeout of a renewal. */
 const durationBucketsSeconds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5];
