@@ -269,7 +269,7 @@ export default defineConfig([
   },
   {
     // The simulator runs these in virtual time.
-    files: ['services/elector/src/{campaign,etcd,history,jobs,lineage,term}/*.ts'],
+    files: ['services/elector/src/{campaign,etcd,hand-over,history,jobs,lineage,term}/*.ts'],
     ignores: ['**/*.test.ts', '**/grpc-channel.ts', '**/signals.ts', '**/other-listeners.ts'],
     rules: {
       'no-restricted-globals': [

@@ -82,7 +82,7 @@ async function buildSignalsOf({ commit }) {
   ]);
   await run('tar', '-xf', archive, '-C', scratch);
   await build({
-    input: ['term/signals.ts', 'close-on-signal.ts']
+    input: ['hand-over/signals.ts', 'term/signals.ts', 'close-on-signal.ts']
       .map((path) => join(scratch, commit, path))
       .find(existsSync),
     platform: 'node',

@@ -37,7 +37,7 @@ const CONCURRENCY = { fast: 6, slow: 4 };
 const elector = (...folders) => folders.map((folder) => join('services/elector/src', folder));
 const GROUPS = [
   ['integration-tests'],
-  elector('campaign', 'term', 'guard', 'http'),
+  elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   elector('command', 'etcd'),
   elector('.', 'jobs'),
   elector('history', 'lineage', 'simulation'),

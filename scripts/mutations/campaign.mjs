@@ -124,8 +124,8 @@ export const campaign = [
     ],
   ),
   editsOf(
-    'campaign/lease.ts',
-    ['campaign/lease', ...simulation],
+    'term/lease.ts',
+    ['term/lease', ...simulation],
     [
       [
         'P1.1',

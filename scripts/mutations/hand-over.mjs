@@ -71,8 +71,8 @@ export const handOver = [
     ],
   ),
   editsOf(
-    'term/signals.ts',
-    ['term/signals'],
+    'hand-over/signals.ts',
+    ['hand-over/signals'],
     [
       [
         'P12.3',
@@ -84,7 +84,7 @@ export const handOver = [
   ),
   editsOf(
     'command/elector-command.ts',
-    ['term/signals'],
+    ['hand-over/signals'],
     [
       [
         'P12.3',
@@ -96,7 +96,7 @@ export const handOver = [
   ),
   editsOf(
     'command/run-command.ts',
-    ['term/signals'],
+    ['hand-over/signals'],
     [['P12.3', 'a signal kills the command of herald run', 'elector.leave()', 'elector.close()']],
   ),
   editsOf(
@@ -372,8 +372,8 @@ export const handOver = [
     ],
   ),
   editsOf(
-    'term/other-listeners.ts',
-    ['term/other-listeners'],
+    'hand-over/other-listeners.ts',
+    ['hand-over/other-listeners'],
     [
       ['P12.6', "the signal cuts a program's own handler", 'if (isLeft) when(', 'when('],
       [
@@ -392,8 +392,8 @@ export const handOver = [
     ],
   ),
   editsOf(
-    'term/linger.ts',
-    ['term/linger'],
+    'hand-over/linger.ts',
+    ['hand-over/linger'],
     [
       ['P12.4', 'a former leader exits while it is called', ' || ended.some(isCalled)', ''],
       ['P12.4', 'a former leader exits right after a stall', '> stalledStepMs', '> Infinity'],
@@ -504,7 +504,7 @@ export const handOver = [
     ],
   ),
   editsOf(
-    'term/signals.ts',
+    'hand-over/signals.ts',
     ['create-elector'],
     [
       [
@@ -543,7 +543,7 @@ export const handOver = [
     ['P12.5', 'a run waits for itself', '? callingWork() :', '? undefined :'],
     ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
   ]),
-  editsOf('term/leadership-loops.ts', handOvers, [
+  editsOf('hand-over/leadership-loops.ts', handOvers, [
     [
       'P12.3',
       'the body of a loop is no work',
@@ -560,8 +560,8 @@ export const handOver = [
     ],
   ]),
   editsOf(
-    'term/hand-over.ts',
-    [...simulation, 'term/hand-over'],
+    'hand-over/hand-over.ts',
+    [...simulation, 'hand-over/hand-over'],
     [
       [
         'P1.9',

@@ -41,12 +41,12 @@ export const history = [
       'when([], {',
     ],
   ]),
-  editsOf('term/shutdown.ts', written, [
+  editsOf('hand-over/shutdown.ts', written, [
     ['P16.2', 'a shutdown records nothing', 'Math.min(leftMs, recordMsMax)', '0'],
     ['P16.4', 'a shutdown waits for the history', 'recordMsMax = 1_000', 'recordMsMax = 60_000'],
   ]),
   editsOf(
-    'term/leadership-loops.ts',
+    'hand-over/leadership-loops.ts',
     ['simulation/planned-change'],
     [
       [

@@ -32,7 +32,7 @@ export const wiring = [
       'begin(() => {}, (why) => {',
     ],
   ]),
-  editsOf('term/shutdown.ts', elector, [
+  editsOf('hand-over/shutdown.ts', elector, [
     ['P12.4', 'wiring: the linger ignores callers', '() => term.calledAtMs', '() => -Infinity'],
     [
       'P12.4',

@@ -9,7 +9,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector, startElector } from './create-elector.ts';
 import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
-import { newsMs } from './term/linger.ts';
+import { newsMs } from './hand-over/linger.ts';
 import { fence } from './guard/fence.ts';
 
 const leadingProgram = fileURLToPath(new URL('./testing/leading-program.js', import.meta.url));

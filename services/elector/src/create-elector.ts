@@ -15,7 +15,7 @@ import { onAnyPort, reserveIdForPortZero } from './options/any-port.ts';
 import type { ReservedId } from './options/any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
-import { closeOnSignal } from './term/signals.ts';
+import { closeOnSignal } from './hand-over/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';

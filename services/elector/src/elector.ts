@@ -12,7 +12,7 @@ import type { EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
 import { ownManner, planned } from './term/manner.ts';
 import type { Manner } from './term/manner.ts';
-import type { Listener } from './term/shutdown.ts';
+import type { Listener } from './hand-over/shutdown.ts';
 
 export interface CloseOptions extends GracefulOptions {
   /** How long to wait for etcd, in milliseconds. If it does not answer, the leases expire. Default: 2000. */

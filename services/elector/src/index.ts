@@ -6,7 +6,7 @@ export type { CloseOptions } from './elector.ts';
 export { Candidacy } from './candidacy.ts';
 export type { CampaignState } from './campaign/campaign.ts';
 export type { GracefulOptions, ProfileChange, StepDownOptions } from './candidacy.ts';
-export type { EndedLeadership } from './term/hand-over.ts';
+export type { EndedLeadership } from './hand-over/hand-over.ts';
 export type { Leadership } from './term/leadership.ts';
 export type { Profile } from './campaign/candidate.ts';
 export type { DueRun, ScheduleOptions } from './jobs/index.ts';

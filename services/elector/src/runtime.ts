@@ -28,11 +28,11 @@ import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
 import type { ElectorExtras, ElectorSettings } from './options/settings.ts';
 import type { Gossip } from './gossip.ts';
-import { applyPause, leave } from './term/hand-over.ts';
+import { applyPause, leave } from './hand-over/hand-over.ts';
 import { planned } from './term/manner.ts';
 import type { Manner } from './term/manner.ts';
-import { shutDown } from './term/shutdown.ts';
-import type { Listener } from './term/shutdown.ts';
+import { shutDown } from './hand-over/shutdown.ts';
+import type { Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
 
 type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;

@@ -23,8 +23,8 @@ import type { ElectionView } from './decide.ts';
 import { DuplicateDetector } from './duplicate.ts';
 import type { CandidateKey, ElectionCache } from './election-cache.ts';
 import type { HealthCheck } from './health.ts';
-import { Ticket } from './lease.ts';
-import type { Lease, OnEnd } from './lease.ts';
+import { Ticket } from '../term/lease.ts';
+import type { Lease, OnEnd } from '../term/lease.ts';
 import type { PauseKey } from './pause-key.ts';
 import { Publisher } from './publisher.ts';
 

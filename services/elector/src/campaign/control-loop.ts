@@ -29,7 +29,7 @@ import type { ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
 import type { LeaseKeeperOptions } from './lease-keeper.ts';
-import type { Lease } from './lease.ts';
+import type { Lease } from '../term/lease.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
 import type { ReconcilerOptions } from './reconciler.ts';

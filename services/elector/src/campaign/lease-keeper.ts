@@ -13,7 +13,7 @@ import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
 import type { Campaign, LoopOptions } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
-import { Lease } from './lease.ts';
+import { Lease } from '../term/lease.ts';
 import { halves } from './read-plan.ts';
 
 /**

@@ -4,7 +4,7 @@ import type { Logger } from '@herald/program/log';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { Meter } from '../report/meter.ts';
 import type { Cause } from '../term/cause.ts';
-import type { Lease } from './lease.ts';
+import type { Lease } from '../term/lease.ts';
 
 export interface ReportOptions {
   readonly logger: Logger;

@@ -15,7 +15,7 @@ import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
 import type { LeaseKeeperOptions } from './lease-keeper.ts';
-import type { Lease } from './lease.ts';
+import type { Lease } from '../term/lease.ts';
 import { isGone } from './own-keys.ts';
 import type { OwnKeys } from './own-keys.ts';
 import { RenewalReport } from './renewal-report.ts';

@@ -8,7 +8,7 @@
 import { Backoff, limits, TokenBucket } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
 import type { CampaignOptions, LeadershipRecorder, LoopOptions } from '../campaign/campaign.ts';
-import type { Ticket } from '../campaign/lease.ts';
+import type { Ticket } from '../term/lease.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import type { Meter } from '../report/meter.ts';

@@ -15,7 +15,7 @@ import type { Profile } from '../campaign/candidate.ts';
 import { versionOf } from '../campaign/decide.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Leadership } from '../term/leadership.ts';
-import { Lease } from '../campaign/lease.ts';
+import { Lease } from '../term/lease.ts';
 import { Candidacy } from '../candidacy.ts';
 import type { CandidacyOptions } from '../candidacy.ts';
 import { invalidArgument } from '../errors.ts';

@@ -4,7 +4,7 @@
  * work that has ended by then overlaps no other leader's.
  */
 import { BrokenPromise } from '@herald/simulator';
-import type { Ending } from '../campaign/lease.ts';
+import type { Ending } from '../term/lease.ts';
 import type { Patience } from '../term/manner.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';

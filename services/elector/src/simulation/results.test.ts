@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { successorOf } from '../term/successor.ts';
+import { successorOf } from '../hand-over/successor.ts';
 import { compareTokens, fence, leaderGuard } from '../guard/index.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { candidacyOf, election, threeInLine } from './scene.ts';

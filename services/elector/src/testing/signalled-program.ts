@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
-import type * as CloseOnSignal from '../term/signals.ts';
+import type * as CloseOnSignal from '../hand-over/signals.ts';
 
 type OnExit = (hook: () => void) => void;
 
@@ -96,7 +96,7 @@ const parts: Readonly<Record<string, () => unknown>> = {
   'cleans-first': () => process.prependOnceListener('SIGTERM', () => void cleanUp()),
   // Another copy of the module, with an elector that closes long before the leader does.
   'second-copy': async () => {
-    const url = new URL('../term/signals.js?copy', import.meta.url).href;
+    const url = new URL('../hand-over/signals.js?copy', import.meta.url).href;
     const copy = (await import(url)) as typeof CloseOnSignal;
     const release = copy.closeOnSignal({
       stop: () => Promise.resolve().then(release),

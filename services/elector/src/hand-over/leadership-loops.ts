@@ -5,8 +5,8 @@
 import type { Campaign } from '../campaign/campaign.ts';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import type { Leadership } from './leadership.ts';
-import type { Term } from './term.ts';
+import type { Leadership } from '../term/leadership.ts';
+import type { Term } from '../term/term.ts';
 
 export type Leaderships = AsyncGenerator<Leadership, void, undefined>;
 

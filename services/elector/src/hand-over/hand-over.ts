@@ -1,6 +1,6 @@
 /**
- * The ways in which an elector gives up a leadership: a step-down, a pause, or closing. `term.ts`
- * waits for the work.
+ * The ways in which an elector gives up a leadership: a step-down, a pause, or closing.
+ * `term/term.ts` waits for the work.
  */
 import type { NodeId } from '@herald/core';
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
@@ -8,8 +8,8 @@ import { candidateKey } from '../campaign/candidate.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
-import { isPlanned } from './manner.ts';
-import type { Manner } from './manner.ts';
+import { isPlanned } from '../term/manner.ts';
+import type { Manner } from '../term/manner.ts';
 import { successorOf } from './successor.ts';
 
 /** A leadership that was given up. */

@@ -15,7 +15,7 @@ import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
-import type { Cause, CauseCode } from '../term/cause.ts';
+import type { Cause, CauseCode } from './cause.ts';
 
 /** Why a ticket (an attempt to lead) ended: its wording in the log, and its cause in the history. */
 const endings = {

@@ -5,8 +5,8 @@
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
-import { isPlanned } from './manner.ts';
-import type { Manner } from './manner.ts';
+import { isPlanned } from '../term/manner.ts';
+import type { Manner } from '../term/manner.ts';
 
 /** The history is worth a short wait, which is enough for an etcd on another continent. */
 const recordMsMax = 1_000;
@@ -55,7 +55,7 @@ export async function shutDown(
   // 1. Health checks fail from now on.
   listener?.reportNotServing();
 
-  // 2. Each leadership is handed over when its own work has ended (`term.ts`). Without any work, step 3 ends them together.
+  // 2. Each leadership is handed over when its own work has ended (`term/term.ts`). Without any work, step 3 ends them together.
   let leftMs = timeoutMs;
   if (campaigns.some(({ term }) => term?.has() === true)) {
     const startMs = clock.nowMs();
