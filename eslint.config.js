@@ -1,6 +1,6 @@
 /**
- * The linter checks types, the direction of imports between packages, the purity of packages/core, and the few
- * conventions that a rule can detect. Formatting is left to prettier.
+ * The linter checks types, the direction of imports between and within packages, the purity of packages/core, and the
+ * few conventions that a rule can detect. Formatting is left to prettier.
  */
 import js from '@eslint/js';
 import { defineConfig, globalIgnores } from 'eslint/config';
@@ -69,20 +69,58 @@ const rooms = {
   'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'lineage', 'memory', 'run'],
 };
 
-/** Enforces `rooms`. Tests may import the inner files. */
-const doors = Object.entries(rooms).map(([folder, names]) => ({
+/**
+ * Imports within a package go one way too, including imports of types. Each entry is a folder or a file of `src/`. It
+ * may import only itself and the entries of earlier lines, so it cannot import an entry of its own line, or anything
+ * that is not listed. Folders that are not shipped, such as `simulation`, are left out and may import every entry.
+ */
+const floors = {
+  'services/elector': [
+    ['config.ts', 'errors.ts', 'gossip.ts', 'time'],
+    ['etcd', 'lone-gossip.ts', 'report'],
+    ['last-will', 'lineage', 'term'],
+    ['campaign'],
+    ['hand-over', 'jobs'],
+    ['candidacy.ts'],
+    ['guard', 'http', 'options'],
+    ['history'],
+    ['runtime.ts'],
+    ['service.ts'],
+    ['elector.ts'],
+    ['metrics.ts', 'run', 'warn-of-twin.ts'],
+    ['create-elector.ts'],
+    ['command', 'index.ts', 'memory'],
+  ],
+};
+
+const roomZones = (folder) =>
+  (rooms[folder] ?? []).map((name) => ({
+    target: [`./${folder}/src/*.ts`, `./${folder}/src/!(${name})/**`],
+    from: `./${folder}/src/${name}/!(index).ts`,
+    message: `Import ${name}/index.ts.`,
+  }));
+
+const floorZones = (folder) =>
+  (floors[folder] ?? []).flatMap((floor, level, all) =>
+    floor.map((name) => ({
+      target: `./${folder}/src/${name}`,
+      from: `./${folder}/src`,
+      except: [name, ...all.slice(0, level).flat()],
+      message: `${name} may import only from earlier lines of "floors" in eslint.config.js.`,
+    })),
+  );
+
+/**
+ * Enforces `rooms` and `floors`, except in tests. A package has one block for both, because a second block would
+ * replace the zones of the first.
+ */
+const innerImports = Object.keys({ ...rooms, ...floors }).map((folder) => ({
   files: [`${folder}/src/**/*.ts`],
   ignores: ['**/*.test.ts', '**/testing/**'],
   rules: {
     'import-x/no-restricted-paths': [
       'error',
-      {
-        zones: names.map((name) => ({
-          target: [`./${folder}/src/*.ts`, `./${folder}/src/!(${name})/**`],
-          from: `./${folder}/src/${name}/!(index).ts`,
-          message: `Import ${name}/index.ts.`,
-        })),
-      },
+      { zones: [...roomZones(folder), ...floorZones(folder)] },
     ],
   },
 }));
@@ -208,7 +246,7 @@ export default defineConfig([
     },
   },
   ...arrows,
-  ...doors,
+  ...innerImports,
   {
     files: ['**/src/**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts', '**/test-support/**'],
