@@ -22,13 +22,13 @@ export const handOver = [
         'P12.1',
         'StepDown makes an unplanned change',
         'handOver(why, { ...planned, cause }, to)',
-        "handOver(why, { patience: 'none' }, to)",
+        "handOver(why, { waitsFor: 'none' }, to)",
       ],
       [
         'P12.1',
         'SetPaused makes an unplanned change',
         'runtime.pause(by)',
-        "runtime.pause(by, { patience: 'none' })",
+        "runtime.pause(by, { waitsFor: 'none' })",
       ],
       [
         'P1.1',
@@ -53,21 +53,16 @@ export const handOver = [
         'P12.1',
         "a command's elector leaves in an unplanned change",
         'leave(planned)',
-        "leave({ patience: 'none' })",
+        "leave({ waitsFor: 'none' })",
       ],
       [
         'P12.1',
         "a program's elector stops in an unplanned change",
         '#close(planned)',
-        "#close({ patience: 'none' })",
+        "#close({ waitsFor: 'none' })",
       ],
-      [
-        'P12.5',
-        'pause() ignores graceful',
-        'mannerOf(checkPauseNames(options))',
-        'ownManner(false)',
-      ],
-      ['P12.5', 'close() ignores graceful', 'ownManner(graceful === true)', 'ownManner(false)'],
+      ['P12.5', 'pause() ignores graceful', 'modeOf(checkPauseNames(options))', 'ownMode(false)'],
+      ['P12.5', 'close() ignores graceful', 'ownMode(graceful === true)', 'ownMode(false)'],
     ],
   ),
   editsOf(
@@ -224,7 +219,7 @@ export const handOver = [
     [
       [
         'P8.1',
-        "the guard's door drops what the caller knows",
+        'guarded calls drop what the caller knows',
         '(caller) => this.check(caller)',
         '() => this.check()',
       ],
@@ -298,8 +293,8 @@ export const handOver = [
       [
         'P8.2',
         'a refused upload reaches its handler',
-        'if (requestStream ? begins() : passes(door.check(caller))) next(metadata);',
-        'if (requestStream ? begins() || true : passes(door.check(caller))) next(metadata);',
+        'if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);',
+        'if (requestStream ? begins() || true : passes(guard.check(caller))) next(metadata);',
       ],
       [
         'P8.2',
@@ -311,7 +306,7 @@ export const handOver = [
         'P8.2',
         'a stream that ran ends with NOT_LEADER',
         '{ code: status.ABORTED, details }',
-        'notLeaderStatus({ election: door.election })',
+        'notLeaderStatus({ election: guard.election })',
       ],
     ],
   ),
@@ -555,8 +550,8 @@ export const handOver = [
     [
       'P12.5',
       'close() does not join a planned change',
-      "this.isPlanned ? { ...manner, patience: 'all' } : manner",
-      'manner',
+      "this.isPlanned ? { ...mode, waitsFor: 'all' } : mode",
+      'mode',
     ],
   ]),
   editsOf(

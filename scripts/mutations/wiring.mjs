@@ -60,8 +60,8 @@ export const wiring = [
     [
       'P10.8',
       "wiring: the expiry of etcd's certificate has no metric",
-      'protection, etcdAccess.tls)',
-      'protection)',
+      'credentials, etcdAccess.tls)',
+      'credentials)',
     ],
   ]),
 ].flat();

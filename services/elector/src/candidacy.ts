@@ -33,8 +33,8 @@ import { LeadershipLoops } from './hand-over/leadership-loops.ts';
 import { handOverToPreferred } from './campaign/priority.ts';
 import { applyPause, leave, stepDown } from './hand-over/hand-over.ts';
 import type { EndedLeadership } from './hand-over/hand-over.ts';
-import { ownManner, planned } from './term/manner.ts';
-import type { Manner } from './term/manner.ts';
+import { ownMode, planned } from './term/hand-over-mode.ts';
+import type { HandOverMode } from './term/hand-over-mode.ts';
 import type { Term } from './term/term.ts';
 
 /** The fields that `proclaim` can change. */
@@ -57,8 +57,8 @@ export interface StepDownOptions extends GracefulOptions {
 }
 
 /** @throws ElectorError `INVALID_ARGUMENT` */
-export function mannerOf({ graceful }: GracefulOptions): Manner {
-  return ownManner(checked(() => takeYesNo(graceful, 'graceful')));
+export function modeOf({ graceful }: GracefulOptions): HandOverMode {
+  return ownMode(checked(() => takeYesNo(graceful, 'graceful')));
 }
 
 export interface CandidacyOptions extends CampaignOptions {
@@ -237,7 +237,7 @@ export class Candidacy {
     const given = checkNames.stepDown(options);
     const to = checked(() => ifGiven(given.to, 'to', takeText));
     // Programs pass caught errors as the reason, so accept any value rather than fail to step down.
-    return this.handOver(ifAny(reason, 'reason', messageOf) ?? '', mannerOf(given), to);
+    return this.handOver(ifAny(reason, 'reason', messageOf) ?? '', modeOf(given), to);
   }
 
   /**
@@ -285,10 +285,10 @@ export class Candidacy {
   /** @internal Like `stepDown`, but the caller chooses what the hand-over waits for. */
   async handOver(
     reason: string,
-    manner: Manner,
+    mode: HandOverMode,
     to?: string,
   ): Promise<EndedLeadership | undefined> {
-    return withJson(await stepDown(this.#campaign, this.#options, { ...manner, reason, to }));
+    return withJson(await stepDown(this.#campaign, this.#options, { ...mode, reason, to }));
   }
 
   /** @internal For metrics. */
@@ -343,13 +343,13 @@ export class Candidacy {
   // Herald does not call the next three. They stay because released builds had them.
 
   /** @internal Applies a pause or a resume. */
-  reconsider(manner: Manner = planned): Promise<void> {
-    return applyPause(this.#campaign, this.#options, manner);
+  reconsider(mode: HandOverMode = planned): Promise<void> {
+    return applyPause(this.#campaign, this.#options, mode);
   }
 
   /** @internal Hands over if it leads, and leaves this election permanently. */
-  leave(manner: Manner): Promise<void> {
-    return leave(this.#campaign, manner);
+  leave(mode: HandOverMode): Promise<void> {
+    return leave(this.#campaign, mode);
   }
 
   /**

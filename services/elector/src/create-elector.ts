@@ -22,7 +22,7 @@ import { checked, ElectorError, invalidArgument } from './errors.ts';
 import { whyNoGuardian } from './last-will/index.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
-import { checkedEtcdTls, openProtection } from './options/credentials.ts';
+import { checkedEtcdTls, openElectorCredentials } from './options/credentials.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './options/settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './options/settings.ts';
@@ -49,7 +49,7 @@ export async function startElector(
   // If etcd is reached in plain text, its certificates are unused and need not be valid.
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
   const etcdTls = usesTls && access.tls !== undefined ? checkedEtcdTls(access.tls) : undefined;
-  const protection = openProtection(options, usesTls && etcdTls === undefined);
+  const credentials = openElectorCredentials(options, usesTls && etcdTls === undefined);
   let release = (): void => undefined;
   let unregister = (): void => undefined;
   let reserved: ReservedId | undefined;
@@ -57,10 +57,10 @@ export async function startElector(
     reserved?.release();
     release();
     unregister();
-    protection[Symbol.dispose]();
+    credentials[Symbol.dispose]();
   };
   try {
-    const { identity } = protection.tls ?? {};
+    const { identity } = credentials.tls ?? {};
     const { warn = warnerOf(options) } = extras;
     const {
       handleSignals,
@@ -72,7 +72,7 @@ export async function startElector(
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     warnOfStateFolder(options, warn);
     if (lastWill) warnOfNoGuardian(options, warn);
-    const etcdAccess = { ...access, tls: etcdTls ?? (() => protection.etcd) };
+    const etcdAccess = { ...access, tls: etcdTls ?? (() => credentials.etcd) };
     const meter = registry && new ElectorMeter();
     const allExtras = { ...extras, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
@@ -81,12 +81,12 @@ export async function startElector(
       const settings = checked(() => takeSettings(options, identity, undefined, port));
       const etcd = { ...settings.etcd, access: etcdAccess };
       const { id } = reserved ?? settings;
-      return joinGossip({ ...settings, etcd, id }, protection, allExtras, onClosed);
+      return joinGossip({ ...settings, etcd, id }, credentials, allExtras, onClosed);
     });
     warnOfTwin(elector, identity?.name !== undefined, warn);
     if (registry && meter) {
       const { keyFiles } = extras;
-      const metrics = meter.expose(elector, keyFiles ?? protection, etcdAccess.tls);
+      const metrics = meter.expose(elector, keyFiles ?? credentials, etcdAccess.tls);
       unregister = register(registry, metrics, keyFiles ? {} : { elector: elector.id, warn });
     }
     followOwnAddress(options.advertise, asMovable(elector));
@@ -94,7 +94,7 @@ export async function startElector(
     return elector;
   } catch (error) {
     reserved?.release();
-    protection[Symbol.dispose]();
+    credentials[Symbol.dispose]();
     throw asElectorError(error);
   }
 }

@@ -3,15 +3,15 @@ import { takeNumber, takeText, tryRead } from '@herald/core';
 import type { Address, ElectionName, NodeId } from '@herald/core';
 import type { Member } from '@herald/member';
 import { optionCheck } from '@herald/wire';
-import { mannerOf } from './candidacy.ts';
+import { modeOf } from './candidacy.ts';
 import type { Candidacy, GracefulOptions } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
 import type { EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
-import { ownManner, planned } from './term/manner.ts';
-import type { Manner } from './term/manner.ts';
+import { ownMode, planned } from './term/hand-over-mode.ts';
+import type { HandOverMode } from './term/hand-over-mode.ts';
 import type { Listener } from './hand-over/shutdown.ts';
 
 export interface CloseOptions extends GracefulOptions {
@@ -108,7 +108,7 @@ export class Elector implements AsyncDisposable {
    *   call can be repeated.
    */
   async pause(options: GracefulOptions = {}): Promise<void> {
-    return this.#runtime.pause(undefined, mannerOf(checkPauseNames(options)));
+    return this.#runtime.pause(undefined, modeOf(checkPauseNames(options)));
   }
 
   /**
@@ -134,7 +134,7 @@ export class Elector implements AsyncDisposable {
       typeof options === 'number' ? { timeoutMs: options } : (options ?? {});
     // `close` never rejects, so an invalid timeout is ignored.
     const ms = tryRead(() => takeNumber(timeoutMs, 'timeoutMs', { min: -Infinity }));
-    return this.#close(ownManner(graceful === true), ms);
+    return this.#close(ownMode(graceful === true), ms);
   }
 
   /**
@@ -158,10 +158,10 @@ export class Elector implements AsyncDisposable {
     return this.close();
   }
 
-  #close(manner: Manner, timeoutMs?: number): Promise<void> {
+  #close(mode: HandOverMode, timeoutMs?: number): Promise<void> {
     // Apply a repeated call too, because the first `close` may be waiting for the very job run that
     // makes this call.
-    if (this.#closing !== undefined) void this.#runtime.leave(manner);
-    return (this.#closing ??= this.#runtime.close(timeoutMs, manner, this.#listener));
+    if (this.#closing !== undefined) void this.#runtime.leave(mode);
+    return (this.#closing ??= this.#runtime.close(timeoutMs, mode, this.#listener));
   }
 }

@@ -29,8 +29,8 @@ import { noMeter } from './report/meter.ts';
 import type { ElectorExtras, ElectorSettings } from './options/settings.ts';
 import type { Gossip } from './gossip.ts';
 import { applyPause, leave } from './hand-over/hand-over.ts';
-import { planned } from './term/manner.ts';
-import type { Manner } from './term/manner.ts';
+import { planned } from './term/hand-over-mode.ts';
+import type { HandOverMode } from './term/hand-over-mode.ts';
 import { shutDown } from './hand-over/shutdown.ts';
 import type { Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
@@ -77,9 +77,9 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
-  async pause(by?: string, manner: Manner = planned): Promise<void> {
+  async pause(by?: string, mode: HandOverMode = planned): Promise<void> {
     await this.#options.pauseKey.write(true, by);
-    const stated: Manner = { ...manner, cause: { code: 'pause', by } };
+    const stated: HandOverMode = { ...mode, cause: { code: 'pause', by } };
     await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, stated)));
   }
 
@@ -122,24 +122,24 @@ export class ElectorRuntime implements AsyncDisposable {
 
   /**
    * Leaves all elections permanently, each as soon as its own work has ended. If a planned change
-   * is under way, the call waits for that change, even if `manner` says not to wait.
+   * is under way, the call waits for that change, even if `mode` says not to wait.
    */
-  async leave(manner: Manner): Promise<void> {
-    await Promise.all(this.#campaigns.map((each) => leave(each, manner)));
+  async leave(mode: HandOverMode): Promise<void> {
+    await Promise.all(this.#campaigns.map((each) => leave(each, mode)));
   }
 
   /** Makes planned changes stop waiting for work in progress. */
   hurry(): void {
     this.#hurry.abort();
     for (const { term } of this.#campaigns) {
-      if (term?.isPlanned === true) void term.handOver({ ending: 'closing', patience: 'none' });
+      if (term?.isPlanned === true) void term.handOver({ ending: 'closing', waitsFor: 'none' });
     }
   }
 
   /** See `shutDown`. */
   close(
     timeoutMs: number = defaults.closeTimeoutMs,
-    manner: Manner = { patience: 'none' },
+    mode: HandOverMode = { waitsFor: 'none' },
     listener?: Listener,
   ): Promise<void> {
     const parts = {
@@ -150,7 +150,7 @@ export class ElectorRuntime implements AsyncDisposable {
       listener,
       loop: this.#loop,
     };
-    return shutDown(parts, manner, timeoutMs);
+    return shutDown(parts, mode, timeoutMs);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

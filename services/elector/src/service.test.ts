@@ -312,9 +312,9 @@ test('electors of one election find each other through etcd alone', async () => 
 test('P8: the guard of a real elector follows its leadership, and names the successor', async () => {
   const prefix = newPrefix();
   await using a = await start('a', prefix);
-  const door = leaderGuard(a, 'payments');
-  await eventually('a leads', () => door.check() === undefined);
-  const first = door.leadership();
+  const guard = leaderGuard(a, 'payments');
+  await eventually('a leads', () => guard.check() === undefined);
+  const first = guard.leadership();
   assert.ok(first !== undefined);
   assert.equal(first.token.lineage, 0);
   await using b = await start('b', prefix, { join: [a.address] });
@@ -323,11 +323,11 @@ test('P8: the guard of a real elector follows its leadership, and names the succ
 
   await a.election(election).stepDown();
   assert.ok(first.signal.aborted);
-  assert.ok(door.check() !== undefined, 'the door is shut with the leadership');
+  assert.ok(guard.check() !== undefined, 'the guard refuses calls once the leadership has ended');
   const next = await eventually('b leads', () => leaderGuard(b, 'payments').leadership());
   assert.ok(compareTokens(next.token, first.token) > 0);
   const refusal = await eventually('a names b', () => {
-    const now = door.check({ election, lineage: 0, epoch: first.epoch });
+    const now = guard.check({ election, lineage: 0, epoch: first.epoch });
     return now?.retryAfterMs === undefined && now;
   });
   const record = refusal.known?.sealed.record;

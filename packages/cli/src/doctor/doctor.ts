@@ -69,7 +69,7 @@ const doctorOptions = {
 
 type DoctorOptions = ParsedOptions<typeof doctorOptions>;
 
-interface Patient {
+interface CheckContext {
   readonly asking: Asking;
   readonly options: DoctorOptions;
   /** Undefined when the keys cannot be used. */
@@ -77,7 +77,7 @@ interface Patient {
   readonly signal: AbortSignal;
 }
 
-type Check = (patient: Patient) => Promise<readonly Finding[]>;
+type Check = (context: CheckContext) => Promise<readonly Finding[]>;
 
 const checks: readonly Check[] = [
   certificates,
@@ -101,8 +101,8 @@ export const doctorCommand = (asking: Asking) =>
     run: async ({ options, print, signal }) => {
       const opened = open(asking, options);
       const connection = opened.kind === 'open' ? opened.connection : undefined;
-      const patient = { asking, options, connection, signal };
-      const found = (await Promise.all(checks.map((check) => check(patient)))).flat();
+      const context = { asking, options, connection, signal };
+      const found = (await Promise.all(checks.map((check) => check(context)))).flat();
       const findings = opened.kind === 'open' ? found : [opened.finding, ...found];
       const isWell = findings.every(({ state }) => state !== 'wrong');
       print(options.json ? toLine({ isWell, findings }) : formatFindings(findings, asking.screen));
@@ -127,7 +127,11 @@ function refusedKeys({ keys }: DoctorOptions, error: unknown, remedy: string): F
   return finding('keys', keys ?? '-', describeError(error), remedy);
 }
 
-async function certificates({ connection, options, signal }: Patient): Promise<readonly Finding[]> {
+async function certificates({
+  connection,
+  options,
+  signal,
+}: CheckContext): Promise<readonly Finding[]> {
   const inFiles = checkFiles(keyPathsOf(options), Date.now());
   const material = connection?.tls?.material;
   if (material === undefined) return inFiles;
@@ -142,8 +146,8 @@ async function certificates({ connection, options, signal }: Patient): Promise<r
  * Every member that `--join` names must answer. Without `--join`, one answer from the default
  * addresses is enough. If any member answers, the cluster is checked too.
  */
-async function members(patient: Patient): Promise<readonly Finding[]> {
-  const { asking, connection, options, signal } = patient;
+async function members(context: CheckContext): Promise<readonly Finding[]> {
+  const { asking, connection, options, signal } = context;
   if (connection === undefined) return [];
   const { timeoutMs } = options;
   const questions = { ...connection, signal, timeoutMs };
@@ -161,13 +165,13 @@ async function members(patient: Patient): Promise<readonly Finding[]> {
   }
   const ofMembers = (isNamed ? found : answering).flatMap(({ findings }) => findings);
   const seeds = answering.map(({ address }) => address);
-  return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, patient))];
+  return seeds.length === 0 ? ofMembers : [...ofMembers, ...(await checkCluster(seeds, context))];
 }
 
 /** Reports the same problems as `herald status`. */
 async function checkCluster(
   join: readonly Address[],
-  { asking, options, signal }: Patient,
+  { asking, options, signal }: CheckContext,
 ): Promise<readonly Finding[]> {
   const { timeoutMs } = options;
   const connection = connect(asking, options);
@@ -194,7 +198,7 @@ async function checkCluster(
   return [finding('cluster', cluster, found), ...handOvers];
 }
 
-async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
+async function etcd({ options, signal }: CheckContext): Promise<readonly Finding[]> {
   using limit = timeLimit(options.timeoutMs, signal);
   if (options.etcd.length === 0) {
     // The etcd on this machine may not belong to the cluster that `--join` names.
@@ -214,7 +218,7 @@ async function etcd({ options, signal }: Patient): Promise<readonly Finding[]> {
   }
 }
 
-function ports({ connection, options, signal }: Patient): Promise<readonly Finding[]> {
+function ports({ connection, options, signal }: CheckContext): Promise<readonly Finding[]> {
   const isMember = async (address: string): Promise<boolean> => {
     using limit = timeLimit(options.timeoutMs, signal);
     const call = { signal: limit.signal };

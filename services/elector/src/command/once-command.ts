@@ -23,7 +23,7 @@ import type { Proposal } from '../campaign/candidate.ts';
 import { processClock } from '../time/clock.ts';
 import { startRuntime } from '../runtime.ts';
 import { isElectorError } from '../errors.ts';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { markKey } from '../lineage/index.ts';
 import {

@@ -13,8 +13,7 @@ import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
 
-/** The part of a `LeaderGuard` that guarded calls use. */
-export interface Door {
+export interface CallGuard {
   readonly election: string;
   check(caller?: Caller): NotLeader | undefined;
   /** The leadership under which a call may begin now. */
@@ -27,22 +26,22 @@ export interface Door {
 }
 
 export class GuardedCall {
-  readonly #door: Door;
+  readonly #guard: CallGuard;
   #leadership: Leadership | undefined;
   #awaited: { readonly term: Term; readonly work: Work } | undefined;
   #isAnswered = false;
   #isClosed = false;
   #forgetStream: (() => void) | undefined;
 
-  constructor(door: Door) {
-    this.#door = door;
+  constructor(guard: CallGuard) {
+    this.#guard = guard;
   }
 
   /** The last check before the handler runs. Returns the refusal, or binds the call to the present leadership. */
   begin(caller: Caller | undefined): NotLeader | undefined {
-    const term = this.#door.term();
-    this.#leadership = this.#door.open();
-    const refusal = this.#door.check(caller);
+    const term = this.#guard.term();
+    this.#leadership = this.#guard.open();
+    const refusal = this.#guard.check(caller);
     if (refusal !== undefined) return refusal;
     if (term !== undefined) this.#awaited = { term, work: term.begin('call') };
     this.#settle();

@@ -20,7 +20,7 @@ import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
-import type { Door } from './guarded-call.ts';
+import type { CallGuard } from './guarded-call.ts';
 
 export interface GuardInterceptorOptions {
   /**
@@ -35,21 +35,24 @@ export interface GuardInterceptorOptions {
 
 const standardServices = /^\/grpc\.(health|reflection)\./;
 
-export function guardInterceptor(door: Door, options: GuardInterceptorOptions): ServerInterceptor {
+export function guardInterceptor(
+  guard: CallGuard,
+  options: GuardInterceptorOptions,
+): ServerInterceptor {
   const guards = checked(() => takeFunction(options.guards ?? isGuarded, 'guards'));
   const endStreams = checked(() => takeYesNo(options.endStreams ?? true, 'endStreams'));
   // If the function fails, the call is guarded.
   const isForLeader = harmless('guards', (path: string) => guards(path) || false);
   return ({ path, requestStream, responseStream }, call) => {
     if (isForLeader(path) === false) return new ServerInterceptingCall(call);
-    const guarded = new GuardedCall(door);
+    const guarded = new GuardedCall(guard);
     let caller: Caller | undefined;
     const passes = (refusal: NotLeader | undefined): boolean => {
       if (refusal !== undefined) call.sendStatus(notLeaderStatus(refusal));
       return refusal === undefined;
     };
     const abort = ({ epoch }: Leadership): void => {
-      const details = `the leadership of ${door.election} at epoch ${epoch} ended while this call ran`;
+      const details = `the leadership of ${guard.election} at epoch ${epoch} ended while this call ran`;
       call.sendStatus({ code: status.ABORTED, details });
     };
     const begins = (): boolean => {
@@ -60,7 +63,7 @@ export function guardInterceptor(door: Door, options: GuardInterceptorOptions): 
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
         caller = readCaller(metadata);
-        if (requestStream ? begins() : passes(door.check(caller))) next(metadata);
+        if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);
       })
       .withOnReceiveHalfClose((next) => {
         if (requestStream || begins()) next();

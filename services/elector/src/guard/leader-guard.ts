@@ -17,7 +17,7 @@ import { checked } from '../errors.ts';
 import { retryAfterMs } from '../term/retry-after.ts';
 import type { Gossip } from '../gossip.ts';
 import { compareTokens, readToken } from './fence.ts';
-import type { Door } from './guarded-call.ts';
+import type { CallGuard } from './guarded-call.ts';
 import { guardInterceptor } from './interceptor.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { guardMiddleware } from './middleware.ts';
@@ -63,13 +63,13 @@ const checkMiddlewareNames = optionCheck<GuardMiddlewareOptions>('middleware', {
 export class LeaderGuard {
   readonly #elector: GuardedElector;
   readonly #candidacy: GuardedCandidacy;
-  readonly #door: Door;
+  readonly #callGuard: CallGuard;
 
   /** Use `leaderGuard`. */
   constructor(elector: GuardedElector, candidacy: GuardedCandidacy) {
     this.#elector = elector;
     this.#candidacy = candidacy;
-    this.#door = {
+    this.#callGuard = {
       election: candidacy.election,
       check: (caller) => this.check(caller),
       open: () => candidacy.currentLeadership(),
@@ -139,7 +139,7 @@ export class LeaderGuard {
    * [guard.interceptor()] })`.
    */
   interceptor(options: GuardInterceptorOptions = {}): ServerInterceptor {
-    return guardInterceptor(this.#door, checkInterceptorNames(options));
+    return guardInterceptor(this.#callGuard, checkInterceptorNames(options));
   }
 
   /**
@@ -150,7 +150,7 @@ export class LeaderGuard {
    */
   middleware(options: GuardMiddlewareOptions = {}): GuardMiddleware {
     checkMiddlewareNames(options);
-    return guardMiddleware(this.#door, options);
+    return guardMiddleware(this.#callGuard, options);
   }
 
   #callerOf(given: CallerLike | TokenLike | string | undefined): CallerLike | undefined {

@@ -9,7 +9,7 @@ import { notLeaderHeaders, readCaller } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
-import type { Door } from './guarded-call.ts';
+import type { CallGuard } from './guarded-call.ts';
 import {
   endConnection,
   isArriving,
@@ -42,7 +42,10 @@ const misdirectedRequest = 421;
 /** How long a refused caller may keep sending its request. */
 const discardMs = 5_000;
 
-export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): GuardMiddleware {
+export function guardMiddleware(
+  guard: CallGuard,
+  options: GuardMiddlewareOptions,
+): GuardMiddleware {
   const { status, endStreams } = checked(() => {
     takeObject(options, 'options', 'an object such as { status: 425 }');
     const range = { min: 400, max: 599 };
@@ -52,7 +55,7 @@ export function guardMiddleware(door: Door, options: GuardMiddlewareOptions): Gu
     };
   });
   return (request, response, next) => {
-    const call = new GuardedCall(door);
+    const call = new GuardedCall(guard);
     const refusal = call.begin(readCaller(request.headers));
     if (refusal !== undefined) {
       refuse(request, response, status, refusal);

@@ -8,8 +8,8 @@ import { candidateKey } from '../campaign/candidate.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import { ElectorError } from '../errors.ts';
 import type { EtcdKey } from '../etcd/etcd.ts';
-import { isPlanned } from '../term/manner.ts';
-import type { Manner } from '../term/manner.ts';
+import { isPlanned } from '../term/hand-over-mode.ts';
+import type { HandOverMode } from '../term/hand-over-mode.ts';
 import { successorOf } from './successor.ts';
 
 /** A leadership that was given up. */
@@ -20,7 +20,7 @@ export interface EndedLeadership {
   readonly successor?: NodeId | undefined;
 }
 
-export interface StepDown extends Manner {
+export interface StepDown extends HandOverMode {
   readonly reason: string;
   /** The successor. Default: the first standby. */
   readonly to: string | undefined;
@@ -59,12 +59,12 @@ export async function stepDown(
 export async function applyPause(
   campaign: Campaign,
   options: CampaignOptions,
-  manner: Manner,
+  mode: HandOverMode,
 ): Promise<void> {
   const { pauseKey } = options;
   const { election, term } = campaign;
   if (pauseKey.isSet && term !== undefined) {
-    await term.handOver({ ...manner, ending: 'paused', signal: campaign.resumed });
+    await term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
     // The elector was resumed meanwhile, so it still leads. A later pause requests its own
     // hand-over.
     if (term.held.isLeader()) return;
@@ -82,9 +82,9 @@ export async function applyPause(
  * Hands over if this elector leads, and leaves the election permanently. Resolves before its key is
  * released.
  */
-export async function leave(campaign: Campaign, manner: Manner): Promise<void> {
+export async function leave(campaign: Campaign, mode: HandOverMode): Promise<void> {
   const { term } = campaign;
-  if (term !== undefined) await term.handOver({ ...term.join(manner), ending: 'closing' });
+  if (term !== undefined) await term.handOver({ ...term.join(mode), ending: 'closing' });
   void campaign.close();
 }
 

@@ -5,8 +5,8 @@
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
-import { isPlanned } from '../term/manner.ts';
-import type { Manner } from '../term/manner.ts';
+import { isPlanned } from '../term/hand-over-mode.ts';
+import type { HandOverMode } from '../term/hand-over-mode.ts';
 
 /** The history is worth a short wait, which is enough for an etcd on another continent. */
 const recordMsMax = 1_000;
@@ -37,13 +37,13 @@ export interface ElectorParts extends Pick<
 /** @param timeoutMs How long to wait for etcd, counted from the end of a planned change's waits. */
 export async function shutDown(
   parts: ElectorParts,
-  manner: Manner,
+  mode: HandOverMode,
   timeoutMs: number,
 ): Promise<void> {
   const { campaigns, clock, etcd, hurry, lastWill, listener, logger, recorder } = parts;
   const plannedTerms = campaigns.flatMap((campaign) => {
     const { election, term } = campaign;
-    if (term === undefined || !isPlanned(term.join(manner))) return [];
+    if (term === undefined || !isPlanned(term.join(mode))) return [];
     const { token } = term.held;
     const hadStandby = campaign.candidates.length > 1;
     const hasStandby = (): boolean =>
@@ -59,7 +59,7 @@ export async function shutDown(
   let leftMs = timeoutMs;
   if (campaigns.some(({ term }) => term?.has() === true)) {
     const startMs = clock.nowMs();
-    await Promise.all(campaigns.map((each) => leave(each, { ...manner, resultMs: timeoutMs })));
+    await Promise.all(campaigns.map((each) => leave(each, { ...mode, resultMs: timeoutMs })));
     if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
   }
 

@@ -21,7 +21,7 @@ import type { CandidacyOptions } from '../candidacy.ts';
 import { invalidArgument } from '../errors.ts';
 import { jobKey, readJob, Schedule } from '../jobs/index.ts';
 import type { Run } from '../jobs/index.ts';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import type { MemoryKeys } from './stand-ins.ts';
 import { nextTurn } from './still-clock.ts';
 import type { StillClock } from './still-clock.ts';

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generateKeyPair } from '@herald/wire';
 import type { EtcdTls } from '../etcd/channel.ts';
-import { checkedEtcdTls, openProtection } from './credentials.ts';
+import { checkedEtcdTls, openElectorCredentials } from './credentials.ts';
 import type { ProtectionOptions } from './credentials.ts';
 
 const tls = { ca: '', cert: '', key: '' };
 
 test('P10: an elector without keys requires insecure', () => {
-  assert.equal(openProtection({ insecure: true }, false).tls, undefined);
+  assert.equal(openElectorCredentials({ insecure: true }, false).tls, undefined);
   const missing = { code: 'INVALID_ARGUMENT', message: /^keys: must be given.*insecure: true/ };
-  assert.throws(() => openProtection({}, false), missing);
-  assert.throws(() => openProtection({ insecure: false }, false), missing);
+  assert.throws(() => openElectorCredentials({}, false), missing);
+  assert.throws(() => openElectorCredentials({ insecure: false }, false), missing);
   // As a JavaScript program would take it from the environment.
   const fromText = (insecure: string): unknown =>
-    openProtection({ insecure } as unknown as ProtectionOptions, false).tls;
+    openElectorCredentials({ insecure } as unknown as ProtectionOptions, false).tls;
   assert.throws(() => fromText('false'), missing);
   assert.throws(() => fromText('no'), missing);
   assert.throws(() => fromText('fasle'), /insecure: must be true or false, got "fasle"/);
@@ -23,17 +23,20 @@ test('P10: an elector without keys requires insecure', () => {
 });
 
 test('P10: missing and conflicting options are named', () => {
-  assert.throws(() => openProtection({ tls }, false), /trustedKeys, signingKey: must be given/);
   assert.throws(
-    () => openProtection({ insecure: true, trustedKeys: '' }, false),
+    () => openElectorCredentials({ tls }, false),
+    /trustedKeys, signingKey: must be given/,
+  );
+  assert.throws(
+    () => openElectorCredentials({ insecure: true, trustedKeys: '' }, false),
     /insecure: cannot be combined with trustedKeys$/,
   );
   assert.throws(
-    () => openProtection({ keys: 'keys/a', tls }, false),
+    () => openElectorCredentials({ keys: 'keys/a', tls }, false),
     /keys: cannot be combined with tls$/,
   );
   assert.throws(
-    () => openProtection({ tls, trustedKeys: 5, signingKey: '' } as never, false),
+    () => openElectorCredentials({ tls, trustedKeys: 5, signingKey: '' } as never, false),
     /trustedKeys: must be PEM text, or what createTrustSet returns, got 5$/,
   );
 });

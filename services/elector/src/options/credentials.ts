@@ -35,7 +35,10 @@ export interface ProtectionOptions {
  * @param usesEtcdTls Whether to load the etcd certificates from the `keys` folder.
  * @throws ElectorError `INVALID_ARGUMENT` that names the missing or conflicting options
  */
-export function openProtection(options: ProtectionOptions, usesEtcdTls: boolean): Credentials {
+export function openElectorCredentials(
+  options: ProtectionOptions,
+  usesEtcdTls: boolean,
+): Credentials {
   const keys = ['tls', 'trustedKeys', 'signingKey'] as const;
   return checked(() => openCredentials(options, { keys, etcd: usesEtcdTls }), 'keys');
 }

@@ -64,7 +64,7 @@ export class CommandCheck {
     this.#failureCount++;
     // Begin the hand-over before reporting the failure, so that the leadership outlasts the command
     // (P1.10).
-    const ended = term.handOver({ ending: 'unhealthy', reason: problem.message, patience: 'none' });
+    const ended = term.handOver({ ending: 'unhealthy', reason: problem.message, waitsFor: 'none' });
     candidacy.reportHealth(problem);
     await ended;
 

@@ -12,7 +12,7 @@ import { silentLogger } from '@herald/program/log';
 import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { newContestant } from '../testing/contest.ts';
 import { MemoryGossip } from '../testing/memory-gossip.ts';
 import { CommandCheck } from './command-check.ts';

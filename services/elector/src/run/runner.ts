@@ -20,7 +20,7 @@ import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { signalOf } from '../term/cause.ts';
-import { ownManner } from '../term/manner.ts';
+import { ownMode } from '../term/hand-over-mode.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
@@ -141,7 +141,7 @@ export class Runner {
       if (isStopping()) return exitCode;
       if (hasEndedItself) {
         const cause = { code: 'program-exited', exitCode } as const;
-        await candidacy.handOver('its command ended', { ...ownManner(false), cause });
+        await candidacy.handOver('its command ended', { ...ownMode(false), cause });
         if (!restart) return exitCode;
       }
     }
@@ -283,7 +283,7 @@ async function stepDownInTime(
   while (!over.aborted && leftMs() > 0) await processClock.sleep(leftMs(), over);
   if (over.aborted || !leadership.isLeader()) return;
   await candidacy.handOver('the lease is not renewed', {
-    patience: 'work',
+    waitsFor: 'work',
     cause: ticket.lease.whyLate(),
   });
 }

@@ -5,7 +5,7 @@
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
-import type { Patience } from '../term/manner.ts';
+import type { AwaitedWork } from '../term/hand-over-mode.ts';
 import type { Candidacy } from '../candidacy.ts';
 import { defaults } from '../config.ts';
 import type { DueRun } from '../jobs/index.ts';
@@ -73,11 +73,11 @@ export class Application {
   }
 
   /**
-   * Makes a call that gives up a leadership. `patience` tells the checks how long the call should
+   * Makes a call that gives up a leadership. `waitsFor` tells the checks how long the call should
    * wait for work in progress.
    */
-  giveUp(patience: Patience, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
-    this.machine.call((runtime) => this.#checks?.during(patience, () => act(runtime)), delayMs);
+  giveUp(waitsFor: AwaitedWork, act: (runtime: ElectorRuntime) => unknown, delayMs = 0): void {
+    this.machine.call((runtime) => this.#checks?.during(waitsFor, () => act(runtime)), delayMs);
   }
 
   /**

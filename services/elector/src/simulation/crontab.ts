@@ -11,7 +11,7 @@ import type { ElectorError } from '../errors.ts';
 import { Schedule } from '../jobs/index.ts';
 import type { DueRun } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { HandOverChecks } from './hand-over-checks.ts';
 import type { Life, Machine } from './machine.ts';
 import { daySpeed } from './virtual-process.ts';

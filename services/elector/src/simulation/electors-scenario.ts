@@ -3,7 +3,7 @@ import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { GuestScenario } from '@herald/simulator';
 import { pace } from '../config.ts';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';
 import { Crontab } from './crontab.ts';

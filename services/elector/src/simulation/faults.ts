@@ -4,7 +4,7 @@
  */
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import type { Manner } from '../term/manner.ts';
+import type { HandOverMode } from '../term/hand-over-mode.ts';
 import { defaults } from '../config.ts';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
@@ -138,9 +138,9 @@ const ofKeys = {
 const ofApplications = {
   stepDown: ({ application, election, world }) => {
     const to = pickOne([undefined, ...world.machines], world.random)?.id;
-    const manner = pickManner(world);
-    application.giveUp(manner.patience, ({ candidacies }) =>
-      candidacies.get(election)?.handOver('', manner, to),
+    const mode = pickMode(world);
+    application.giveUp(mode.waitsFor, ({ candidacies }) =>
+      candidacies.get(election)?.handOver('', mode, to),
     );
   },
   proclaim: ({ application, election, world }) => {
@@ -158,14 +158,14 @@ const ofApplications = {
     application.order('release', pick(world, [1, forMs, 13_000]));
   },
   pause: ({ application, forMs, machine, world }) => {
-    const manner = pickManner(world);
-    application.giveUp(manner.patience, (runtime) => runtime.pause(undefined, manner));
+    const mode = pickMode(world);
+    application.giveUp(mode.waitsFor, (runtime) => runtime.pause(undefined, mode));
     machine.call((runtime) => runtime.resume(), pick(world, [1, forMs]));
   },
   close: ({ application, forMs, machine, world }) => {
-    const manner = pickManner(world);
-    application.giveUp(manner.patience, async (runtime) => {
-      await runtime.close(undefined, manner);
+    const mode = pickMode(world);
+    application.giveUp(mode.waitsFor, async (runtime) => {
+      await runtime.close(undefined, mode);
       machine.crash(forMs);
     });
   },
@@ -201,8 +201,8 @@ export function needsEtcd(name: FaultName): boolean {
   return name in ofEtcd || name in ofKeys;
 }
 
-function pickManner({ random }: World): Manner {
-  return { patience: random() < 0.7 ? 'all' : 'none' };
+function pickMode({ random }: World): HandOverMode {
+  return { waitsFor: random() < 0.7 ? 'all' : 'none' };
 }
 
 function disturbSome({ forMs, machine, world }: MachineStrike, fate: () => Fate): void {

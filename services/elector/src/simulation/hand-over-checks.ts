@@ -5,7 +5,7 @@
  */
 import { BrokenPromise } from '@herald/simulator';
 import type { Ending } from '../term/lease.ts';
-import type { Patience } from '../term/manner.ts';
+import type { AwaitedWork } from '../term/hand-over-mode.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';
 
@@ -25,7 +25,7 @@ export class HandOverChecks {
   readonly #limitMs: number;
   readonly #break: (message: string) => void;
   /** Calls that give a leadership up, and have not ended. */
-  readonly #calls = new Set<{ readonly patience: Patience; readonly sinceMs: number }>();
+  readonly #calls = new Set<{ readonly waitsFor: AwaitedWork; readonly sinceMs: number }>();
   #work: readonly Noted[] = [];
 
   /** @param limitMs The elector's stop timeout, which is also the time for a run to finish. */
@@ -35,8 +35,8 @@ export class HandOverChecks {
     this.#break = (message) => report(new BrokenPromise('P12', `${id} ${message}`));
   }
 
-  async during(patience: Patience, act: () => unknown): Promise<void> {
-    const call = { patience, sinceMs: this.#clock.nowMs() };
+  async during(waitsFor: AwaitedWork, act: () => unknown): Promise<void> {
+    const call = { waitsFor, sinceMs: this.#clock.nowMs() };
     this.#calls.add(call);
     try {
       await act();
@@ -77,7 +77,7 @@ export class HandOverChecks {
   }
 
   #checkWait({ open }: Term, sinceMs: number, did: string, counts: (work: Noted) => boolean): void {
-    if ([...this.#calls].some(({ patience }) => patience === 'none')) return;
+    if ([...this.#calls].some(({ waitsFor }) => waitsFor === 'none')) return;
     const waitedMs = Math.max(0, this.#clock.nowMs() - sinceMs);
     const cut = this.#work.find(
       (work) => work.signal === open.signal && counts(work) && !work.hasEnded(),

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
 import type { History } from '@herald/wire';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
-import { planned } from '../term/manner.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import type { DueRun, ScheduleOptions } from '../jobs/index.ts';
 import { jobKey, readJob } from '../jobs/index.ts';
 import type { ElectorRuntime } from '../runtime.ts';
@@ -13,8 +13,8 @@ import { lost } from './network.ts';
 import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
 
-const own = { patience: 'none', isOwn: true } as const;
-const graceful = { patience: 'all', isOwn: true } as const;
+const own = { waitsFor: 'none', isOwn: true } as const;
+const graceful = { waitsFor: 'all', isOwn: true } as const;
 
 /** `a` leads, and `b` is next. */
 async function pair(options: GivenOptions = {}, elections = ['payments']) {

@@ -17,12 +17,12 @@ import { isAborted } from '../time/wait.ts';
 import { toLeadership } from './leadership.ts';
 import type { Leadership } from './leadership.ts';
 import type { Ending, Ticket } from './lease.ts';
-import { isPlanned } from './manner.ts';
-import type { Manner } from './manner.ts';
+import { isPlanned } from './hand-over-mode.ts';
+import type { HandOverMode } from './hand-over-mode.ts';
 import { callingWork, WorkInProgress } from './work.ts';
 import type { Work, WorkFilter, WorkKind, WorkOptions } from './work.ts';
 
-export interface HandOverRequest extends Manner {
+export interface HandOverRequest extends HandOverMode {
   readonly ending: Ending;
   readonly reason?: string;
   /**
@@ -112,11 +112,11 @@ export class Term {
   }
 
   /**
-   * Adjusts the manner in which an elector closes. If a planned change is under way, closing waits
+   * Adjusts the mode in which an elector closes. If a planned change is under way, closing waits
    * for that change instead of cutting it short.
    */
-  join(manner: Manner): Manner {
-    return this.isPlanned ? { ...manner, patience: 'all' } : manner;
+  join(mode: HandOverMode): HandOverMode {
+    return this.isPlanned ? { ...mode, waitsFor: 'all' } : mode;
   }
 
   /**
@@ -204,7 +204,7 @@ export class Term {
     const { clock, stopTimeoutMs } = this.#options;
     // Yield once even if there is nothing to wait for, because the program may have seen a run
     // return before the job has recorded that.
-    if (request.patience !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
+    if (request.waitsFor !== 'all' || !this.#work.has(isRun)) return clock.sleep(0);
     const limitMs = this.#work.list(isRun)[0]?.finishMs ?? stopTimeoutMs;
     const { signal = this.open.signal } = request;
     const over = AbortSignal.any([signal, this.open.signal]);

@@ -2,20 +2,18 @@
 import type { Cause } from './cause.ts';
 
 /**
- * What a hand-over waits for.
- *
  * - `all`: all work in progress, as in a planned change.
  * - `work`: like `all`, but a job's run gets no time to finish, because the lease is running out.
  * - `none`: only the write of a finished run's result, and the end of work that the hand-over
  *   kills.
  */
-export type Patience = 'all' | 'work' | 'none';
+export type AwaitedWork = 'all' | 'work' | 'none';
 
-export interface Manner {
-  readonly patience: Patience;
+export interface HandOverMode {
+  readonly waitsFor: AwaitedWork;
   /**
-   * How long to wait for etcd to store the result of a job's run. It applies only with the patience
-   * `none`, which does not wait for the run itself.
+   * How long to wait for etcd to store the result of a job's run. It applies only if `waitsFor`
+   * is `none`, which does not wait for the run itself.
    */
   readonly resultMs?: number | undefined;
   /**
@@ -27,14 +25,14 @@ export interface Manner {
 }
 
 /** A planned change that the program has not asked for. */
-export const planned: Manner = { patience: 'all' };
+export const planned: HandOverMode = { waitsFor: 'all' };
 
 /** The program's own `stepDown`, `pause` or `close`. */
-export function ownManner(isGraceful: boolean): Manner {
-  return { patience: isGraceful ? 'all' : 'none', isOwn: true };
+export function ownMode(isGraceful: boolean): HandOverMode {
+  return { waitsFor: isGraceful ? 'all' : 'none', isOwn: true };
 }
 
 /** Whether the hand-over waits for work in progress. */
-export function isPlanned({ patience }: Manner): boolean {
-  return patience !== 'none';
+export function isPlanned({ waitsFor }: HandOverMode): boolean {
+  return waitsFor !== 'none';
 }
