@@ -75,6 +75,22 @@ const rooms = {
  * that is not listed. Folders that are not shipped, such as `simulation`, are left out and may import every entry.
  */
 const floors = {
+  'packages/client': [
+    ['base', 'transport.ts'],
+    ['errors.ts'],
+    ['leader'],
+    ['hooks.ts'],
+    ['call'],
+    ['options'],
+    ['discovery', 'grpc', 'memory'],
+    ['work'],
+    ['http'],
+    ['election.ts', 'opentelemetry.ts', 'operator.ts'],
+    ['followed-election.ts'],
+    ['client.ts'],
+    ['create-client.ts'],
+    ['grpc-native', 'index.ts'],
+  ],
   'services/elector': [
     ['config.ts', 'errors.ts', 'gossip.ts', 'time'],
     ['etcd', 'lone-gossip.ts', 'report'],

@@ -5,8 +5,8 @@ import { defaults, HeraldClientError, NotLeaderError } from '@herald/client';
 import type { Election as Followed, LeaderResult, WorkContext } from '@herald/client';
 import { BrokenPromise } from '../checks/broken-promise.ts';
 import type { Cluster } from './cluster.ts';
-import type { Election } from './election.ts';
 import { handOverRetryMs } from './member.ts';
+import type { Election } from './member.ts';
 
 export interface Call {
   readonly what: 'getLeader' | 'read' | 'write';

@@ -3,9 +3,9 @@ import { parseAddress, parseElectionName, pickOne } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';
 import { electorSigner } from '../signing.ts';
 import { VirtualTime } from '../virtual-time.ts';
-import { Election } from './election.ts';
+import { ElectionAmong } from './election.ts';
 import { Member } from './member.ts';
-import type { Trouble } from './member.ts';
+import type { Election, Trouble } from './member.ts';
 
 export interface Setting {
   readonly electors: number;
@@ -53,7 +53,7 @@ export class Cluster {
     const signer = hasKeys ? electorSigner : undefined;
     this.elections = Array.from(
       { length: setting.elections },
-      (_, at) => new Election(parseElectionName(`service-${at}`), this.time, signer),
+      (_, at) => new ElectionAmong<Member>(parseElectionName(`service-${at}`), this.time, signer),
     );
     for (const election of this.elections) this.elect(election);
   }

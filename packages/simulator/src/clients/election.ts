@@ -1,18 +1,30 @@
 /** One election as etcd decides it: who leads, and every record that was issued. */
 import { isSameChange, parseNodeId } from '@herald/core';
-import type { ElectionName, LeaderRecord, SealedRecord, Version } from '@herald/core';
+import type {
+  Address,
+  ElectionName,
+  LeaderRecord,
+  NodeId,
+  SealedRecord,
+  Version,
+} from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import type { RecordSigner } from '@herald/wire';
 import { simulatedLeaseMs } from '../records.ts';
 import type { VirtualTime } from '../virtual-time.ts';
-import type { Member } from './member.ts';
 
 export interface Issued {
   readonly sealed: SealedRecord;
   readonly atMs: number;
 }
 
-export class Election {
+export interface Candidate {
+  readonly id: NodeId;
+  readonly address: Address;
+  readonly serviceAddress: string;
+}
+
+export class ElectionAmong<Member extends Candidate> {
   readonly name: ElectionName;
   /** The elector whose service accepts calls. */
   leader: Member | undefined;

@@ -4,8 +4,7 @@ import type { Random } from '@herald/core';
 import { simulatedLeaseMs } from '../records.ts';
 import type { Cluster, DeadEnd } from './cluster.ts';
 import type { Cost } from './cost-check.ts';
-import type { Election } from './election.ts';
-import type { Member, Trouble } from './member.ts';
+import type { Election, Member, Trouble } from './member.ts';
 import type { Network } from './network.ts';
 
 export interface Stage {

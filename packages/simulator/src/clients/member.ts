@@ -6,7 +6,9 @@ import { answerFieldsOf, encodeRecord } from '@herald/wire';
 import type { ConfirmResponse, LeaderAnswer, MemberInfo, MemberList } from '@herald/wire';
 import { simulatedCluster, simulatedSigner } from '../signing.ts';
 import type { VirtualTime } from '../virtual-time.ts';
-import type { Election } from './election.ts';
+import type { ElectionAmong } from './election.ts';
+
+export type Election = ElectionAmong<Member>;
 
 /**
  * - `slow`: answers after `delayMs`.

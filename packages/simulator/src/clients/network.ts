@@ -7,8 +7,7 @@ import type { LeaderAnswer } from '@herald/wire';
 import { Channel } from './channel.ts';
 import type { Request } from './channel.ts';
 import type { Cluster } from './cluster.ts';
-import type { Election } from './election.ts';
-import type { Member } from './member.ts';
+import type { Election, Member } from './member.ts';
 
 export type RequestKind = 'lookup' | 'watch' | 'members' | 'confirm';
 
