@@ -155,7 +155,9 @@ describe('with etcd', () => {
     await eventually('etcdctl leads', () => other.stdout.includes('10.9.9.9:80'));
     assert.ok(dev.election('payments').isLeader());
     const marks = await etcdctl(etcd.endpoint, 'get', '--keys-only', '--prefix', 'herald/dev/.');
-    assert.equal(marks.trim(), 'herald/dev/.lineage');
+    // The history is written a moment after the election.
+    const others = marks.split(/\s+/).filter((key) => key !== '' && !key.includes('/.history'));
+    assert.deepEqual(others, ['herald/dev/.lineage']);
   });
 
   test('a leader that is told to end hands over, and then the signal ends it', async (context) => {

@@ -183,8 +183,8 @@ describe('the write of the history', () => {
     a.network.disturb((call) => void (count += Number(writesHistory(call))));
     let leaderships = 0;
     a.call(async () => {
-      for await (const _ of candidacyOf(a).leadership()) {
-        leaderships++;
+      for await (const { signal } of candidacyOf(a).leadership()) {
+        if (!signal.aborted) leaderships++;
         await candidacyOf(a).stepDown();
       }
     });
