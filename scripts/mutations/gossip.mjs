@@ -5,7 +5,45 @@ const batches = ['packages/wire/src/signing/batches'];
 const gate = ['packages/member/src/record-gate'];
 const detector = ['packages/core/src/members/failure-detector'];
 
+/** Tests that fail only through a checker, by the checker's name. */
+const checkers = {
+  'the checked shell': 'packages/core/src/engine',
+  "the simulator's checks": 'packages/simulator/src/checks/checks',
+  'the scenarios': 'packages/simulator/src/scenarios/small-fleet',
+};
+
+/** Lists an edit once for each checker that must notice it, because a run ends at the first failure. */
+function noticedBy(names, file, [rule, name, from, to]) {
+  return names.flatMap((checker) =>
+    editsOf(file, [checkers[checker]], [[rule, `${name}, under ${checker}`, from, to]]),
+  );
+}
+
 export const gossip = [
+  noticedBy(Object.keys(checkers), 'packages/core/src/members/membership.ts', [
+    'P2.5',
+    'a member accepts an older state of another one',
+    'if (order < 0) {',
+    'if (false) {',
+  ]),
+  noticedBy(['the checked shell', 'the scenarios'], 'packages/core/src/members/membership.ts', [
+    'P2.5',
+    'a late message brings back a member that left',
+    'if (order < 0) {',
+    'if (order < 0 && !hasLeft) {',
+  ]),
+  noticedBy(["the simulator's checks", 'the scenarios'], 'packages/core/src/members/own.ts', [
+    'P2.5',
+    'a member does not refute a suspicion',
+    'compareRecords(theirs, this.#record) <= 0',
+    'true',
+  ]),
+  noticedBy(["the simulator's checks", 'the scenarios'], 'packages/core/src/leader/tree.ts', [
+    'P4.1',
+    'a record ages by a round trip instead of its time in transit',
+    'link.clock.delayMs(frame.sentAtMs, nowMs)',
+    'link.clock.roundTripMs',
+  ]),
   editsOf(
     'packages/core/src/leader/gathering.ts',
     ['packages/core/src/leader/gathering'],

@@ -7,7 +7,8 @@ import { describe, it } from 'node:test';
 
 import { fc } from '@herald/testbed/properties';
 
-import { arbitraryRun, shellAfter } from './test-support/checked-shell.ts';
+import { arbitraryRun, CheckedShell, shellAfter } from './test-support/checked-shell.ts';
+import { contact, member, membersFrame } from './test-support/fixtures.ts';
 
 const wakesPerSecondMax = 50;
 
@@ -20,19 +21,6 @@ describe('the engine, with arbitrary inputs', () => {
       { numRuns: 50 },
     );
   });
-
-  for (const brokenRule of ['accept-older', 'revive-left'] as const) {
-    it(`fails the checks when a rule is broken (${brokenRule})`, () => {
-      const { failed } = fc.check(
-        fc.property(arbitraryRun, (run) => {
-          shellAfter(run, brokenRule);
-        }),
-        // Any failure is enough, because shrinking it to the smallest run would take a minute.
-        { numRuns: 1000, endOnFailure: true },
-      );
-      assert.ok(failed, 'the checks of the shell notice it');
-    });
-  }
 
   for (const answer of ['nobody answers', 'all refuse'] as const) {
     it(`P6: wakes rarely when nothing happens and, of the members that it dials, ${answer}`, () => {
@@ -52,6 +40,22 @@ describe('the engine, with arbitrary inputs', () => {
         }),
         { numRuns: 12 },
       );
+    });
+  }
+});
+
+// Arbitrary runs deliver two such states in this order only by chance.
+describe('the engine, with a late state of another member', () => {
+  for (const status of ['up', 'left'] as const) {
+    it(`P2.5: keeps the newer state, whose status is ${status}`, () => {
+      const shell = new CheckedShell({ role: 'node', seeds: [], tuning: {}, seed: 1 });
+      shell.take({ kind: 'greeted', by: contact('peer') });
+      const link = shell.engine.links()[0]?.id ?? assert.fail('the peer has a link');
+      const other = contact('other');
+      for (const state of [member(other), member(other, { version: 2, status }), member(other)]) {
+        shell.input({ kind: 'frame', link, frame: membersFrame(state) });
+      }
+      assert.equal(shell.engine.member(other.nodeId)?.state.version, 2);
     });
   }
 });

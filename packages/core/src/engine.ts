@@ -77,7 +77,7 @@ export class Engine {
     const tuning = { ...defaultTuning, ...options.tuning };
     const links = new LinkTable();
     const outbox = new Outbox(links);
-    const own = new OwnMember(self, facts, tuning, outbox);
+    const own = new OwnMember(self, facts, outbox);
     const members = new MemberTable();
     for (const record of options.members ?? []) members.set(record);
     const lateness = new Lateness(nowMs);

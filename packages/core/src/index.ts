@@ -104,4 +104,4 @@ export type { Random } from './random.ts';
 export type { LinkView } from './engine.ts';
 export type { CloseCause, Effect, Input } from './effects.ts';
 export { defaultTuning } from './tuning.ts';
-export type { BrokenRule, EngineTuning } from './tuning.ts';
+export type { EngineTuning } from './tuning.ts';

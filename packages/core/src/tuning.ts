@@ -67,20 +67,7 @@ export interface EngineTuning {
    * It must be longer than any partition that should heal by itself.
    */
   readonly forgetMs: number;
-  /**
-   * Makes the engine break one rule, so that a test can show that its checker notices. Never set it
-   * outside tests.
-   */
-  readonly brokenRule: BrokenRule | undefined;
 }
-
-/**
- * - `accept-older`: any record of a member replaces the held one, even a newer one.
- * - `revive-left`: a late message brings back a member that left.
- * - `never-refute`: a member does not refute a suspicion.
- * - `ignore-delay`: a leader record's time in transit is not added to its age.
- */
-export type BrokenRule = 'accept-older' | 'revive-left' | 'never-refute' | 'ignore-delay';
 
 export const defaultTuning: EngineTuning = {
   fanout: 4,
@@ -96,5 +83,4 @@ export const defaultTuning: EngineTuning = {
   rotationMs: 120_000,
   isolationMs: 5000,
   forgetMs: 24 * 3_600_000,
-  brokenRule: undefined,
 };

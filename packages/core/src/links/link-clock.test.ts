@@ -131,23 +131,14 @@ it('P4.1: a new link counts the delay of its first record, even if the hello was
 });
 
 describe('a record that waited in the socket of a paused member', () => {
-  function ageAfterPause(brokenRule?: 'ignore-delay'): number | undefined {
-    const bench = new Bench({ tuning: { fanout: 0, brokenRule } });
+  it('P4: is older by the pause', () => {
+    const bench = new Bench({ tuning: { fanout: 0 } });
     const link = bench.neighbour(contact('peer'));
     bench.frame(link, round());
     bench.live(5000);
     const frame = push(sealed({ version: version(1) }), { sentAtMs: timestamp(bench.nowMs) });
     bench.nowMs += 8000;
     bench.input({ kind: 'frame', link, frame });
-    return bench.engine.held(payments)?.ageAtApplyMs;
-  }
-
-  it('P4: is older by the pause', () => {
-    assert.equal(ageAfterPause(), 8000);
-    assert.equal(
-      ageAfterPause('ignore-delay'),
-      0,
-      'the check would notice a member that ignores it',
-    );
+    assert.equal(bench.engine.held(payments)?.ageAtApplyMs, 8000);
   });
 });

@@ -246,7 +246,7 @@ export class Membership {
    * the held record.
    */
   #merge(offered: CarriedMember, link: LinkId, nowMs: number): MemberRecord | undefined {
-    const { members, own, tuning } = this.#context;
+    const { members, own } = this.#context;
     const { nodeId } = offered.state.contact;
     const known = members.get(nodeId, offered.state.idHash);
     const order = known === undefined ? 1 : compareRecords(offered, known);
@@ -256,9 +256,7 @@ export class Membership {
       return order < 0 ? known : undefined;
     }
     const hasLeft = known !== undefined && members.presenceOf(known) === 'left';
-    const isBroken =
-      tuning.brokenRule === 'accept-older' || (tuning.brokenRule === 'revive-left' && hasLeft);
-    if (order < 0 && !isBroken) {
+    if (order < 0) {
       this.#counts[hasLeft ? 'refused' : 'duplicates']++;
       return known;
     }

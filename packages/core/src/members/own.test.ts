@@ -7,7 +7,6 @@ import { fc } from '@herald/testbed/properties';
 import { Bench, contact, member, ofKind, sent, membersFrame } from '../test-support/fixtures.ts';
 import { parseAddress } from '../ids.ts';
 import { limits } from '../limits.ts';
-import type { BrokenRule } from '../tuning.ts';
 import { compareRecords } from './state.ts';
 import type { CarriedMember } from './state.ts';
 
@@ -34,8 +33,8 @@ type Claims = readonly (readonly [CarriedMember, number])[];
 /**
  * Delivers these claims to a member. Each has its delay after the previous one, in units of 10 ms.
  */
-function contradict(claims: Claims, brokenRule?: BrokenRule): void {
-  const bench = new Bench({ self, tuning: { fanout: 0, brokenRule } });
+function contradict(claims: Claims): void {
+  const bench = new Bench({ self, tuning: { fanout: 0 } });
   const link = bench.neighbour(contact('peer'));
   bench.live(1000);
   let said = bench.view(self);
@@ -89,13 +88,6 @@ describe('a false claim about a live member', () => {
     bench.live(1000);
     const { contact: own, version } = bench.view(self)?.state ?? assert.fail('it lists itself');
     assert.deepEqual([own.generation, version], [self.generation + 1, 1]);
-  });
-
-  it('fails the check if the member does not contradict it', () => {
-    const claims = [[member(self, { suspected: true }), 0]] as const;
-    assert.throws(() => {
-      contradict(claims, 'never-refute');
-    });
   });
 
   it('is not a conflict if it is about a former generation, as after the clock was set back', () => {

@@ -8,7 +8,6 @@ import type { Contact } from '../contact.ts';
 import type { Address } from '../ids.ts';
 import { limits } from '../limits.ts';
 import type { Outbox } from '../outbox.ts';
-import type { EngineTuning } from '../tuning.ts';
 import { checkLabels, compareRecords, memberState } from './state.ts';
 import type { MemberLabels, MemberRecord, MemberStatus } from './state.ts';
 
@@ -21,7 +20,6 @@ const announceEveryMs = 250;
 const conflictEveryMs = 10_000;
 
 export class OwnMember {
-  readonly #tuning: EngineTuning;
   readonly #outbox: Outbox;
   #contact: Contact;
   readonly #facts: MemberLabels;
@@ -36,13 +34,7 @@ export class OwnMember {
   #conflictReportedAtMs = -Infinity;
 
   /** @throws InvalidValueError if the labels in `facts` exceed a limit. */
-  constructor(
-    contact: Contact,
-    facts: Partial<MemberLabels>,
-    tuning: EngineTuning,
-    outbox: Outbox,
-  ) {
-    this.#tuning = tuning;
+  constructor(contact: Contact, facts: Partial<MemberLabels>, outbox: Outbox) {
     this.#outbox = outbox;
     this.#contact = contact;
     this.#facts = { zone: '', build: '', metadata: {}, ...facts };
@@ -98,7 +90,6 @@ export class OwnMember {
     if (compareRecords(theirs, this.#record) <= 0) return;
     // This member has already started a later generation, and announces it soon.
     if (contact.generation < this.#contact.generation) return;
-    if (this.#tuning.brokenRule === 'never-refute') return;
     const isLaterLife = contact.generation > this.#contact.generation;
     if (isLaterLife || (status === 'left' && this.#status !== 'left')) {
       this.nodeIdTaken(contact, 'heard', nowMs);

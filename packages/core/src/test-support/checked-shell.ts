@@ -26,7 +26,7 @@ import type { MemberRecord } from '../members/state.ts';
 import { livenessOf } from '../members/update-queue.ts';
 import { seededRandom } from '../random.ts';
 import { defaultTuning } from '../tuning.ts';
-import type { BrokenRule, EngineTuning } from '../tuning.ts';
+import type { EngineTuning } from '../tuning.ts';
 import { isNewer } from '../version.ts';
 import type { Version } from '../version.ts';
 
@@ -482,8 +482,8 @@ export const arbitraryRun = fc.record({
 
 type Run = typeof arbitraryRun extends fc.Arbitrary<infer T> ? T : never;
 
-export function shellAfter(run: Run, brokenRule?: BrokenRule): CheckedShell {
-  const shell = new CheckedShell({ ...run, tuning: { ...run.tuning, brokenRule } });
+export function shellAfter(run: Run): CheckedShell {
+  const shell = new CheckedShell(run);
   for (const step of run.steps) shell.take(step);
   return shell;
 }

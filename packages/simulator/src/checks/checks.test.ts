@@ -1,9 +1,12 @@
-/** Each check must notice its fault, in a cluster that really has it. */
+/**
+ * Each check must notice its fault, in a cluster that really has it. If the fault is the engine's,
+ * a test only provokes it, and `npm run mutate` breaks the engine to show that the check fails.
+ */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import { memberState, parseNodeId } from '@herald/core';
-import type { BrokenRule, HeldRecord, MemberState, MembersFrame } from '@herald/core';
+import type { HeldRecord, MemberState, MembersFrame } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
 
 import { lies, spreadLie } from '../lies.ts';
@@ -59,20 +62,13 @@ describe('the check of records', () => {
     check.stepped(member, { kind: 'wake' }, []);
   });
 
-  /** Pauses a member. Its links stay up, and one renewal per second queues in its sockets. */
-  function playPause(tuning: { readonly brokenRule?: BrokenRule }): void {
-    const cluster = new TestStage({ ...small, tuning }).settle();
+  it('P4: passes a member that counts its pause towards the age of queued records', () => {
+    const cluster = new TestStage(small).settle();
     const paused = 7;
+    // Its links stay up, and one renewal per second queues in its sockets.
     cluster.simulation.pause(paused, 4000);
     for (let renewals = 0; renewals < 6; renewals++) cluster.renew(0);
     assert.deepEqual(cluster.behind(), []);
-  }
-
-  it('P4: notices a member that treats records queued during its pause as fresh', () => {
-    playPause({});
-    assert.throws(() => {
-      playPause({ brokenRule: 'ignore-delay' });
-    }, breaks('P4'));
   });
 });
 
@@ -110,33 +106,21 @@ describe('the check of member states', () => {
     check.sent(teller, invented);
   });
 
-  it('P2: notices a member that accepts an older state of another one', () => {
-    const play = (tuning: { readonly brokenRule?: BrokenRule }): void => {
-      const cluster = new TestStage({ ...small, tuning }).start();
-      const { simulation } = cluster;
-      const before = simulation.host(liar).engine.member(simulation.host(victim).contact.nodeId);
-      assert.ok(before !== undefined);
-      simulation.kill(victim);
-      simulation.restart(victim);
-      cluster.wait(5000);
-      spreadLie(simulation, liar, () => before, [victim]);
-      cluster.wait(1000);
-    };
-    play({});
-    assert.throws(() => {
-      play({ brokenRule: 'accept-older' });
-    }, breaks('P2'));
+  it('P2: passes members that reject an older state of another one', () => {
+    const cluster = new TestStage(small).start();
+    const { simulation } = cluster;
+    const before = simulation.host(liar).engine.member(simulation.host(victim).contact.nodeId);
+    assert.ok(before !== undefined);
+    simulation.kill(victim);
+    simulation.restart(victim);
+    cluster.wait(5000);
+    spreadLie(simulation, liar, () => before, [victim]);
+    cluster.wait(1000);
   });
 
-  it('notices a member that does not refute a suspicion', () => {
-    const play = (tuning: { readonly brokenRule?: BrokenRule }): void => {
-      const cluster = new TestStage({ ...small, tuning }).start();
-      spreadLie(cluster.simulation, liar, lies['that it is suspected'], [victim]);
-      cluster.wait(5000);
-    };
-    play({});
-    assert.throws(() => {
-      play({ brokenRule: 'never-refute' });
-    }, breaks('DISAGREE'));
+  it('passes a member that refutes a suspicion', () => {
+    const cluster = new TestStage(small).start();
+    spreadLie(cluster.simulation, liar, lies['that it is suspected'], [victim]);
+    cluster.wait(5000);
   });
 });
