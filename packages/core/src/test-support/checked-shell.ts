@@ -356,6 +356,7 @@ export class CheckedShell {
         assert.ok(effect.census.applied <= effect.census.counted + 3 * this.#links.length);
         return;
       case 'expired':
+      case 'gathered':
       case 'link-up':
       case 'link-down':
       case 'refused':
