@@ -132,7 +132,7 @@ test('the history has the cause of each end and the gap after it, after a restar
     const next = await start();
     await eventually('the standby to know the leader', async () => {
       const { stdout } = await runHerald(['status', '--join', next.address]);
-      return /2 of 2/.test(stdout) && stdout.includes('next to lead') && passed.has(`/${id}`);
+      return stdout.includes('2 of 2') && stdout.includes('next to lead') && passed.has(`/${id}`);
     });
     await eventually('its entry', async () => (await stored()).includes(`"id":"${id}","began"`));
     const actedMs = monotonicNowMs();
