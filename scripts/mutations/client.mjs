@@ -32,6 +32,7 @@ export const client = [
   ]),
   editsOf('packages/client/src/discovery/search.ts', recovery, [
     ['P5.10', 'a seed waits for its turn', 'this.#seedAfterFailure() ?? ', ''],
+    ['P13.2', 'redirects open any number of connections', ' || !isAffordable(hint)', ''],
   ]),
   editsOf('packages/client/src/discovery/member-lists.ts', recovery, [
     ['P5.10', 'an ejected home confirms nothing', ' || namedBy === endpoints.home', ''],

@@ -166,7 +166,7 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     closing,
     delays,
     givenTimeoutMs: parseCall({ timeoutMs: options.timeoutMs } as CallOptions, undefined).timeoutMs,
-    pace: new Pace(delays, options, random),
+    pace: new Pace(delays, options, random, given.clock.nowMs()),
     endpoints: new EndpointPool(seeds, random),
     targets: new Targets(
       seeds,

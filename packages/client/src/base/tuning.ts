@@ -146,6 +146,8 @@ export const paceTuning = {
    * third.
    */
   pushbackMaxMs: 2_000,
+  /** If all members are behind, each names others, and every call would open five connections. */
+  redirectDials: { burst: 15, perSecond: 0.5 },
 } as const;
 
 export const opinionTuning = {

@@ -2,7 +2,7 @@
  * Decides how long a client waits for members, for all of its elections. A delay that the program has set is used
  * exactly. The defaults grow when members have been slow, because a late answer is cheaper than another connection.
  */
-import { Backoff } from '@herald/core';
+import { Backoff, TokenBucket } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { AttemptLog } from '../base/attempts.ts';
 import { paceTuning as tuning } from '../base/tuning.ts';
@@ -31,9 +31,12 @@ export class Pace {
   failedSearch: AttemptLog | undefined;
   /** No election starts a search before this time. */
   pausedUntilMs = 0;
+  /** P13.2: the new connections that redirects may open. */
+  readonly redirectDials: TokenBucket;
 
   /** @param given The options as the program wrote them. */
-  constructor(delays: Delays, given: Partial<Delays>, random: Random) {
+  constructor(delays: Delays, given: Partial<Delays>, random: Random, nowMs: number) {
+    this.redirectDials = new TokenBucket(tuning.redirectDials, nowMs);
     this.#delays = delays;
     this.#isHedgeFixed = typeof given.hedgeDelayMs === 'number';
     this.#isTimeoutFixed = typeof given.attemptTimeoutMs === 'number';

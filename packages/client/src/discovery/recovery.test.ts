@@ -85,3 +85,18 @@ test('P13.2: the connections that a search has opened are closed, although no se
   await call;
   assert.equal(fleet.connections.size, 2);
 });
+
+test('P13.2: members that are all behind cannot send a client from one new connection to the next', async () => {
+  await using fleet = new Fleet({ nodes: 32 });
+  await fleet.start();
+  const before = fleet.client.stats().redirects;
+  for (let epoch = 2n; epoch < 22n; epoch++) {
+    for (const [at, node] of fleet.nodes.entries()) {
+      node.ask = [fleet.nodes[(at + Number(epoch)) % 32]!.address];
+    }
+    void fleet.client.getLeader({ minEpoch: epoch, timeoutMs: 400 }).catch(() => undefined);
+    await fleet.time.advance(500);
+  }
+  const redirects = fleet.client.stats().redirects - before;
+  assert.ok(redirects >= 15 && redirects < 30, `${redirects} redirects`);
+});

@@ -254,7 +254,7 @@ export class Search {
    * redirects is not reached.
    */
   async #follow(adviser: Address, named: readonly Address[]): Promise<void> {
-    const { counters, endpoints, lists, targets } = this.#parts;
+    const { clock, counters, endpoints, lists, pace, targets } = this.#parts;
     const mayFollow = (address: Address): boolean =>
       this.#hasRoom &&
       this.log.redirects < this.#plan.redirectsMax &&
@@ -270,7 +270,9 @@ export class Search {
       this.#isCheckingHint = false;
       if (this.#resolve === undefined) return;
     }
-    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint)) {
+    const isAffordable = (address: Address): boolean =>
+      endpoints.isConnected(address) || pace.redirectDials.take(clock.nowMs());
+    if (hint === undefined || !targets.mayAsk(hint) || !mayFollow(hint) || !isAffordable(hint)) {
       this.#goOn(this.#hedgesLeft > 0 && this.#asked.length === 1);
       return;
     }
