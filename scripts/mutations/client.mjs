@@ -7,6 +7,9 @@ const simulation = ['packages/simulator/src/clients/clients-scenario'];
 const cost = ['packages/client/src/discovery/cost'];
 
 export const client = [
+  editsOf('packages/client/src/work/confirm.ts', recovery, [
+    ['P5.10', 'verify waits for a former elector', 'signal: wanted.signal', 'signal: call.signal'],
+  ]),
   // Three faults of a release, which the simulation has to find by itself.
   editsOf('packages/client/src/discovery/member-lists.ts', simulation, [
     [

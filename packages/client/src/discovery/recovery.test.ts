@@ -100,3 +100,16 @@ test('P13.2: members that are all behind cannot send a client from one new conne
   const redirects = fleet.client.stats().redirects - before;
   assert.ok(redirects >= 15 && redirects < 30, `${redirects} redirects`);
 });
+
+test('P5.10: verify stops waiting for a silent elector when a later leader is known', async () => {
+  await using fleet = new Fleet({ electors: 2, nodes: 3 });
+  await fleet.start();
+  const [successor, former] = fleet.electors;
+  fleet.stop(former!, 'hangs');
+  const call = fleet.client.getLeader({ verify: true }).then(({ epoch }) => epoch);
+  await fleet.time.advance(100);
+  successor!.leadsUntilMs = Infinity;
+  fleet.elect(2);
+  await fleet.time.advance(100);
+  assert.equal(await Promise.race([call, Promise.resolve('waits')]), 2n);
+});

@@ -6,6 +6,7 @@
 import { isSameChange, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
+import { abort } from '../base/on-abort.ts';
 import { retry } from '../call/retry-policy.ts';
 import type { Retry } from '../call/retry-policy.ts';
 import { shortfall, transitMs, untrustedDetails } from '../leader/belief.ts';
@@ -45,11 +46,12 @@ export async function confirm(
   }
   counters.confirms++;
   const version = { ...record.version, renewal: 0 };
+  using wanted = untilSucceeded(followed, call, known);
   const end = await ask({
     ...facts,
     clock,
     timeoutMs: pace.attemptTimeoutMs(call.log),
-    signal: call.signal,
+    signal: wanted.signal,
     log: call.log,
     ask: async (sent) => {
       const answer = await transport.confirm(endpoint, { election, version }, sent);
@@ -83,6 +85,30 @@ export async function confirm(
   return answer.leading && isAboutNewest && isEnough && leadingForMs > 0
     ? { kind: 'confirmed', known: newest, leadingForMs }
     : { kind: 'retry', retryAfterMs: answer.retryAfterMs, isPushback: false };
+}
+
+/** P5.10: aborts when the call ends, or when a later leader is known, because a lost elector would never answer. */
+function untilSucceeded(
+  { belief }: Followed,
+  call: PendingCall,
+  { sealed }: KnownRecord,
+): Disposable & { readonly signal: AbortSignal } {
+  const controller = new AbortController();
+  const { epoch, lineage } = sealed.record.version;
+  const cleanups = [
+    call.onEnd(() => abort(controller)),
+    belief.onChange(() => {
+      const record = belief.known?.sealed.record;
+      if (record?.kind !== 'leader') return;
+      if (record.version.epoch !== epoch || record.version.lineage !== lineage) abort(controller);
+    }),
+  ];
+  return {
+    signal: controller.signal,
+    [Symbol.dispose]: () => {
+      for (const cleanUp of cleanups) cleanUp();
+    },
+  };
 }
 
 /** The address at which the leader's own elector has sent the record, for example a forwarded port. */
