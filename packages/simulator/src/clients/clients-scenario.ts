@@ -18,8 +18,8 @@ import { RecoveryCheck } from './recovery-check.ts';
 
 const episodeCount = 4;
 const checkEveryMs = 100;
-/** After this time, the cost of a trouble has ended. A second opinion takes longest if eight addresses drop its packets. */
-const settleMs = { usual: 40_000, withDrops: 80_000 };
+/** After this time, the cost of a trouble has ended. A second opinion takes longest if it meets eight silent members. */
+const settleMs = 80_000;
 
 export const clientsScenario: GuestScenario = {
   summary:
@@ -60,7 +60,10 @@ class Run implements GuestRun, Stage {
     this.#recovery = new RecoveryCheck(cluster, () => this.network);
     this.#cost = new CostCheck(cluster);
     this.network = new Network(cluster, {
-      onDial: (address) => this.#noting(() => this.#cost.onDial(address)),
+      onDial: (address) => {
+        this.#recovery.onDial(address);
+        this.#noting(() => this.#cost.onDial(address));
+      },
       onRequest: (kind) => this.#noting(() => this.#cost.onRequest(kind)),
       onHandshake: () => this.#noting(() => this.#cost.onHandshake()),
       onDenial: () => this.#recovery.onDenial(),
@@ -140,7 +143,7 @@ class Run implements GuestRun, Stage {
 
   async passAtCost(what: string, forMs: number, allowed: Cost, begin?: () => void): Promise<void> {
     for (const caller of this.#callers) caller.isPlain = true;
-    await this.pass(this.cluster.setting.others === 'drops' ? settleMs.withDrops : settleMs.usual);
+    await this.pass(settleMs);
     begin?.();
     const sinceMs = this.nowMs();
     await this.pass(forMs);

@@ -5,9 +5,12 @@ import type { Cluster } from './cluster.ts';
 import { stranger } from './member.ts';
 import type { RequestKind } from './network.ts';
 
-/** The most that a client may cost in any window, whatever happens. Requests are for each election. */
+/**
+ * The most that a client may cost in any window, whatever happens. Requests are for each election: some 40 searches
+ * after back-offs, and four requests to each of 40 members whose ejections end. Each member may cost a handshake.
+ */
 const windowMs = 10_000;
-const limits = { requests: 120, handshakes: 60 };
+const limits = { requests: 200, handshakes: 60 };
 
 export interface Cost {
   readonly requests: number;

@@ -3,6 +3,7 @@
  * from the moment at which its condition began, and again from each change of the cluster.
  */
 import { isSameChange } from '@herald/core';
+import type { Address } from '@herald/core';
 import type { HeraldClientError } from '@herald/client';
 import { BrokenPromise } from '../checks/broken-promise.ts';
 import { simulatedLeaseMs } from '../records.ts';
@@ -17,8 +18,8 @@ const limits = {
   promptMs: 3_000,
   /** For a search among members that do not answer. */
   searchMs: keepaliveMs + 10_000,
-  /** P13.1 allows a new connection each minute. */
-  perMisleadingMs: 65_000,
+  /** P13.1 allows a new connection each minute, and only every fourth goes to an elector. */
+  perMisleadingMs: 4 * 65_000,
   steppedDownMs: 1_500,
 };
 
@@ -54,6 +55,13 @@ export class RecoveryCheck {
   onDenial(): void {
     this.#prompt.clear();
     this.#seedReturnedAtMs = undefined;
+  }
+
+  /** P4.4 allows more time if the member that the client asks is in trouble too. */
+  onDial(address: Address): void {
+    const members = this.#cluster.behind(address);
+    if (members.length === 0 || members.some(({ isSound }) => !isSound))
+      this.#exposedAtMs = this.#cluster.time.nowMs;
   }
 
   onUpdate(gapMs: number): void {
