@@ -339,3 +339,15 @@ test('P13.4: a client outlives its nodes, which are replaced one after the other
     assert.match(fleet.watched.address, /^node/);
   }
 });
+
+test('P13.2: the connection of a second opinion replaces the spare at once', async () => {
+  await using fleet = new Fleet();
+  await fleet.start();
+  fleet.vacate();
+  let crowdedMs = 0;
+  for (let step = 0; step < 200; step++) {
+    await fleet.time.advance(100);
+    if (fleet.connections.size > 2) crowdedMs += 100;
+  }
+  assert.ok(crowdedMs <= 300, `three connections for ${crowdedMs} ms`);
+});

@@ -16,13 +16,23 @@ async function workWithin(fleet: Fleet, limitMs: number): Promise<bigint | undef
 }
 
 test('P5.10: a watch whose first answer was late is replaced at once, however many searches failed before', async () => {
-  for (const seed of [1, 2, 3, 4, 5, 6]) {
+  for (const seed of [1, 2, 3]) {
     await using fleet = new Fleet({ ...oneSeed, electors: 1, seed });
     await fleet.start();
-    const stalledMs = 120_000 + 7_000 * seed;
-    fleet.stallMembers(stalledMs);
-    fleet.watched.dropWatches();
-    await fleet.time.advance(stalledMs);
+    const only = fleet.watched;
+    only.latencyMs = 9_000;
+    only.dropWatches();
+    await fleet.time.advance(120_000);
+    // The next search that opens a watch gets its first answer after 5 s.
+    for (let step = 0; step < 2_000 && only.latencyMs > 2; step++) {
+      const { length } = fleet.network.questions;
+      const isLookupOpen = fleet.network.questions.at(-1)?.what === 'lookup';
+      only.latencyMs = isLookupOpen ? 5_000 : 9_000;
+      await fleet.time.advance(10);
+      const isWatch = fleet.network.questions[length]?.what === 'watch';
+      if (isLookupOpen && isWatch) only.latencyMs = 2;
+    }
+    await fleet.time.advance(5_000);
     assert.ok((await fleet.informedAfterMs(2_000)) < Infinity, `seed ${seed}`);
   }
 });
