@@ -10,6 +10,9 @@ export const client = [
   editsOf('packages/client/src/work/confirm.ts', recovery, [
     ['P5.10', 'verify waits for a former elector', 'signal: wanted.signal', 'signal: call.signal'],
   ]),
+  editsOf('packages/client/src/discovery/second-opinions.ts', recovery, [
+    ['P5.10', 'second opinions pass over the seeds', 'seed ?? elector', 'elector'],
+  ]),
   // Three faults of a release, which the simulation has to find by itself.
   editsOf('packages/client/src/discovery/member-lists.ts', simulation, [
     [

@@ -103,13 +103,14 @@ export class EndpointPool {
   }
 
   /**
-   * Picks the next member that has `role`, is not ejected, and is neither the home nor the spare.
+   * Picks the next member of the given kind that is not ejected, and is neither the home nor the spare.
    */
-  pickNew(nowMs: number, role: Role): Address | undefined {
+  pickNew(nowMs: number, kind: Role | 'seed'): Address | undefined {
     return this.#best(nowMs, (endpoint) => {
       const isNew = endpoint !== this.#home && endpoint !== this.#spare;
-      const hasRole = endpoint.isElector === (role === 'elector');
-      return isNew && hasRole && endpoint.ejectedUntilMs <= nowMs ? 0 : undefined;
+      const isOfKind =
+        kind === 'seed' ? endpoint.isSeed : endpoint.isElector === (kind === 'elector');
+      return isNew && isOfKind && endpoint.ejectedUntilMs <= nowMs ? 0 : undefined;
     });
   }
 

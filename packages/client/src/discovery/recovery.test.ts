@@ -123,3 +123,17 @@ test('P5.10: verify stops waiting for a silent elector when a later leader is kn
   await fleet.time.advance(100);
   assert.equal(await Promise.race([call, Promise.resolve('waits')]), 2n);
 });
+
+test('P5.10: a client that reaches only its seeds finds the one that is not cut off', async () => {
+  for (const seed of [1, 2, 3]) {
+    await using fleet = new Fleet({ nodes: 40, seed });
+    const seeds = fleet.nodes.slice(0, 3);
+    for (const node of fleet.nodes.slice(3)) node.behaviour = 'refuses';
+    await fleet.start(60_000);
+    const sound = seeds.find(({ address }) => !fleet.connections.has(address));
+    for (const each of seeds) if (each !== sound) fleet.cutOff.add(each);
+    fleet.elect(2);
+    await fleet.time.advance(260_000);
+    assert.ok(fleet.isInformed, `seed ${seed}`);
+  }
+});

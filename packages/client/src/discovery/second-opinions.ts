@@ -156,8 +156,11 @@ export class SecondOpinions {
     // A leader that loses its lease withdraws its record by a renewal without validity.
     const electorsTurn = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
     const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
+    // P5.10: the client may reach nobody but its seeds. Their turn comes late, because all clients have the same ones.
+    const isSeedsTurn = this.#turn > 4 && this.#turn % 4 === 1;
+    const seed = isSeedsTurn ? endpoints.pickNew(nowMs, 'seed') : undefined;
     const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;
-    const endpoint = elector ?? endpoints.pickNew(nowMs, 'node');
+    const endpoint = seed ?? elector ?? endpoints.pickNew(nowMs, 'node');
     if (endpoint !== undefined && !this.#dials.take(nowMs)) return undefined;
     this.#turn++;
     return endpoint;

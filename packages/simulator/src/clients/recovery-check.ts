@@ -18,8 +18,8 @@ const limits = {
   promptMs: 3_000,
   /** For a search among members that do not answer. */
   searchMs: keepaliveMs + 10_000,
-  /** P13.1 allows a new connection each minute, and only every fourth goes to an elector. */
-  perMisleadingMs: 4 * 65_000,
+  /** P13.1 allows a new connection each minute, and only every fourth goes to a seed. */
+  perSeedMs: 4 * 65_000,
   steppedDownMs: 1_500,
 };
 
@@ -76,9 +76,8 @@ export class RecoveryCheck {
     const leadsToSound = (members: readonly Member[]): boolean =>
       members.length > 0 && members.every(({ isSound }) => isSound);
     if (!seeds.some((seed) => leadsToSound(cluster.behind(seed)))) return undefined;
-    const troubled = cluster.members.filter(({ isSound }) => !isSound);
-    const minutes = troubled.some(({ misleads }) => misleads) ? troubled.length : 0;
-    const limitMs = limits.searchMs + minutes * limits.perMisleadingMs;
+    const isMisled = cluster.members.some(({ misleads }) => misleads);
+    const limitMs = limits.searchMs + (isMisled ? seeds.length * limits.perSeedMs : 0);
     return { dueAtMs: changedAtMs + limitMs, why: `a seed has been sound for ${limitMs} ms` };
   }
 
