@@ -126,7 +126,9 @@ export class SecondOpinions {
     transport.keepOnly?.(endpoints.standing);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
     const doubted = subjects.findLast(isInDoubt);
-    const subject = doubted ?? subjects.at(-1);
+    // P13.4: only the opinion of an election that watches the home can move the home to a node.
+    const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
+    const subject = doubted ?? atHome ?? subjects.at(-1);
     if (subject === undefined) return;
     const isBusy = this.#open > 0 || nowMs < this.#busyUntilMs;
     const endpoint = isBusy ? undefined : (this.#dialFor(subject, nowMs) ?? this.#upkeep(nowMs));
