@@ -114,7 +114,9 @@ class Run implements GuestRun, Stage {
       await this.pass(1_000 + 7_000 * random());
       await pick(random, episodes)(this);
     }
-    await this.passAtCost('at rest', 20_000, { requests: 2, handshakes: 1 });
+    // P13.4: the sample of every fourth minute can show a node. The client asks it and a new spare, moves, and samples again.
+    const upkeep = { requests: 4 + this.#callers.length, handshakes: 2 };
+    await this.passAtCost('at rest', 20_000, upkeep);
     const { length } = this.network.connected;
     if (length > 2) throw new BrokenPromise('P13', `${length} connections are open at rest`);
     await this.#close();

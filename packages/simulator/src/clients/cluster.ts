@@ -95,11 +95,11 @@ export class Cluster {
   /** Its elections stay without a leader. The first seed's address never drops packets, because it is used again. */
   stop(member: Member, end: DeadEnd): void {
     member.stoppedAtMs = this.time.nowMs;
-    member.trouble = end === 'drops' && member.address !== this.seeds[0] ? 'silent' : 'unreachable';
+    member.suffer(end === 'drops' && member.address !== this.seeds[0] ? 'silent' : 'unreachable');
     for (const election of this.elections) {
       if ((election.leader ?? election.leaving) === member) election.fallSilent();
     }
-    this.changed(`${member.id} stops, and is ${member.trouble}`);
+    this.changed(`${member.id} stops, and ${end}`);
   }
 
   afflict(members: readonly Member[], trouble: Trouble | undefined): void {
