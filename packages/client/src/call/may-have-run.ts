@@ -16,10 +16,12 @@ export class WorkTrace {
 
 /**
  * The error of a call that began after other work had run: it was nested in that work, or it followed a redirect. The
- * error stays the same object unless the program has frozen it, because callers compare it and may have subclassed it.
+ * error stays the same object unless the program has made it read-only, because callers compare it and may have subclassed it.
  */
 export function afterWorkRan(error: HeraldClientError): HeraldClientError {
-  if (!Object.isFrozen(error)) return Object.assign(error, { mayHaveRun: true });
+  if (error.mayHaveRun) return error;
+  if (Object.getOwnPropertyDescriptor(error, 'mayHaveRun')?.writable === true)
+    return Object.assign(error, { mayHaveRun: true });
   const { attempts, code, message, redirects, retries, retryAfterMs } = error;
   const details = { attempts, redirects, retries, retryAfterMs, cause: error, mayHaveRun: true };
   return new HeraldClientError(code, message, details);

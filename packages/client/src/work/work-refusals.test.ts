@@ -108,11 +108,17 @@ test('P5.3: the error of a nested call is not unwrapped, and reports that the wo
   }
 });
 
-test('P5.3: a frozen error of a nested call is replaced by one that reports the run', async () => {
-  const inner = Object.freeze(new HeraldClientError('NO_LEADER', 'of another election'));
-  const outer = await failOver('10.0.0.7:80', () => Promise.reject(inner));
-  assert.ok(outer instanceof HeraldClientError);
-  assert.deepEqual([outer.code, outer.mayHaveRun, outer.cause], ['NO_LEADER', true, inner]);
+test('P5.3: a read-only error of a nested call is replaced by one that reports the run', async () => {
+  const nested = () => new HeraldClientError('NO_LEADER', 'of another election');
+  const frozen = Object.freeze(nested());
+  for (const inner of [
+    frozen,
+    Object.defineProperty(nested(), 'mayHaveRun', { writable: false }),
+  ]) {
+    const outer = await failOver('10.0.0.7:80', () => Promise.reject(inner));
+    assert.ok(outer instanceof HeraldClientError);
+    assert.deepEqual([outer.code, outer.mayHaveRun, outer.cause], ['NO_LEADER', true, inner]);
+  }
 });
 
 test('errors of another realm, and of another copy of Herald or grpc-js, are recognised', async () => {
