@@ -12,6 +12,12 @@ export const client = [
   ]),
   editsOf('packages/client/src/discovery/second-opinions.ts', recovery, [
     ['P5.10', 'second opinions pass over the seeds', 'seed ?? elector', 'elector'],
+    [
+      'P13.4',
+      'an election stays on an elector beside one on a node',
+      'doubted ?? atHome',
+      'doubted',
+    ],
   ]),
   // Three faults of a release, which the simulation has to find by itself.
   editsOf('packages/client/src/discovery/member-lists.ts', simulation, [
@@ -35,6 +41,7 @@ export const client = [
   ]),
   editsOf('packages/client/src/discovery/watch-keeper.ts', recovery, [
     ['P5.10', 'failed searches delay a better watch', '!isReopened || ', ''],
+    ['P13.2', 'an election stays at the former home', 'isNode && watch.endpoint !== home', 'false'],
   ]),
   editsOf('packages/client/src/discovery/search.ts', recovery, [
     ['P5.10', 'a seed waits for its turn', 'this.#seedAfterFailure() ?? ', ''],
@@ -42,6 +49,28 @@ export const client = [
   ]),
   editsOf('packages/client/src/discovery/member-lists.ts', recovery, [
     ['P5.10', 'an ejected home confirms nothing', ' || namedBy === endpoints.home', ''],
+    [
+      'P5.10',
+      'a confirmation waits for a member that was left',
+      'isStale && waiting.endpoint !== endpoint',
+      'false',
+    ],
+  ]),
+  editsOf('packages/client/src/discovery/monitor.ts', recovery, [
+    [
+      'P13.2',
+      'the channels of failed searches keep dialling',
+      'transport.keepOnly?.([...endpoints.seeds, ...endpoints.standing]);',
+      '',
+    ],
+  ]),
+  editsOf('packages/client/src/work/work.ts', recovery, [
+    [
+      'P2.3',
+      'work gets the renewal from before its wait',
+      ') return awaitListing(followed, call, unlisted, leader);',
+      ' && (await awaitListing(followed, call, unlisted, leader)) === retry) return retry;',
+    ],
   ]),
   editsOf('packages/client/src/discovery/second-opinions.ts', recovery, [
     [

@@ -1,6 +1,7 @@
 /** Faults that `npm run sim -- --scenario clients` has found, each in its smallest form. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { MemoryEndpoint } from '../memory/index.ts';
 import { Fleet } from '../test-support/fleet.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
@@ -135,5 +136,70 @@ test('P5.10: a client that reaches only its seeds finds the one that is not cut 
     fleet.elect(2);
     await fleet.time.advance(260_000);
     assert.ok(fleet.isInformed, `seed ${seed}`);
+  }
+});
+
+test('P5.10: a confirmation that waits for a silent seed starts again at the member that replaces it', async () => {
+  await using fleet = new Fleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
+  await fleet.start();
+  const { watched } = fleet;
+  fleet.addElector();
+  fleet.elect(2);
+  await fleet.time.advance(10);
+  fleet.stop(watched, 'hangs');
+  assert.equal(await workWithin(fleet, 3_000), 2n);
+});
+
+test('P13.2: while all members refuse, only the channels of seeds, home and spare keep dialling', async () => {
+  await using fleet = new Fleet({ ...oneSeed, nodes: 20 });
+  await fleet.start();
+  for (const each of [...fleet.electors, ...fleet.nodes]) {
+    each.behaviour = 'refuses';
+    each.dropWatches();
+  }
+  let fewest = Infinity;
+  await fleet.time.advance(10_000);
+  for (let step = 0; step < 10; step++) {
+    await fleet.time.advance(100);
+    fewest = Math.min(fewest, fleet.channels.size);
+  }
+  assert.ok(fewest <= 3, `${fewest} channels`);
+});
+
+/** Makes a member deny that it has heard of the first election, while it serves the others well. */
+function denyFirstElection(member: MemoryEndpoint): void {
+  member.lie = (honest) =>
+    honest.carried?.sealed.record.election === 'e0'
+      ? { ...honest, carried: undefined, status: 'unknown' }
+      : honest;
+}
+
+test('P13.2: an election follows another one to its new home', async () => {
+  await using fleet = new Fleet({ nodes: 8, elections: 2 });
+  await fleet.start();
+  const former = fleet.watched;
+  denyFirstElection(former);
+  await fleet.time.advance(10_000);
+  const [first, second] = fleet.watchedFor.values();
+  assert.notEqual(first, former.address);
+  assert.equal(second, first);
+});
+
+test('P13.4: an election leaves an elector, although another one already watches a node', async () => {
+  for (const seed of [1, 2, 3, 4]) {
+    await using fleet = new Fleet({ electors: 1, nodes: 2, elections: 2, seed });
+    const roles = () => fleet.elections.map((name) => fleet.watchedFor.get(name)?.split('-')[0]);
+    await fleet.start();
+    fleet.nodes.forEach(denyFirstElection);
+    await fleet.time.advance(30_000);
+    // Either election can be the last to miss its leader, and so get the next second opinion.
+    fleet.vacate();
+    await fleet.time.advance(2_000);
+    fleet.elect(2);
+    await fleet.time.advance(2_000);
+    assert.deepEqual(roles(), ['elector', 'node'], `seed ${seed}`);
+    for (const node of fleet.nodes) node.lie = undefined;
+    await fleet.time.advance(60_000);
+    assert.deepEqual(roles(), ['node', 'node'], `seed ${seed}`);
   }
 });

@@ -38,6 +38,10 @@ export class Fleet implements AsyncDisposable {
   /** The last one leads. In a fleet without electors, the last node stands in for it. */
   electors: readonly MemoryEndpoint[];
   readonly connections = new Set<Address>();
+  /** Includes the members that refuse, because a gRPC channel keeps dialling until it is closed. */
+  readonly channels = new Set<Address>();
+  /** The member whose watch has last delivered an answer, for each election. */
+  readonly watchedFor = new Map<ElectionName, Address>();
   /** Members that hear nothing from the leader. */
   readonly cutOff = new Set<MemoryEndpoint>();
   nodes: readonly MemoryEndpoint[];
@@ -220,8 +224,10 @@ export class Fleet implements AsyncDisposable {
 
   #transport(): OwnTransport {
     const direct = this.network.transport();
+    const { watchedFor } = this;
     const readyAtMs = new Map<Address, number>();
     const connect = async (address: Address, { signal }: TransportCall): Promise<void> => {
+      this.channels.add(address);
       if (!this.connections.has(address) && this.network.at(address).behaviour !== 'refuses') {
         this.connections.add(address);
         this.#handshakes++;
@@ -243,15 +249,21 @@ export class Fleet implements AsyncDisposable {
       },
       async *watch(address, request, call) {
         await connect(address, call);
-        for await (const answer of direct.watch(address, request, call)) yield read(answer, call);
+        for await (const answer of direct.watch(address, request, call)) {
+          watchedFor.set(request.election, address);
+          yield read(answer, call);
+        }
       },
       async members(address, call, sample) {
         await connect(address, call);
         return read(await direct.members(address, call, sample), call);
       },
       keepOnly: (kept) => {
-        for (const each of this.connections)
-          if (!kept.includes(each)) this.connections.delete(each);
+        for (const each of this.channels) {
+          if (kept.includes(each)) continue;
+          this.channels.delete(each);
+          this.connections.delete(each);
+        }
       },
     };
   }
