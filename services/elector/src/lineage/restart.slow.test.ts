@@ -27,6 +27,18 @@ function tokenOf({ candidacy }: Contestant): FencingToken {
   return token;
 }
 
+/** Ends all electors, and sets etcd's disks back to before the last leadership. Returns that leadership's token. */
+async function rollBack(scene: Scene, ending?: Parameters<Scene['endAll']>[0]) {
+  await scene.leader();
+  const disk = await scene.etcd.copyDisks();
+  await scene.etcd.advance(20);
+  await scene.stepDownPast(scene.version.epoch + 20n);
+  const last = tokenOf(await scene.leader());
+  await scene.endAll(ending);
+  await scene.etcd.setBackDisks(disk);
+  return last;
+}
+
 /**
  * Raises the lineage, and checks that the next leader passes the fence that the last leader has
  * passed.
@@ -62,13 +74,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
     const state = join(folder, 'set-back');
     await scene.join('a', { state });
     await scene.join('b', { state });
-    await scene.leader();
-    const disk = await scene.etcd.copyDisks();
-    await scene.etcd.advance(20);
-    await scene.stepDownPast(scene.version.epoch + 20n);
-    const last = tokenOf(await scene.leader());
-    await scene.endAll();
-    await scene.etcd.setBackDisks(disk);
+    const last = await rollBack(scene);
 
     const c = await scene.join('c', { state });
     await scene.untilAllRefuse(/its revision went back from \d+ to \d+/);
@@ -80,13 +86,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
   test('a disk that was rolled back is refused when only the tier remembers', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
-    await scene.leader();
-    const disk = await scene.etcd.copyDisks();
-    await scene.etcd.advance(20);
-    await scene.stepDownPast(scene.version.epoch + 20n);
-    const last = tokenOf(await scene.leader());
-    await scene.endAll({ keepTier: true });
-    await scene.etcd.setBackDisks(disk);
+    const last = await rollBack(scene, { keepTier: true });
     const b = await scene.join('b');
     await scene.untilAllRefuse(/the tier knows of revision/);
     await goOn(scene, b, last);
@@ -95,13 +95,7 @@ describe('P2: etcd lost its history while no elector ran', { concurrency: 3 }, (
   test('if nothing remembers the history, the lineage that an operator names is above the last token', async () => {
     await using scene = await Scene.start();
     await scene.join('a');
-    await scene.leader();
-    const disk = await scene.etcd.copyDisks();
-    await scene.etcd.advance(20);
-    await scene.stepDownPast(scene.version.epoch + 20n);
-    const last = tokenOf(await scene.leader());
-    await scene.endAll();
-    await scene.etcd.setBackDisks(disk);
+    const last = await rollBack(scene);
     const b = await scene.join('b');
     assert.ok(compareTokens(tokenOf(await scene.leader()), last) < 0, 'nobody can know');
     await b.runtime.raiseLineage({ ...order, atLeast: last.lineage + 1 });
