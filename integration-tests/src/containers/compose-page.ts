@@ -19,7 +19,7 @@ const limits = { timeoutMs: 240_000, pollMs: 500 };
 /** These commands change nothing, so a reader repeats them until the containers have started. */
 const question = /^(\w+=\$\()?(curl|herald (leader|status|convergence))\b/;
 /** This command runs until the reader ends it. */
-const loopCommand = 'node examples/compose/follow.js';
+const loopCommand = 'node examples/follow.js';
 
 export interface ComposePage extends AsyncDisposable {
   /** Runs the sections before this one that have not run yet, each as a subtest. */

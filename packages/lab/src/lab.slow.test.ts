@@ -4,7 +4,6 @@ import { access } from 'node:fs/promises';
 import { after, before, it } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { eventually, patienceMs, processRuns } from '@herald/testbed';
-import { pasteableCommands } from './dev/commands.ts';
 import { Controls } from './dev/controls.ts';
 import type { ActionName, Target } from './dev/controls.ts';
 import { LabPage } from './dev/page.ts';
@@ -84,15 +83,6 @@ it('counts every member as a holder of the change, its page included', async () 
   const { applied, behind, counted, entries } = await client.convergence({ details: true });
   assert.deepEqual([counted, applied, behind.length], [members, members, 0]);
   assert.equal(new Set(entries.map(({ nodeId }) => nodeId)).size, members);
-});
-
-it('shows commands whose keys exist and whose address answers', async () => {
-  const commands = pasteableCommands(lab);
-  const folders = commands.flatMap((line) => /--keys (\S+)/.exec(line)?.[1] ?? []);
-  assert.equal(folders.length, 7);
-  for (const folder of folders) await access(`${folder}/cert.key`);
-  const url = /^curl (\S+)$/.exec(commands.at(-1) ?? '')?.[1] ?? '';
-  assert.match(await (await fetch(url)).text(), new RegExp(leadership().electorId));
 });
 
 it('measures its idle usage', async () => {

@@ -23,6 +23,8 @@ import { labNames } from './names.ts';
 import { Nodes } from './nodes.ts';
 import { electorSecurityFlags, readKeys } from './security.ts';
 import type { KeysFolder } from './security.ts';
+import { startService } from './service.ts';
+import type { LabService } from './service.ts';
 import { spreadOf } from './statistics.ts';
 import type { Spread } from './statistics.ts';
 
@@ -55,6 +57,8 @@ export interface LabOptions {
    * false.
    */
   readonly lastWill?: boolean;
+  /** Whether each elector stands for a small HTTP service. Default: false. */
+  readonly services?: boolean;
   /** Each process takes about 60 MiB before its first node. */
   readonly nodesPerProcess?: number;
   /** Plain text and unsigned records. */
@@ -196,8 +200,13 @@ async function startParts(options: LabOptions, own: Own): Promise<LabParts> {
   const prefix = `herald-lab/${randomBytes(6).toString('hex')}`;
   const seeds = nodes.live.slice(0, seedsMax).flatMap(({ address }) => ['--join', address]);
   const ttl = `${options.ttlSeconds ?? labDefaults.ttlSeconds}s`;
+  const services = new Map<string, LabService>();
+  for (const id of options.services === true ? ids : []) {
+    services.set(id, own(await startService(id)));
+  }
   const flagsOf = (id: string): readonly string[] => [
-    ...['--cluster', cluster, '--election', election, '--ttl', ttl, '--prefix', prefix],
+    ...['--cluster', cluster, '--ttl', ttl, '--prefix', prefix],
+    ...(services.get(id)?.electorFlags ?? ['--election', election]),
     ...(options.etcdEndpoints ?? etcd.endpoints).flatMap((url) => ['--etcd', url]),
     ...seeds,
     ...electorSecurityFlags(keys, id),

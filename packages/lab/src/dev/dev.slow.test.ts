@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import {
   eventually,
   heraldProgram,
@@ -14,6 +15,7 @@ import {
 } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 
+const clone = fileURLToPath(new URL('../../../..', import.meta.url));
 const skip = process.platform === 'linux' ? false : 'finds processes through /proc';
 
 /** Starts `herald dev`. No process or file of it may remain after it is disposed of. */
@@ -23,6 +25,10 @@ function startDev(...flags: readonly string[]): Program {
 
 async function untilPrinted(dev: Program, text: string): Promise<void> {
   await eventually(`"${text}"`, () => dev.stdout.includes(text), { timeoutMs: 180_000 });
+}
+
+function commandsOf(dev: Program): readonly string[] {
+  return dev.stdout.match(/(?<=^ +)(?:\.|herald|curl) .*$/gm) ?? [];
 }
 
 describe('herald dev', { skip }, () => {
@@ -85,24 +91,57 @@ describe('herald dev', { skip }, () => {
     assert.equal(await dev.ended(), 'SIGKILL');
   });
 
-  for (const flags of [[], ['--insecure']]) {
-    it(`shows commands that work when pasted, and ends gracefully on Ctrl-C ${flags.join('')}`, async () => {
-      await using dev = startDev('--lose-nodes', 'off', ...flags);
-      await untilPrinted(dev, 'Or kill a process');
+  it('runs beside another, shows commands that work when pasted, and ends gracefully on Ctrl-C', async () => {
+    await using secure = startDev('--lose-nodes', 'off');
+    await using plain = startDev('--lose-nodes', 'off', '--insecure');
+    for (const dev of [secure, plain]) await untilPrinted(dev, 'Or kill a process');
+    // Each terminal was pointed at the other cluster before.
+    for (const [dev, other] of [
+      [secure, plain],
+      [plain, secure],
+    ] as const) {
       const page = /http:\S+(?=\/#token=)/.exec(dev.stdout)?.[0] ?? '';
       assert.match(await (await fetch(page)).text(), /Herald/);
-      const commands = dev.stdout.match(/(?<=^ +)(?:\S*herald(?:\.js)? \w|curl ).*$/gm) ?? [];
+      const [pointing = '', ...commands] = commandsOf(dev);
       assert.equal(commands.length, 8);
       for (const command of commands) {
         // `watch` runs until Ctrl-C, and all others end by themselves.
-        const isEndless = command.includes(' watch ');
-        const pasted = isEndless ? `timeout 10 ${command} || true` : command;
-        const { exit, stdout, stderr } = await runProgram(['sh', '-c', pasted], { cwd: '/' });
-        assert.equal(exit, 0, stderr);
+        const pasted = command === 'herald watch' ? `timeout 10 ${command} || true` : command;
+        const script = [commandsOf(other)[0], pointing, pasted].join('\n');
+        const { exit, stdout, stderr } = await runProgram(['sh', '-ec', script], { cwd: '/' });
+        assert.equal(exit, 0, `${command}\n${stdout}${stderr}`);
         assert.match(stdout, /demo|elector-\d/, command);
       }
+    }
+    for (const dev of [secure, plain]) {
       dev.signal('SIGINT');
       assert.equal(await dev.ended(), 0, dev.stdout + dev.stderr);
-    });
-  }
+    }
+  });
+
+  it('is found by examples/dev.sh, whose sample repeats its call when the leader is killed', async () => {
+    await using dev = startDev('--lose-nodes', 'off');
+    await untilPrinted(dev, 'Or kill a process');
+    const script = commandsOf(dev)[0]?.slice('. '.length) ?? '';
+    const inClone = { cwd: clone, env: { ...process.env, TMPDIR: join(script, '../..') } };
+    // The last line of dev.sh would rebuild the package that other tests are using.
+    const line = 'node() { :; }; . examples/dev.sh && exec node examples/follow.js';
+    await using caller = startProgram(['sh', '-c', line], inClone);
+    const answers = (): readonly string[] => {
+      assert.ok(caller.isRunning, caller.stderr);
+      return caller.stdout.match(/^elector-\d(?= leads: )/gm) ?? [];
+    };
+    const leader = await eventually('an answer', () => answers()[0]);
+    const pid = new RegExp(`${leader} +pid (\\d+)`).exec(dev.stdout)?.[1];
+    process.kill(Number(pid), 'SIGKILL');
+    await eventually('an answer of the successor', () => answers().at(-1) !== leader);
+    assert.match(caller.stdout, /^ {2}work 127\.0\.0\.1:\d+ (overtaken|not-leading)$/m);
+
+    await caller.stop();
+    dev.signal('SIGINT');
+    assert.equal(await dev.ended(), 0, dev.stdout + dev.stderr);
+    const { exit, stderr } = await runProgram(['sh', '-c', line], inClone);
+    assert.equal(exit, 1);
+    assert.match(stderr, /^No cluster is up/);
+  });
 });

@@ -23,6 +23,7 @@ import { Controls } from './controls.ts';
 import { demonstrate } from './demonstration.ts';
 import { serveEtcd } from './etcd-only.ts';
 import { LabPage } from './page.ts';
+import { writeShellScript } from './shell.ts';
 import { stayUp } from './stay-up.ts';
 
 /** Each node needs a server and about eight connections. */
@@ -151,6 +152,8 @@ export const devCommand = defineCommand({
         insecure,
         signal,
         lastWill: true,
+        // Nobody calls the services of a lab that ends after its demonstration.
+        services: !once,
         // Two processes at least, so that one can be killed.
         nodesPerProcess: Math.min(labDefaults.nodesPerProcess, Math.ceil(nodes / 2)),
         env: environmentWith(etcd),
@@ -182,7 +185,9 @@ export const devCommand = defineCommand({
       if (once) return;
       const controls = new Controls(lab);
       page.enable(controls);
-      await stayUp({ lab, controls, pageUrl: page.url, terminal, signal });
+      // The page's member is the seed, because the user cannot break it.
+      await using script = await writeShellScript(lab, page.memberAddress);
+      await stayUp({ lab, controls, pageUrl: page.url, script: script.path, terminal, signal });
     } catch (error) {
       if (once && signal.aborted) {
         throw new ProcessError('FAILED', 'was stopped before the demonstration had ended');

@@ -17,10 +17,16 @@ export class LabPage {
   readonly #token = randomBytes(16).toString('base64url');
   #controls: AskedControls | undefined;
   #origin = '';
+  #memberAddress = '';
 
   /** The URL includes the token, which the page removes from the address bar. */
   get url(): string {
     return `${this.#origin}/#token=${this.#token}`;
+  }
+
+  /** Where the page's member answers clients. */
+  get memberAddress(): string {
+    return this.#memberAddress;
   }
 
   /** Enables the page's buttons. */
@@ -58,6 +64,7 @@ export class LabPage {
       },
     });
     this.#origin = server.url;
+    this.#memberAddress = node.member.address;
     return {
       [Symbol.asyncDispose]: async () => {
         await server.close();

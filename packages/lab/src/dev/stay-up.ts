@@ -8,9 +8,9 @@ import { counted } from '@herald/core';
 import type { ProgramExit } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import type { Terminal } from '../terminal.ts';
-import { pasteableCommands } from './commands.ts';
 import type { Controls } from './controls.ts';
 import { describeNews } from './demonstration.ts';
+import { pasteableCommands } from './shell.ts';
 
 const electorBackAfterMs = 1_000;
 /** Long enough for the other nodes to notice, which the user can watch with `herald members`. */
@@ -21,6 +21,8 @@ export interface StayUpOptions {
   readonly lab: Lab;
   readonly controls: Pick<Controls, 'staysDead'>;
   readonly pageUrl: string;
+  /** The path of the script that points a shell at the lab. */
+  readonly script: string;
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
 }
@@ -78,14 +80,14 @@ export async function stayUp(options: StayUpOptions): Promise<void> {
   await aborted(signal);
 }
 
-function showWhatToTry({ lab, pageUrl, terminal }: StayUpOptions): void {
+function showWhatToTry({ lab, pageUrl, script, terminal }: StayUpOptions): void {
   const { electors, nodes } = lab;
   terminal.heading(
     'The cluster stays up until Ctrl-C. Watch it in a browser, and break things there:',
   );
   terminal.line(`   ${pageUrl}`);
-  terminal.heading('Try these in another terminal:');
-  for (const command of pasteableCommands(lab)) terminal.line(`   ${command}`);
+  terminal.heading('Try these in another terminal. The first line points it at this cluster:');
+  for (const command of pasteableCommands(lab, script)) terminal.line(`   ${command}`);
   terminal.heading('Or kill a process (kill -9 PID) and watch here what happens:');
   for (const elector of electors.all) {
     const role = elector === electors.leading ? ', the leader' : '';
