@@ -1,6 +1,7 @@
 /** The edits of `npm run mutate` still match the code, and cover the rules. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { mutate, mutations } from './mutations.mjs';
 
@@ -18,7 +19,7 @@ test('an edit is refused if its text is missing or ambiguous', () => {
   assert.throws(() => mutate({ ...mutation, from: '"' }), /occurs \d\d+ times/);
 });
 
-/** The rules of SPEC.md that have no edit, and why. */
+/** The rules that have no edit, and why. */
 const exempt = {
   'P9.5': 'An incomplete description of the routes changes no answer.',
   K2: 'A form that is not accepted is refused at the start, and a missing warning changes no behaviour.',
@@ -26,10 +27,20 @@ const exempt = {
   K9: 'Its test builds the last release, which only a slow test can do.',
 };
 
-test('each rule of SPEC.md has an edit or is exempt, and each edit names a rule', () => {
+const sources = ['packages', 'services', '.']
+  .flatMap((top) => readdirSync(top).map((name) => join(top, name, 'src')))
+  .concat('services/gossip-node/page/src')
+  .filter((folder) => existsSync(folder))
+  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
+  .filter((path) => path.endsWith('.ts'));
+
+test('each rule has an edit or is exempt, and each edit names a rule', () => {
   const items = readFileSync('docs/SPEC.md', 'utf8').match(/^- .*/gm);
   // An item without a number stays as it is, so it is reported too.
   const rules = items.map((item) => /^- \*\*([PK][\d.]+)\*\*/.exec(item)?.[1] ?? item);
+  // The rules that describe a mechanism stand beside their code.
+  for (const file of sources)
+    rules.push(...(readFileSync(file, 'utf8').match(/(?<=^ \* Rule )[PK][\d.]+(?=:)/gm) ?? []));
   const covered = [...new Set(mutations.map(({ rule }) => rule)), ...Object.keys(exempt)];
   assert.deepEqual(covered.toSorted(), rules.toSorted());
 });

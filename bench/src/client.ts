@@ -50,7 +50,7 @@ export const client = defineBenchmark({
           (post.leaderMs / post.bareMs).toFixed(2),
         '`client.fetch`, times a `fetch` with headers and signal': ({ post }) =>
           (post.leaderMs / post.byHandMs).toFixed(2),
-        'questions (`cacheMs: 0`) that one node answers, a second': (side) =>
+        'requests (`cacheMs: 0`) that one node answers, a second': (side) =>
           grouped(side.answersPerSecond),
         '`getLeader({ … })` with `cacheMs: 0`, p99 at 1,000 a second': (side) =>
           timeAt(0.99, side.uncachedMs),

@@ -30,8 +30,8 @@ test('P13: in the overload benchmark, all clients recover from an outage of etcd
   const sizes = '--clients 10 --nodes 1 --outage-seconds 4';
   const written = await measured(`overload --part outage-with-nodes ${sizes} ${phases}`);
   assert.match(written, new RegExp(String.raw`all clients know the leader after +\| ${time}`));
-  assert.match(written, /questions for each client +\| \d+\.\d/);
-  assert.match(written, /questions of the busiest client +\| \d/);
+  assert.match(written, /requests for each client +\| \d+\.\d/);
+  assert.match(written, /requests of the busiest client +\| \d/);
   assert.match(written, /CPU limited by +\| (cgroup v[12]|stopping in turns)/);
 });
 

@@ -5,6 +5,11 @@
  *
  *   <!-- table storm: storm --clients 500; storm --clients 2000 -->
  *   <!-- end of what was measured -->
+ *
+ * A benchmark that finds a broken promise prints its table and ends with 1, and that table is not written. A process
+ * that holds hundreds of nodes, clients or watchers has twice Node's usual young heap, so it collects garbage less
+ * often. The cost of a TLS handshake depends on the key exchange that OpenSSL's configuration prefers: on Node 20,
+ * P-384 takes about twice the CPU of X25519.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

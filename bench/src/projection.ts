@@ -1,6 +1,11 @@
 /**
  * Projects how fast a change of leader would reach N machines that each have their own processor.
  * The figures are computed, not measured.
+ *
+ * The model flatters both sides. etcd uses plain text, all its cores share the work, its members learn of a change at
+ * the same moment, and its watchers need no time to receive it. Herald's members are idle and never collect garbage,
+ * six changes have shaped their tree, and all three electors publish the change without any time for signing it. A
+ * change of another service enters the tree elsewhere, and can need more hops.
  */
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';

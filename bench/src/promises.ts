@@ -15,7 +15,7 @@ export function brokenInDeployment(
 ): string[] {
   const { failures, overlapMs, spoiledCalls, spoiledWork } = costs;
   return sentences(
-    overlapMs > 0 && `two copies worked for ${overlapMs.toFixed(1)} ms (P12)`,
+    overlapMs > 0 && `two replicas worked for ${overlapMs.toFixed(1)} ms (P12)`,
     spoiledWork > 0 && `${spoiledWork} pieces and runs were cut off or done twice (P12)`,
     spoiledCalls > 0 && `${spoiledCalls} calls were cut off or done twice (P12)`,
     canRepeat && failures.length > 0 && `${failures.length} calls failed (P12)`,
@@ -24,7 +24,7 @@ export function brokenInDeployment(
 
 export function brokenInOutage({ knownMs, ledMs, lost }: Recovery): string[] {
   return sentences(
-    ledMs === undefined && 'no copy led after the outage (P13)',
+    ledMs === undefined && 'no replica led after the outage (P13)',
     knownMs === undefined && 'not all clients learned of the leader after the outage (P13)',
     lost > 0 && `${lost} leaderships were lost after the outage (P13.5)`,
   );

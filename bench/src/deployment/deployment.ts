@@ -24,28 +24,30 @@ const settings: readonly Setting[] = [
 
 export const deployment = defineBenchmark({
   name: 'deployment',
-  description: 'what a rolling restart of three copies costs their work and their callers',
+  description: 'what a rolling restart of three replicas costs their work and their callers',
   options: { rounds: countOption('rounds', 10, 'How often all three are restarted') },
   run: async (bench) => {
     const costs: Record<string, FrontCosts> = {};
     for (const setting of settings) {
       bench.log(Object.keys(setting.fronts).join('; '));
       const measured = await restartInTurn(bench, setting, bench.options.rounds);
-      Object.assign(costs, measured);
-      if (setting.library !== 'herald') continue;
-      for (const [front, each] of Object.entries(measured))
-        bench.noteBroken(brokenInDeployment(each, front !== tcpMode), front);
+      const isHerald = setting.library === 'herald';
+      for (const [front, each] of Object.entries(measured)) {
+        // Callers of etcd3 fail instead of waiting, so their waits cannot be compared.
+        costs[front] = isHerald ? each : { ...each, waitsMs: [] };
+        if (isHerald) bench.noteBroken(brokenInDeployment(each, front !== tcpMode), front);
+      }
     }
     return tableOf(costs, {
       'changes of leader': ({ changes }) => grouped(changes),
-      'time in which two copies worked': ({ overlapMs }) => formatMs(overlapMs),
+      'time in which two replicas worked': ({ overlapMs }) => formatMs(overlapMs),
       'pieces and runs cut off, or done twice': ({ spoiledWork }) => grouped(spoiledWork),
       calls: ({ calls }) => grouped(calls),
       'calls in flight at SIGTERM': ({ inFlight }) => grouped(inFlight),
       'calls cut off, or done twice': ({ spoiledCalls }) => grouped(spoiledCalls),
       'failed calls': ({ failures }) => grouped(failures.length),
-      'longest wait in a change: median': ({ waitsMs }) => timeAt(0.5, waitsMs),
-      'longest wait in a change: maximum': ({ waitsMs }) => timeAt(1, waitsMs),
+      'longest wait of a successful call: median': ({ waitsMs }) => timeAt(0.5, waitsMs),
+      'longest wait of a successful call: maximum': ({ waitsMs }) => timeAt(1, waitsMs),
     });
   },
 });

@@ -2,6 +2,11 @@
  * Measures the CPU that `herald node` needs to receive a record and pass it on, beside a bare
  * relay. Messages are rare, as in a real cluster, because a process that wakes up with cold caches
  * needs several times as long as one in a loop.
+ *
+ * The setting flatters the node: it has one election, no clients and no lazy links, and 20 messages warm it up.
+ * Messages, and above all changes, are more frequent than in a cluster with one leader, so the code is warmer. The
+ * medians end 15 ms after the record has arrived, which includes the log but not the timers of lazy pushes. The means
+ * vary widely, because V8 shrinks the heap of an idle process in some runs and not in others.
  */
 import { accessSync } from 'node:fs';
 import { resolve } from 'node:path';

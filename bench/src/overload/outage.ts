@@ -1,6 +1,12 @@
 /**
  * etcd is frozen for longer than a lease, while many clients watch a small service. No process is
  * queried during the outage. Each records its own times, which are read afterwards.
+ *
+ * The limit is a cgroup with a period of 100 ms. Where no cgroup with a CPU quota can be created, the benchmark stops
+ * each copy for 75 ms of every 100, so the stall at rest is at least that long. The clients run in two processes. They
+ * share their keys and checks of signatures, but not their connections. They also share one address, from which an
+ * elector accepts 1,024 connections. The service does no work of its own, and its limit begins only after all clients
+ * have connected. The nodes have no limit.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -55,13 +61,13 @@ export function measureOutage(
   return bench.compare<OutageFigures>(
     Object.fromEntries(sides.map((nodes) => [nameOf(nodes), () => play(bench, nodes)])),
     {
-      'etcd is back: a copy leads after': ({ ledMs }) => timeWithin(ledMs, afterSeconds),
+      'etcd is back: a replica leads after': ({ ledMs }) => timeWithin(ledMs, afterSeconds),
       'all clients know the leader after': ({ knownMs }) => timeWithin(knownMs, afterSeconds),
       'leaderships lost after that': ({ lost }) => grouped(lost),
       'handshakes for each client': ({ handshakes }) => forEachClient(handshakes),
       'handshakes that the busiest member accepted': (side) => grouped(side.handshakes.busiest),
-      'questions for each client': ({ questions }) => forEachClient(questions),
-      'questions of the busiest client': ({ questions }) => grouped(questions.busiest),
+      'requests for each client': ({ questions }) => forEachClient(questions),
+      'requests of the busiest client': ({ questions }) => grouped(questions.busiest),
       'longest stall of the service: at rest': ({ stallAtRestMs }) => formatMs(stallAtRestMs),
       'longest stall of the service: in trouble': (side) => formatMs(side.stallInTroubleMs),
       'at the end: clients that know the leader': ({ atEnd }) => grouped(atEnd.knowing),
@@ -85,7 +91,7 @@ async function play(bench: BenchContext<OutageOptions>, nodes: number): Promise<
   await wait(settleMs);
 
   const limitedBy = await cluster.limitCopies(coresOfCopy);
-  log(`at rest; each copy is limited to ${coresOfCopy} cores by ${limitedBy}`);
+  log(`at rest; each replica is limited to ${coresOfCopy} cores by ${limitedBy}`);
   await cluster.takeLongestStallMs();
   await wait(options.restSeconds * 1_000);
   const stallAtRestMs = await cluster.takeLongestStallMs();

@@ -1,6 +1,10 @@
 /**
  * A quarter of a fleet is frozen and then resumed. No member dies, so each one that is declared
  * dead is a mistake.
+ *
+ * The time counts from the end of the stall. The fleet is back at its resting load when no later window of 3 s uses
+ * more than 1.5 times the CPU at rest, plus 0.03 cores. While the last window is busy, the measurement goes on, up to
+ * twice as long. That figure needs Linux, and a machine with that much CPU to spare.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { monotonicNowMs } from '@herald/program/clock';

@@ -1,4 +1,14 @@
-/** `npm run day`: installs the packed packages, and runs ordinary days with them. Exits with 1 if a day fails. */
+/**
+ * `npm run day`: installs the packed packages, and runs ordinary days with them. Exits with 1 if a day fails.
+ *
+ * Three replicas of a service run with keys, the default lease and an etcd of three members, each in a network
+ * namespace of its own. Six long-lived clients POST to the leader with `client.fetch`. The seed draws a setting and the
+ * events (`plan.ts`), but does not fix the timing. `--build COMMIT` tests a released build.
+ *
+ * A day fails if a POST fails, runs twice or outlasts 10 s, if work is cut or overlaps that of another leadership, or
+ * if a leadership ends although its replica is neither stopped nor asked to step down. Days with a busy service need
+ * processor time to spare, because leases of 3 s are lost on an overloaded machine.
+ */
 import { spawnSync } from 'node:child_process';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
 import { hasCommit } from '../deploy/earlier-build.ts';

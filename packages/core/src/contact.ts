@@ -1,5 +1,7 @@
 /**
  * The identity of a member, how to reach it, and whether its certificate confirms that identity.
+ *
+ * Rule P10.4: A member must have the id that its certificate names.
  */
 import type { Address, NodeId } from './ids.ts';
 

@@ -2,6 +2,8 @@
  * Reads what a program has thrown. That can be any value, and even inspecting it can throw. A
  * getter may throw, `String()` throws for an object without a prototype, and `instanceof` throws
  * for a revoked proxy. These functions never throw.
+ *
+ * Rule K7: Herald keeps running whatever value a program's callback throws or rejects with.
  */
 
 /**

@@ -2,6 +2,8 @@
  * Decides which of two records is newer. This order alone resolves all conflicts in Herald. It
  * compares the lineage first, which an operator raises after etcd lost its history, then the epoch,
  * the sequence and the renewal.
+ *
+ * Rule P2.1: The order is total, and merging two records takes the newer one.
  */
 
 /** Version of a leader record. All parts are ≥ 0 and only grow. */

@@ -2,6 +2,8 @@
  * Makes text from others, such as metadata or errors of a server, harmless on terminals and in logs. Terminals obey
  * control characters, including the C1 codes (U+0080 to U+009F) in UTF-8. Line ends and changes of the writing
  * direction can make a text look like another line, and characters without a width can make two texts look the same.
+ *
+ * Rule K6: Control characters and invisible ones in text from others are escaped on a terminal and on the web UI.
  */
 
 const controls = /[\p{Cc}\p{Cs}]/gu;

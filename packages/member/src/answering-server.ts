@@ -2,6 +2,9 @@
  * A grpc-js server that limits the answers that callers have not read yet. Such answers stay in
  * memory, and a caller that reads nothing can keep sending requests. For streaming calls, the
  * handlers set their own limits.
+ *
+ * Rule P6.5: Unread answers are bounded: 4 MB per connection, and 64 MB in total. A caller that reads nothing for 30 s
+ * is disconnected. Members are listed in pages of at most 500.
  */
 import type { EventEmitter } from 'node:events';
 import { Server, status } from '@grpc/grpc-js';

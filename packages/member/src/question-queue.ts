@@ -9,6 +9,13 @@
  *
  * Requests for the member list never wait. A client asks for the list only after it has had an
  * answer, and needs the list to switch to a node.
+ *
+ * Rule P13.5: A crowd of clients cannot occupy the event loop so much that the lease or the user's service suffers. In
+ * one turn of the loop, a member answers 16 new `GetLeader` and `WatchLeader` calls of clients, or a quarter of the
+ * waiting calls if that is more. If more than 16 connections are waiting, it refuses seven of every eight calls that
+ * have waited over 200 ms, and asks those clients to stay away for 2 s. Established watches (P4.4), links, lists of
+ * members and the elector's own service, which `verify` calls, are never queued. Nor are the calls of operators. In
+ * plain text an operator cannot be recognised, so its requests about leaders count as a client's.
  */
 import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';

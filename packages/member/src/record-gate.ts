@@ -3,6 +3,13 @@
  * on only verified records, so an unsigned or badly signed record or batch also ends its link. A
  * record with an unknown key does not end the link, because members replace their trusted keys one
  * after the other during a rotation.
+ *
+ * Rule P7.3: An unsigned or badly signed record ends the link. One with an unknown key is dropped, and the link stays.
+ *
+ * Rule P7.8: A member skips the signature checks of the single records in a batch only if they all name the same
+ * trusted key, and that key has signed the batch. The batch's signature covers their exact bytes and signatures. An
+ * elector includes the records of others only if it has verified them. A forged batch ends the link, and none of its
+ * records counts.
  */
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';

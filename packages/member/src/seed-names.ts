@@ -3,6 +3,9 @@
  * that of a headless service, so all its addresses are tried except the member's own. Names are
  * looked up periodically, so that a member finds those that it has missed and drops outdated
  * addresses.
+ *
+ * Rule K8: If a host name in `--join` has several addresses, all of them are tried. A host is dialled as it is written,
+ * even if its name, such as `dns` or `unix`, has a special meaning in gRPC. With keys, members listen on IPv4 and IPv6.
  */
 import { ADDRCONFIG } from 'node:dns';
 import { lookup } from 'node:dns/promises';

@@ -1,6 +1,9 @@
 /**
  * Options for keys and certificates. Plain text needs `--insecure`, so that a forgotten flag cannot
  * turn security off.
+ *
+ * Rule P10.5: Plain text needs `--insecure`, which cannot be combined with certificates or keys. The string `'false'`
+ * does not turn plain text on. Only `--xds-listen`, on loopback, is exempt.
  */
 import { existsSync } from 'node:fs';
 import { keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';

@@ -1,4 +1,8 @@
-/** The grpc-js options of Herald's channels and servers. */
+/**
+ * The grpc-js options of Herald's channels and servers.
+ *
+ * Rule P6.6: If either end of a connection vanishes without closing it, the other end closes it within 40 s.
+ */
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { limits } from '@herald/core';
 import { wireBounds } from './bounds.ts';

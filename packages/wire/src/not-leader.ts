@@ -6,6 +6,9 @@
  *
  * If any part of a refusal is invalid, none of it is trusted, and the caller sees an ordinary
  * error.
+ *
+ * Rule P8.3: If any part of a refusal is invalid, the whole refusal is ignored. Its parser never throws, whatever bytes
+ * it gets.
  */
 import { Metadata, status } from '@grpc/grpc-js';
 import type { StatusObject } from '@grpc/grpc-js';

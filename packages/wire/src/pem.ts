@@ -3,6 +3,8 @@
  * a newline, indented, quoted, on one line, or in UTF-16. OpenSSL expects the standard layout and
  * silently skips anything else. So each block is reformatted, and OpenSSL gets only what was parsed
  * and checked here.
+ *
+ * Rule P10.7: TLS uses exactly the certificates and keys that were checked, in whatever form they were saved.
  */
 import { createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import { WireError } from './errors.ts';

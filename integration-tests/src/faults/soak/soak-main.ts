@@ -4,6 +4,9 @@
  * a process grows.
  *
  *   npm run soak -- --minutes 5 --seed 42
+ *
+ * A process leaks if the trend line of its readings rises by more than 4 MiB, 8 handles, 8 descriptors or 100 ms of
+ * event loop delay, and by more than the noise explains.
  */
 import { randomInt } from 'node:crypto';
 import { pickOne, seededRandom } from '@herald/core';

@@ -1,4 +1,8 @@
-/** `herald status` names the cause of every fault that lasts. To add a fault, add a row to one of the lists, or a list. */
+/**
+ * `herald status` names the cause of every fault that lasts. To add a fault, add a row to one of the lists, or a list.
+ *
+ * Rule K5: `herald status` names the cause of each lasting fault that the fault tests inject.
+ */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { Cluster } from '../../support/cluster.ts';

@@ -1,6 +1,8 @@
 /**
  * Shared code of the commands that query a running cluster: which members they ask, which certificate they present, which
  * signing keys they trust, and how errors become exit codes.
+ *
+ * Rule K4: A command that is given a target tries no other, and the answer to an order names its cluster.
  */
 import { createClient, createGrpcTransport, HeraldClientError } from '@herald/client';
 import type {

@@ -1,6 +1,11 @@
 /**
  * Reaches an elector that the cluster has named. A caller outside the network has no route to the
  * address that the elector advertises, but may reach it through a forwarded port in `--join`.
+ *
+ * Rule K3: An operator's order reaches the elector that it names, or none. The elector logs who gave it. If the
+ * advertised address does not answer, a command uses an address of `--join`, but only the one connection on which that
+ * elector has given its id. Each request then names the elector, and any other refuses it. Electors before 0.4 do not,
+ * which matters behind a balancer that routes single requests.
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -4,6 +4,11 @@
  * which it watches, and one to the *spare*, which it asks next if the home fails. Other members are
  * asked in a random but stable order, so that elections that fail over at the same time share one
  * new connection.
+ *
+ * Rule P13.2: A client keeps two connections to members, however many elections it follows: one to its home member,
+ * which it watches, and one to a spare. While no member can be reached, only one election searches for one, on behalf
+ * of all. While a search waits for silent members, it retries a failed seed every 0.75 s. So do searches that only meet
+ * refusals. Redirects may open 15 new connections, and then one in 2 s.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';

@@ -2,6 +2,8 @@
  * One hedged search for the leader, which all pending calls share. It decides when another node is asked as well, and
  * which redirect is followed. It ends with the first answer that is not behind, or when no further member is worth
  * asking right now. The monitor decides when to search again.
+ *
+ * Rule P5.1: A client follows a bounded number of hints, and only if they point to something newer than it knows.
  */
 import { isBehind } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';

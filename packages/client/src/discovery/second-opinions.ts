@@ -7,6 +7,11 @@
  *
  * While all is well, the same request keeps a spare connected, and finds a node for a client that
  * watches an elector.
+ *
+ * Rule P13.1: If its node answers but names no leader, a client asks its spare member (P13.2) for a second opinion,
+ * once for each election. All later second opinions are limited for the client as a whole: nine in the first minute,
+ * and four in each minute after that. They may open three new connections, and then one a minute. None is opened before
+ * the leader has been gone for a second. From the third minute on, every fourth goes to a seed.
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';

@@ -2,6 +2,9 @@
  * A message of a stub's call, as it was when the caller wrote it. grpc-js serializes a message at
  * once, so callers and serializers reuse their objects and buffers. But a call that follows the
  * leader may send a message later, or several times, so it needs a copy.
+ *
+ * Rule P5.6: If a stub or `client.fetch` repeats a request, it sends the content that the request had when the caller
+ * made it. If it cannot do that, the call fails.
  */
 import { status } from '@grpc/grpc-js';
 import type { InterceptorOptions } from '@grpc/grpc-js';

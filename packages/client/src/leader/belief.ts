@@ -1,6 +1,8 @@
 /**
  * The client's view of one election: the newest record that it has seen, and when a node last confirmed it. P2 is
  * enforced here: only `observe` stores a record, and it never replaces a record with an older one.
+ *
+ * Rule P2.3: A client also changes its record in one place, and only to a newer one.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';

@@ -8,6 +8,14 @@
  *    │                ├──may have run, and is not idempotent─────► UNREACHABLE, ABORTED
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
+ *
+ * Rule P5.8: If a leader is replaced while its record is valid, as in a planned change, `client.fetch` waits for the
+ * answer to a request that it has sent and cannot repeat, up to the call's limit. If the record had expired, it waits
+ * 500 ms. A client without a working watch may have missed renewals, so it takes the record for valid. The signal of
+ * `withLeader` aborts after 500 ms in both cases.
+ *
+ * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
+ * idempotent work, until its record is renewed, replaced or expired.
  */
 import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
 import type { Address, Version } from '@herald/core';

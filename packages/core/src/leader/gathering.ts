@@ -7,6 +7,10 @@
  * down by themselves. So nothing depends on the root, or on all members gathering.
  *
  * Changes, repairs and late renewals never wait.
+ *
+ * Rule P6.9: If more than ten electors lead, their renewals are aggregated and share messages. A renewal then waits for
+ * up to a ninth of its lease, or a sixth if the aggregating elector is lost or of an earlier release. Changes,
+ * retractions, repairs and late renewals never wait.
  */
 import type { ElectionName, LinkId, NodeId } from '../ids.ts';
 import type { Outbox } from '../outbox.ts';

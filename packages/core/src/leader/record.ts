@@ -1,6 +1,9 @@
 /**
  * The leader record, which is what Herald spreads. A record has a version, and names either a
  * leader or a vacancy. This file also computes the age and the remaining validity of a held record.
+ *
+ * Rule P4.1: The age needs no common clock: each hop adds how long it held the record and how long the record was on
+ * its way, including waits in queues and sockets. It is never less than the true age if clocks run at the same rate.
  */
 import type { Address, ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';

@@ -2,6 +2,9 @@
  * Recovers records that the broadcast tree failed to deliver. Two members tell each other which
  * versions they hold, and each sends what the other lacks. A repair starts with a round
  * (`links/rounds.ts`), or when a record is about to expire.
+ *
+ * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
+ * round for them, and a digest never makes a peer repeat a renewal.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';

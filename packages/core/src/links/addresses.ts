@@ -2,6 +2,9 @@
  * The addresses to dial in addition to those of known members: seeds, and members that a peer
  * suggested when it had no room for a link. Also keeps the back-off of every address that failed.
  * Both lists are bounded.
+ *
+ * Rule P6.8: Only the addresses of `--join` are dialled indefinitely. An address that was found in etcd is a seed only
+ * while a candidate has that address.
  */
 import { Backoff } from '../backoff.ts';
 import type { Contact, Role } from '../contact.ts';

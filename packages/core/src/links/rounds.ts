@@ -6,6 +6,8 @@
  * The same frame is the heartbeat, and measures the round trip. A round goes to every link that
  * would otherwise be idle for longer than `beatMs`, or whose measurement is due. So an idle member
  * needs only one timer for all three.
+ *
+ * Rule P3.3: Each round compares a hash of all changes and repairs differences. Overdue renewals are requested.
  */
 import type { MemberContext } from '../context.ts';
 import type { Frame, RoundFrame, RoundReplyFrame } from '../frames.ts';

@@ -16,6 +16,11 @@
  * Each member is watched by its neighbours, about eight of them. If it dies together with all its
  * neighbours, others find out: each member checks a random member periodically, and some do so
  * whenever any member is suspected.
+ *
+ * Rule P14.2: A member asks its neighbours to probe another member only if that member's port does not answer. The
+ * neighbours use an existing link to it if they have one, and dial only otherwise. A member that is overloaded itself
+ * does not dial for others, does not treat time-outs as evidence of a failure, and opens no more links once it has
+ * three. It then also dials members that it holds for dead only a tenth as often.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';

@@ -8,6 +8,9 @@
  * Only a few handshakes begin in each turn of the event loop, so connections wait only if turns are
  * long. Handshakes are never suspended altogether, because members and operators cannot be
  * distinguished from clients before their handshake.
+ *
+ * Rule P13.6: A process begins at most two TLS handshakes in one turn of its event loop, so handshakes slow down while
+ * the loop is busy. They never stop entirely, because links and operators need them too.
  */
 import type { Socket } from 'node:net';
 

@@ -1,6 +1,8 @@
 /**
  * A route with its description. Requests are checked by the same schemas that `/openapi.json` shows, so the two
  * cannot differ.
+ *
+ * Rule P9.5: `GET /openapi.json` describes every route.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';

@@ -2,6 +2,8 @@
  * Server-sent events. The number of streams is bounded, a slow reader holds one event at most, a
  * stalled reader is disconnected, and all streams end gracefully before their connections are
  * closed.
+ *
+ * Rule P9.4: At most one event is queued for a slow reader, and the number of streams is bounded.
  */
 import type { ServerResponse } from 'node:http';
 import type { FastifyReply } from 'fastify';

@@ -5,6 +5,11 @@
  * A member receives each record over several links, and a process may host many members. Equal
  * bytes decode to the same object throughout the process (`recently-decoded.ts`), and each key
  * remembers the objects that it has verified. So a second copy costs only a set lookup.
+ *
+ * Rule P7.1: A signature covers the record's exact bytes and the cluster's name.
+ *
+ * Rule P7.5: Keys can be replaced at runtime: old and new are trusted together for a while. When a key is removed,
+ * everything that it signed is forgotten.
  */
 import { verify } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';

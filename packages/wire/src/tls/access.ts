@@ -3,6 +3,8 @@
  * open links, any role may read, and only operators change anything. An unlisted method is for
  * operators only, unless it belongs to a standard service, so a new method is closed until it is
  * added here.
+ *
+ * Rule P10.3: One table says which role may call which method. Methods that are not in it are for operators.
  */
 import type { ClusterName } from '@herald/core';
 import { discoveryPath } from '../discovery.ts';

@@ -3,6 +3,8 @@
  * their chains always count, even after they have expired. Any other CA in its files counts only
  * until it expires: peers may use it until then, but an old CA that was left behind after a
  * rotation is not a problem.
+ *
+ * Rule P10.8: A member reports when its certificates expire, including those for etcd.
  */
 import type { X509Certificate } from 'node:crypto';
 import type { CertificateExpiry } from '../node-messages.ts';

@@ -1,6 +1,8 @@
 /**
  * The credentials of a process, from files that may be replaced while it runs: its certificate and
  * the public keys that it trusts. An elector also has a signing key and credentials for etcd.
+ *
+ * Rule P7.6: An elector does not sign with a key that it does not trust itself. Unusable key files change nothing.
  */
 import { WireError } from '../errors.ts';
 import { parseSigningKey, parseTrustedKeys, trustedKeysMax } from '../signing/keys.ts';

@@ -6,6 +6,8 @@
  * An elector or node certificate names the one member that may use it. Without a name, any member
  * with that role may. One certificate then serves a whole fleet, but a thief can impersonate any of
  * its members.
+ *
+ * Rule P10.1: A certificate names exactly one `herald://CLUSTER/ROLE[/NAME]`, or it is refused.
  */
 import { InvalidValueError, parseClusterName, parseNodeId } from '@herald/core';
 import type { ClusterName, NodeId, CertifiedIdentity } from '@herald/core';

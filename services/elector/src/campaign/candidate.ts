@@ -5,6 +5,12 @@
  * the keys of different clusters never mix.
  *
  * Herald's values are human-readable JSON. Other candidates can store any text and still lead.
+ *
+ * Rule P1.6: Two clusters on one etcd never meet, because keys are `PREFIX/CLUSTER/ELECTION/LEASE`. Deeper keys belong
+ * to other users of etcd, so Herald neither deletes them nor fetches their values. etcd may refuse one election,
+ * because a permission is missing or the answer is too large. The elector then leaves that election, reports the cause,
+ * and retries with back-off. Its other elections go on. Only if etcd also refuses to delete its key in that election
+ * does the elector give up its lease, and it does so only once.
  */
 import { assert, limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { Address, ClusterName, ElectionName, Leader, NodeId } from '@herald/core';

@@ -21,6 +21,23 @@
  * began came from a committed state of the same etcd, so the read must show that or something
  * newer. If it does not, etcd was wiped, or restored from a backup. A stale read does not get here,
  * because `lineage/` discards a read whose lineage or revision is behind the tier's.
+ *
+ * Rule P1.4: An elector leads only after a linearizable read showed that its key has the lowest create revision. A
+ * renewal counts only together with a linearizable read that was sent no earlier and passes the check of history
+ * (P2.4). Leaderships whose keys that read lacks end in the same step. A renewal from an earlier Raft term than its
+ * read does not count, because a deposed leader of etcd may have answered it.
+ *
+ * Rule P4.3: The stated validity never exceeds the rest of the lease. An elector publishes its own leadership. If it
+ * falls silent, other electors vouch for it, which means that they publish its record. etcd gives all leases their full
+ * time again when it restarts or changes its own leader, so they vouch only if the leader has certainly renewed its
+ * lease since then. A dead leader therefore does not reappear when etcd comes back. A leader that steps down publishes
+ * that fact even if etcd does not answer. Whether the leader or another elector publishes a record, its validity counts
+ * from the request to etcd, not from the answer. Others may vouch for a slow successor before it has read that it
+ * leads. It refuses calls until it has read that.
+ *
+ * For P2.4, a read that shows an earlier revision than is already known is discarded. The loss counts as certain only
+ * when a second read, which goes through Raft's log, confirms it. In the new lineage, a running elector keeps no lease
+ * and no revision of the old one.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {

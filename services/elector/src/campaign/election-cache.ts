@@ -8,6 +8,9 @@
  * This relies on two properties of etcd: the count of a range ignores `min_mod_revision`
  * (`apply.go`, `pruneKVs`), and the ranges of one transaction show one revision. Progress
  * notifications of a watch would be cheaper, but they can overtake events (etcd-io/etcd#15220).
+ *
+ * Rule P1.12: A candidate's key without a lease never leads. A mirror of etcd can leave such a key, and so can a backup
+ * that is made with get and put. The key is deleted before a candidate behind it leads.
  */
 import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';

@@ -5,6 +5,13 @@
  * shows that the keys still exist and that etcd has a quorum, which a keep-alive does not check.
  * Renewals leave on a fixed beat, and none waits for the one before it: etcd never answers a call
  * that it has forwarded to a dead Raft leader, whereas a slow answer is of use until the deadline.
+ *
+ * Rule P13.8: An elector that takes over many elections renews its lease meanwhile. So a slow takeover does not cost it
+ * the lease, and pass the same work on to the next elector. That needs some processor time to spare.
+ *
+ * Rule P15.1: Renewals are sent on a fixed beat. They wait neither for each other nor for other work of the elector,
+ * and an answer counts until the deadline. They run on the program's own thread, so a leader that hangs loses its
+ * lease. A standby that cannot read its elections for two leases leaves them.
  */
 import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';

@@ -4,6 +4,10 @@
  * (`bytes.ts`), and no type of etcd3 is exposed.
  *
  * Leases have a connection of their own. A renewal uses both connections, so neither fails unnoticed.
+ *
+ * Rule P1.5: Each write of a leader to etcd requires that its key still has that create revision. The one exception is
+ * the history of leaderships (P16), which decides nothing. A former leader writes to it too, so it requires only that
+ * the mark of etcd's history is unchanged.
  */
 import type { ICompare, IKeyValue, IRequestOp } from 'etcd3';
 import { electorLimits } from '../config.ts';

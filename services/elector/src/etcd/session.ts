@@ -6,6 +6,10 @@
  * A connection is dropped if it fails or falls silent, but not because one call on it was slow.
  *
  * The session also sees the header of every answer, so it notices when a different cluster answers.
+ *
+ * Rule P15.2: If a call that is safe to repeat is late, it also goes to the next two endpoints in turn. If it fails, it
+ * goes to both at once. The first answer counts. A single endpoint gets a second connection instead. A `callTimeoutMs`
+ * that the program sets limits every call.
  */
 import { assert } from '@herald/core';
 import type { Random } from '@herald/core';

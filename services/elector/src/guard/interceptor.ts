@@ -11,6 +11,8 @@
  *   handler has the leadership's signal, and what it writes is fenced.
  * - A call that answers with a stream would continue as if nothing had happened, so it is ended
  *   with ABORTED.
+ *
+ * Rule P8.5: If the interceptor's option `guards` throws, the call is guarded.
  */
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';

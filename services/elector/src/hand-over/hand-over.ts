@@ -1,6 +1,9 @@
 /**
  * The ways in which an elector gives up a leadership: a step-down, a pause, or closing.
  * `term/term.ts` waits for the work.
+ *
+ * Rule P1.9: If a leadership is handed to a named elector, no other candidate leads in between. The leader deletes the
+ * keys of the candidates ahead of that elector while its own key still exists, so none of them can lead.
  */
 import type { NodeId } from '@herald/core';
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';

@@ -1,6 +1,9 @@
 /**
  * Tracks a program's `leadership()` loops. A running loop body counts as work in progress, so a
  * hand-over waits for it. A leader whose loop has ended or hangs does no work, which is reported.
+ *
+ * Rule P16.5: A leader warns if its program has left its `leadership()` loop or is stuck in it, or if its command has
+ * not passed its check within 5 s. `herald status` shows a note. The leader keeps leading.
  */
 import type { Campaign } from '../campaign/campaign.ts';
 import type { Clock } from '../time/clock.ts';

@@ -5,6 +5,11 @@
  * so Herald must pass the signal on. No runtime marks them, but all runtimes show their source. The
  * patterns are narrow, because a wrong match would cut a program's clean-up. Any other listener is
  * the program's own handler, which ends the process when it is ready.
+ *
+ * Rule P12.6: Herald leaves the end of the process to a program's own signal handler. But some listeners, such as that
+ * of `signal-exit`, end the process only if they are the only listener. Herald recognises them by their source. After
+ * its hand-over, it raises the signal again only if every other listener is of that kind, and only after the electors
+ * of an earlier Herald have closed. This holds in Node, `tsx`, Bun and Deno.
  */
 
 /** Matches `process.listenerCount(signal)` and `process.listeners('SIGTERM').length`. */

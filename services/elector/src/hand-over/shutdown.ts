@@ -1,6 +1,10 @@
 /**
  * The shutdown sequence of an elector, whether it is triggered by a signal (`signals.ts`), by
  * `close()`, or by the end of its command.
+ *
+ * Rule P12.5: The program's own `stepDown()`, `pause()` and `close()` wait for work only with `graceful`. They never
+ * wait for the run from which they are called. If a planned change is under way, `close()` waits for it instead of
+ * cutting it short. A run that has just returned is always recorded.
  */
 import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
 import { leave } from './hand-over.ts';

@@ -1,6 +1,10 @@
 /**
  * On SIGTERM and SIGINT electors hand over before their process ends (P12), and a second signal skips the waits. Then the
  * program ends the process, if it listens for the signal itself; otherwise the signal does, as it would without an elector.
+ *
+ * Rule P1.7: A process that receives SIGTERM or SIGINT hands over first (P12), so its successor does not wait for the
+ * lease. A closing elector asks up to three endpoints of etcd to take the lease back, and tries once more if that
+ * fails, until the timeout of `close()`.
  */
 import { constants } from 'node:os';
 import { monotonicNowMs } from '@herald/program/clock';

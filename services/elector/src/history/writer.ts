@@ -4,6 +4,15 @@
  * The campaign only leaves a note here. One loop writes the notes of all elections a moment later,
  * beside the control loop, and nothing but a shutdown waits for it. A failed write is repeated, and
  * is no trouble of the elector.
+ *
+ * Rule P16.2: Each leader records its own start, and its end with the cause. Without that end it counts as vanished,
+ * and without that start its cause is unknown. Its successor counts the change as unplanned unless the cause is
+ * unknown, a shutdown, a step-down, a pause or the exit code 0.
+ *
+ * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change, in batches, and only
+ * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
+ * within the timeout of `close()`. After 60 rounds of writes in quick succession, an elector writes only twice a
+ * minute.
  */
 import { Backoff, limits, TokenBucket } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';

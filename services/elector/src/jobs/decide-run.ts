@@ -18,6 +18,9 @@
  * The decision uses the last run's due time rather than its end, or a due time that passed during
  * the run would be lost. Due times of different schedules are comparable, so a change of schedule
  * repeats no run.
+ *
+ * Rule P11.5: No run is claimed while a hold is stored in etcd, because the claim's transaction also requires that the
+ * operators' orders are unchanged since they were read. Due times before the release are skipped.
  */
 import { limits } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';

@@ -3,6 +3,11 @@
  * the writer's leader key, the record and the orders, and the mark of the accepted history. So no
  * two leaders claim the same run, no leader claims a run of a held job, and no leader writes to an
  * etcd that was replaced.
+ *
+ * Rule P11.1: A leader claims a due time in one transaction, before its run begins. The transaction succeeds only if
+ * the leader's key, the record of the last runs and the mark of etcd's history are unchanged since they were read. If
+ * the answer is lost, the leader reads the record again. If that shows its claim, it writes the claim once more,
+ * because the read may be stale. A record that is older than one that this leadership has read or written is not used.
  */
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';

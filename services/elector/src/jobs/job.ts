@@ -5,6 +5,12 @@
  * due time is begun at most once, even if a process is killed or paused, or a message is lost. If
  * the answer to a claim is lost, the record is read again, and the leadership recognizes its own
  * claim.
+ *
+ * Rule P11.2: After the claim the leader checks its own deadline (P1.1), and then the run begins.
+ *
+ * Rule P12.1: First, the leader stops claiming new runs of its job. It otherwise leads as usual until the current run
+ * has ended and its result is written, or until the finish timeout has passed. A run that was never told to stop is
+ * recorded with its own result. A run that was told to stop is recorded as cut off, whatever it returns.
  */
 import { assertNever, Backoff, isInstance } from '@herald/core';
 import type { NodeId } from '@herald/core';

@@ -3,6 +3,10 @@
  * key in etcd, because an elector of an earlier build drops unknown fields when it rewrites the
  * job's record. The separate key also keeps a manual run from changing the last due time. This file
  * does no I/O.
+ *
+ * Rule P11.6: An operator's order to run begins at most one run. That run is claimed after the result of the previous
+ * run was recorded, and does not change the last due time. The order is dropped if the lineage is raised. Orders are
+ * refused while an elector that would ignore them is a candidate.
  */
 import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';

@@ -6,6 +6,10 @@
  *
  * One guardian runs beside each elector that has a will, so it has to be small. It loads little but
  * Node's own modules, and has no connection until there is something to do.
+ *
+ * Rule P1.8: The lease of a dead process is given back early only if none of its threads can run any more. The guardian
+ * of a last will therefore acts only when its pipe to the process has closed and the system has given the guardian
+ * another parent. A process that is stopped or cut off keeps its lease.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';

@@ -14,6 +14,10 @@
  *
  * An answer from another cluster is refused at once, unless a higher lineage is known. In that case
  * the change of cluster is no surprise, and the read may simply predate the new cluster's mark.
+ *
+ * A restore under the same cluster token begins a new Raft log, but that sign can be gone after a few dozen requests.
+ * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11 show their log only
+ * to root.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';

@@ -1,4 +1,10 @@
-/** The work that is in progress under one leadership. A hand-over waits for it. */
+/**
+ * The work that is in progress under one leadership. A hand-over waits for it.
+ *
+ * Rule P12.3: The leader keeps its key until the bodies of its `leadership()` loops, its guarded calls, its run and its
+ * command have ended. P1 also holds in this phase. The lease and the record are still renewed, and guarded calls in
+ * progress still see a valid leadership.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Changes } from '../time/wait.ts';
 

@@ -1,4 +1,8 @@
-/** What the page can tell from the answers of electors: who is on standby, and why nobody leads. */
+/**
+ * What the page can tell from the answers of electors: who is on standby, and why nobody leads.
+ *
+ * Rule P9.8: While an election has no leader, the web UI shows that first, with the causes that the node knows.
+ */
 import type { ElectionFacts, ElectorFacts, MemberSummary } from './contract.ts';
 import { listed } from './texts.ts';
 

@@ -1,6 +1,9 @@
 /**
  * The present state of one election. A leader is no longer shown as current when its validity has run out since the
  * last update, even without a connection to the node.
+ *
+ * Rule P9.7: The web UI counts a lease down by its own clock, and names nobody when it has ended. Without a connection
+ * it marks everything as old.
  */
 import type { ElectionFacts } from './contract.ts';
 import { formatSpan } from './texts.ts';

@@ -1,6 +1,8 @@
 /**
  * Changes of leader as server-sent events: the present state, then each change and each expiry. A slow reader skips
  * outdated events, and no reader gets a version older than the one that it has seen.
+ *
+ * Rule P9.3: A watch never sends a version older than its `Last-Event-ID`.
  */
 import { formatVersion, isNewer } from '@herald/core';
 import type { ElectionName, Version } from '@herald/core';
