@@ -501,6 +501,19 @@ function clusterOf(
 const leading = { state: 'leading', place: 1 } as const;
 const waiting = { state: 'waiting', place: 2 } as const;
 
+test('watch: names the elections that exist, if it is given an unknown one', async () => {
+  const argv = ['watch', '--join', 'node-1:1', '--election', 'paymnets'];
+  const { stderr } = await run(
+    clusterOf({ 'elector-a': leading }),
+    argv,
+    undefined,
+    (text, end) => {
+      if (text.includes('note: ')) end();
+    },
+  );
+  assert.match(stderr, /^note: check the name paymnets\. The known elections are: payments$/m);
+});
+
 test('status: shows the whole cluster through one member', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
   const { code, stdout, stderr } = await run(c, ['status', '--join', 'node-1:1']);

@@ -9,8 +9,18 @@ import { exitCodes } from '@herald/program';
 import type { ConvergenceAnswer } from '@herald/wire';
 import { formatSpan, formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
-import { askCommand, election, join, json, openClient, security, timeout } from './asking.ts';
+import {
+  askCommand,
+  connect,
+  election,
+  join,
+  json,
+  openClient,
+  security,
+  timeout,
+} from './asking.ts';
 import type { Asking } from './asking.ts';
+import { formatKnown, runningElections } from './known-elections.ts';
 
 /**
  * No real tree is deeper than this. The limit keeps false answers of a member from filling the
@@ -51,12 +61,16 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
     description,
     options: { election, join, timeoutMs: timeout('10s'), json, ...security },
     examples: [`herald ${name} --election payments --insecure`],
-    run: async ({ options, print, signal }) => {
-      await using client = await openClient(asking, options);
+    run: async ({ note, options, print, signal }) => {
+      const connection = connect(asking, options);
+      await using client = await openClient(asking, options, connection);
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
       print(options.json ? toLine(answer) : format(answer, asking.screen));
-      return answer.newest === undefined ? exitCodes.noLeader : exitCodes.ok;
+      if (answer.newest !== undefined) return exitCodes.ok;
+      const known = await runningElections({ client, connection, signal, timeoutMs });
+      note(formatKnown(options.election, known));
+      return exitCodes.noLeader;
     },
   });
 

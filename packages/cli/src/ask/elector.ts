@@ -23,6 +23,7 @@ import {
 } from './asking.ts';
 import type { Asking, Connection } from './asking.ts';
 import { awaitHandOver } from './await-hand-over.ts';
+import { failWithKnown } from './known-elections.ts';
 import { findMember } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import type { Addressee } from './reach.ts';
@@ -172,7 +173,11 @@ async function leadingElector(
 ): Promise<Addressee> {
   await using client = await openClient(asking, options, connection);
   const { timeoutMs = silenceMs.stepDown } = options;
-  const { electorAddress, leaderId, source } = await client.getLeader({ signal, timeoutMs });
+  const { electorAddress, leaderId, source } = await client
+    .getLeader({ signal, timeoutMs })
+    .catch((error: unknown) =>
+      failWithKnown(error, options.election, { client, connection, signal, timeoutMs }),
+    );
   if (electorAddress !== undefined) {
     const cluster = await clusterAt(source.endpoint, connection, { signal, timeoutMs });
     return { address: electorAddress, id: leaderId, cluster, seeds: seedsOf(client) };

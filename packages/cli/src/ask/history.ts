@@ -7,7 +7,7 @@ import { formatSpan, formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, electionFilter } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { askStored, storedOptions, storedVariables } from './stored.ts';
+import { askStored, hintFor, storedOptions, storedVariables } from './stored.ts';
 
 export const historyCommand = (asking: Asking) =>
   askCommand({
@@ -27,7 +27,7 @@ export const historyCommand = (asking: Asking) =>
     examples: ['herald history payments --insecure'],
     check: etcdProblems,
     run: async (context) => {
-      const { operands, options, print } = context;
+      const { note, operands, options, print } = context;
       const [name = options.election, ...more] = operands;
       if (name === undefined || more.length > 0) {
         const fix =
@@ -35,16 +35,18 @@ export const historyCommand = (asking: Asking) =>
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
       const election = parseElectionName(name);
-      const { answer, route } = await askStored(asking, context, (stored) =>
-        stored.history(election),
-      );
-      const { leaderships } = answer;
+      const { answer, route } = await askStored(asking, context, async (stored) => {
+        const { leaderships } = await stored.history(election);
+        return { leaderships, hint: leaderships.length > 0 ? '' : await hintFor(election, stored) };
+      });
+      const { hint, leaderships } = answer;
       if (options.json) print(toLine({ election, leaderships, ...route }));
       else if (leaderships.length > 0) print(formatHistory(leaderships, asking.screen));
       else
         print(
           `no leadership of ${election} is recorded in cluster ${route.cluster ?? 'unknown'}\n`,
         );
+      note(hint);
       return leaderships.length > 0 ? exitCodes.ok : exitCodes.noLeader;
     },
   });

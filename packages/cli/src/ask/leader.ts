@@ -5,6 +5,7 @@ import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/pro
 import { formatFacts, formatSpan, toLine } from '../output.ts';
 import {
   askCommand,
+  connect,
   describeClientError,
   election,
   join,
@@ -14,6 +15,7 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { failWithKnown, formatKnown, runningElections } from './known-elections.ts';
 
 /**
  * How often `herald watch` checks whether it has lost the connection to its node. It reports a loss
@@ -58,15 +60,19 @@ export const leaderCommand = (asking: Asking) =>
     examples: ['herald leader --election payments --insecure'],
     run: async ({ options, print, signal }) => {
       const { allowExpired, maxAgeMs, minEpoch, timeoutMs, verify } = options;
-      await using client = await openClient(asking, options);
-      const leader = await client.getLeader({
-        signal,
-        timeoutMs,
-        verify,
-        allowExpired,
-        ...(minEpoch !== undefined && { minEpoch }),
-        ...(maxAgeMs !== undefined && { maxAgeMs }),
-      });
+      const connection = connect(asking, options);
+      await using client = await openClient(asking, options, connection);
+      const search = { client, connection, signal, timeoutMs };
+      const leader = await client
+        .getLeader({
+          signal,
+          timeoutMs,
+          verify,
+          allowExpired,
+          ...(minEpoch !== undefined && { minEpoch }),
+          ...(maxAgeMs !== undefined && { maxAgeMs }),
+        })
+        .catch((error: unknown) => failWithKnown(error, options.election, search));
       print(
         options.json
           ? toLine({ election: options.election, ...leader })
@@ -91,7 +97,12 @@ export const watchCommand = (asking: Asking) =>
       ...security,
     },
     run: async ({ options, note, print, signal }) => {
-      await using client = await openClient(asking, options);
+      const connection = connect(asking, options);
+      await using client = await openClient(asking, options, connection);
+      let hint: Promise<void> | undefined;
+      const noteKnown = async (): Promise<void> => {
+        note(formatKnown(options.election, await runningElections({ client, connection, signal })));
+      };
       let lastTrouble: string | undefined;
       const timer = setInterval(() => {
         const { watchTrouble } = client.stats();
@@ -106,7 +117,10 @@ export const watchCommand = (asking: Asking) =>
         const watch = client.watchLeader({
           signal,
           includeRenewals: options.renewals,
-          onTrouble: (error) => note(`herald watch: ${describeClientError(error)}; still trying\n`),
+          onTrouble: (error) => {
+            note(`herald watch: ${describeClientError(error)}; still trying\n`);
+            if (error.code === 'NO_LEADER') hint ??= noteKnown();
+          },
         });
         for await (const update of watch) {
           print(
@@ -117,6 +131,7 @@ export const watchCommand = (asking: Asking) =>
         }
       } finally {
         clearInterval(timer);
+        await hint;
       }
       return exitCodes.ok;
     },

@@ -13,7 +13,7 @@ import type { Asking } from './asking.ts';
 import { isOverdue } from './job-result.ts';
 import { formatJob, formatJobList } from './job-tables.ts';
 import { formatRoute } from './route.ts';
-import { askStored, storedOptions, storedVariables } from './stored.ts';
+import { askStored, hintFor, storedOptions, storedVariables } from './stored.ts';
 
 const runsOptions = {
   now: {
@@ -78,15 +78,18 @@ export const runsCommand = (asking: Asking) =>
       }
       if (name === undefined) return list(asking, context);
       const election = parseElectionName(name);
-      const { answer: job, route } = await askStored(asking, context, (jobs) =>
-        act(jobs, election, change),
-      );
+      const { answer, route } = await askStored(asking, context, async (stored) => {
+        const job = await act(stored, election, change);
+        return { job, hint: job.schedule === '' ? await hintFor(election, stored) : '' };
+      });
+      const { hint, job } = answer;
       const nowMs = new Date().getTime();
       if (change !== undefined && !options.json) note(formatRoute(route));
       if (options.json)
         print(toLine({ election, ...job, overdue: isOverdue(job, nowMs), ...route }));
       else if (job.schedule === '') print(`nobody has run a job in ${election} yet\n`);
       else print(formatJob(election, job, nowMs, asking.screen));
+      note(hint);
       if (job.schedule === '') return exitCodes.noLeader;
       if (change === 'hold') note('note: "herald once" of version 0.2 or earlier ignores a hold\n');
       return exitCodes.ok;

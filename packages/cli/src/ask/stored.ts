@@ -22,6 +22,7 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { formatKnown, runningElections } from './known-elections.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 import type { Reached } from './reach.ts';
@@ -95,6 +96,11 @@ export async function askStored<Answer>(
   }
 }
 
+/** The hint for an election about which nothing is stored. It is empty if the names cannot be read, since the answer stands without them. */
+export async function hintFor(election: string, stored: StoredInEtcd): Promise<string> {
+  return formatKnown(election, await stored.elections().catch(() => []));
+}
+
 function askEtcd<Answer>(
   options: StoredContext['options'],
   question: Question<Answer>,
@@ -141,6 +147,13 @@ async function askElectors<Answer>(
         throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
       });
       const answer = await question({
+        elections: async () => {
+          const [running, { jobs }] = await Promise.all([
+            runningElections({ client, connection, ...call }),
+            operator.jobs(call).catch(() => ({ jobs: [] })),
+          ]);
+          return [...running, ...jobs.map(({ election }) => election)];
+        },
         history: (election) => historyAt(reached, election, call),
         jobs: async () => (await operator.jobs(call)).jobs,
         job: (election) => operator.job({ election, ...call }),

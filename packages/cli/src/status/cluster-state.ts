@@ -51,6 +51,8 @@ export interface ClusterState {
   /** The member that supplied the list of members. */
   readonly toldBy: string | undefined;
   readonly elections: readonly ElectionState[];
+  /** The elections that electors take part in, but that `Look.election` leaves out. */
+  readonly hidden?: readonly string[];
   readonly electors: readonly ElectorState[];
   readonly members: MembersState;
   /** Ids that two running processes use. The list of members has only one of the two. */
@@ -177,6 +179,9 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     certificates,
     toldBy: list.members.find(({ self }) => self)?.contact.nodeId,
     elections,
+    hidden: [...new Set(named)]
+      .filter((name) => election !== undefined && name !== election)
+      .sort(),
     electors: answers.map(({ state }) => state),
     members,
     twins: reported.flatMap(({ contact: { address, nodeId: id }, twinAddress }) =>

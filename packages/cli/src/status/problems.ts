@@ -5,6 +5,7 @@
 import { counted, limits } from '@herald/core';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
+import { describeKnown } from '../ask/known-elections.ts';
 import { formatSpan, listNames } from '../output.ts';
 import { expiredCertificates, expiringCertificates } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
@@ -45,10 +46,19 @@ export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): r
 /** Facts that are worth knowing, but are not problems. */
 export function notesOf(state: ClusterState, nowMs = new Date().getTime()): readonly string[] {
   return [
+    ...narrowingOf(state),
     ...idleLeadersOf(state),
     ...handOversOf(state),
     ...laxChecksOf(state),
     ...expiringCertificates(state, nowMs),
+  ];
+}
+
+function narrowingOf({ elections: [shown], hidden = [] }: ClusterState): readonly string[] {
+  if (shown === undefined || hidden.length === 0) return [];
+  return [
+    `this view is limited to ${shown.election}, and leaves out ${listNames(hidden)}; ` +
+      'to see all elections, leave out --election and unset HERALD_ELECTION',
   ];
 }
 
@@ -120,6 +130,18 @@ function leaderless(state: ClusterState): readonly Problem[] {
       },
     ];
   }
+  const {
+    elections: [named],
+    hidden = [],
+  } = state;
+  if (named !== undefined && hidden.length > 0 && isUnheardOf(named, state)) {
+    return [
+      {
+        problem: `nobody leads ${named.election}: no member that answered has heard of it`,
+        remedy: `check the name. ${describeKnown(hidden)}`,
+      },
+    ];
+  }
   const vacant = state.elections.filter(({ status }) => status !== 'current');
   // An outage of etcd can leave a thousand elections without a leader, so elections with the same problem share one report.
   const alike = new Map<string, { readonly first: ElectionState; readonly names: string[] }>();
@@ -134,6 +156,15 @@ function leaderless(state: ClusterState): readonly Problem[] {
     problem: describeVacancy(first, listNames(names)),
     remedy: remedyOfVacancy(first, standingsIn(state, first.election)),
   }));
+}
+
+/** Members keep the last record of an election after its electors have gone, so they count it in `news`. */
+function isUnheardOf(
+  { election, isCountLate, news, status }: ElectionState,
+  state: ClusterState,
+): boolean {
+  const hasNoRecord = status === 'unknown' && news === undefined && !isCountLate;
+  return hasNoRecord && standingsIn(state, election).length === 0;
 }
 
 function describeVacancy(

@@ -60,3 +60,78 @@ test('a cluster is reported as healthy even with more elections than a member ca
   await using two = await start('two', { cluster: 'many', elections, join: [one.address] });
   await untilStatus(two, exitCodes.ok, /^All is well/m);
 });
+
+test('status says that its view is narrowed, if an election is given and others exist', async () => {
+  await using one = await start('one', { cluster: 'narrowed' });
+  const argv = ['status', '--insecure', '--join', one.address, '--timeout', '10s'];
+  const narrowed = async (...more: string[]): Promise<string> =>
+    (await runHere(createProgram(), [...argv, '--election', 'payments', ...more])).stdout;
+  assert.doesNotMatch(await narrowed(), /limited to/);
+
+  const orders = { cluster: 'narrowed', elections: ['orders'], join: [one.address] };
+  await using two = await start('two', orders);
+  await untilStatus(one, exitCodes.unwell, new RegExp(`^orders +${two.id} `, 'm'));
+  const text = await narrowed();
+  assert.match(text, /^Note: this view is limited to payments, and leaves out orders; /m);
+  assert.match(text, /^two +in other elections /m);
+  assert.doesNotMatch((await runHere(createProgram(), argv)).stdout, /limited to/);
+  assert.equal(
+    Object.keys(JSON.parse(await narrowed('--json')) as object).join(' '),
+    'isWell cluster certificates toldBy elections electors members twins overflow problems notes',
+  );
+});
+
+test('each command names the elections that exist, if it is given an unknown one', async () => {
+  await using one = await start('one', { cluster: 'typo' });
+  await using gone = await start('gone', {
+    cluster: 'typo',
+    elections: ['orders'],
+    join: [one.address],
+  });
+  await untilStatus(one, exitCodes.unwell, /^orders +gone .* 2 of 2 /m);
+  const join = ['--join', one.address];
+  const direct = ['--etcd', etcd.endpoint, '--cluster', 'typo'];
+  const typo = ['--election', 'paymnets'];
+  const run = (...argv: string[]): Promise<EndedProgram> =>
+    runHere(createProgram(), [...argv, '--insecure']);
+  const commands = [
+    [exitCodes.unwell, 'status', ...typo, ...join],
+    [exitCodes.noLeader, 'leader', ...typo, ...join, '--timeout', '1s'],
+    [exitCodes.noLeader, 'step-down', ...typo, ...join, '--timeout', '1s'],
+    [exitCodes.failed, 'step-down', ...typo, '--elector', one.address],
+    [exitCodes.noLeader, 'convergence', ...typo, ...join],
+    [exitCodes.noLeader, 'trace', ...typo, ...join],
+    [exitCodes.noLeader, 'history', 'paymnets', ...join],
+    [exitCodes.noLeader, 'history', 'paymnets', ...direct],
+    [exitCodes.noLeader, 'runs', 'paymnets', ...join],
+    [exitCodes.noLeader, 'runs', 'paymnets', ...direct],
+  ] as const;
+  await Promise.all(
+    commands.map(([code, ...argv]) =>
+      // On a busy machine, the time for the hint can be over before an elector answers.
+      eventually(
+        argv.join(' '),
+        async () => {
+          const { exit, stderr, stdout } = await run(...argv);
+          assert.doesNotMatch(stdout + stderr, /bring back|herald elector --election paymnets/);
+          return (
+            exit === code && /(elections are: orders,|only in) payments$/m.test(stdout + stderr)
+          );
+        },
+        { pollMs: 500 },
+      ),
+    ),
+  );
+  assert.equal((await run('runs', 'payments', ...join)).stderr, '');
+
+  // An election whose electors have gone is no typo.
+  await gone.close();
+  await eventually(
+    'the advice for orders',
+    async () => {
+      const { stdout } = await run('status', '--election', 'orders', ...join);
+      return stdout.includes('bring back its electors');
+    },
+    { pollMs: 500 },
+  );
+});

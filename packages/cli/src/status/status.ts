@@ -64,10 +64,10 @@ export function statusLine(state: ClusterState): string {
     ...each,
     job: job && { ...job, overdue: isOverdue(job, nowMs) },
   }));
+  const { cluster, certificates, toldBy, electors, members, twins, overflow } = state;
   return toLine({
     isWell: problems.length === 0,
-    ...state,
-    elections,
+    ...{ cluster, certificates, toldBy, elections, electors, members, twins, overflow },
     problems,
     notes: notesOf(state),
   });
@@ -147,7 +147,7 @@ const electionsListedMax = 16;
 function formatElectors(electors: readonly ElectorState[], screen: Screen): string {
   const rows = electors.flatMap(({ address, electorId, elections, silence }) => {
     if (silence !== undefined) return [[electorId, screen.tone('no answer', 'bad'), '', address]];
-    if (elections.length === 0) return [[electorId, 'takes no part', '', address]];
+    if (elections.length === 0) return [[electorId, 'in other elections', '', address]];
     const named = elections.map((each) => [formatCandidacy(each, screen), each.election] as const);
     const counts = new Map<string, number>();
     for (const [state] of named) counts.set(state, 1 + (counts.get(state) ?? 0));

@@ -44,8 +44,12 @@ const detailBytesMax = 256;
 /** A full key usually has 5 kB, and 30 kB if every text is as long as it may be. */
 const valueBytesMax = 64 * 1_024;
 
+export function historyPrefix(clusterPath: string): string {
+  return `${clusterPath}/.history/`;
+}
+
 export function historyKey(clusterPath: string, election: ElectionName): string {
-  return `${clusterPath}/.history/${election}`;
+  return `${historyPrefix(clusterPath)}${election}`;
 }
 
 /** Adds or replaces entries, and keeps the newest ones, with the oldest first. */

@@ -19,3 +19,4 @@ export type { Run } from './record.ts';
 export { isBegun } from './run-once.ts';
 export type { OnceOptions } from './run-once.ts';
 export { Schedule } from './schedule.ts';
+export { jobsPrefix } from './record.ts';
