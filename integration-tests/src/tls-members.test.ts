@@ -6,10 +6,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
-import { connect, TLSSocket } from 'node:tls';
+import { connect, createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { before, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { CertificateAuthority } from '@herald/certs';
+import { parseAddress } from '@herald/core';
+import { createAskElector } from '@herald/gossip-node';
 import type { Member } from '@herald/member';
 import { MemberError } from '@herald/member';
 import { eventually, patienceMs } from '@herald/testbed';
@@ -289,3 +291,22 @@ for (const [when, secures] of [
     server.close();
   });
 }
+
+test('the page sends no IP address as the server name, which Node 20 warns of and Node 26 refuses', async (t) => {
+  const names = new Set<string>();
+  const server = createTlsServer({
+    SNICallback: (name, done) => {
+      names.add(name);
+      done(new Error('only the name matters'));
+    },
+  });
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const address = parseAddress(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const page = createAskElector(await keeperOf(authority, 'node'));
+  await eventually('a handshake', async () => {
+    await assert.rejects(page.status(address));
+    return names.size > 0;
+  });
+  assert.deepEqual([...names], ['herald']);
+});
