@@ -7,6 +7,7 @@
  *   ```sh run          is run by bash, likewise
  *   ```sh start        each line is a program that goes on running until the end of the page; so is a block of `ts` or `js`
  *   ```js run x.mjs    is run as it stands; its types are checked as far as they follow from ours
+ *   ```sh doctor       one `herald doctor`, which may find nothing wrong but the version of the etcd on the PATH
  *   ```sh env          variables that all later blocks have
  *   ```crontab run     the command of each line, with the crontab's variables other than PATH
  *   ```lua file        is there for other blocks
@@ -74,7 +75,7 @@ function blocksOf(page) {
   const before = '(?:^<!-- before\\n((?:(?!-->).)*?)-->\\n+)?';
   const after = '(?:\\n+<!-- after\\n((?:(?!-->).)*?)-->)?';
   const block =
-    '^```(\\w+) (check|run|start|file|env)(?: ([^=\\n]+?))?(?: needs=(\\S+))?\\n(.*?)^```$';
+    '^```(\\w+) (check|run|doctor|start|file|env)(?: ([^=\\n]+?))?(?: needs=(\\S+))?\\n(.*?)^```$';
   const all = page.matchAll(new RegExp(before + block + after, 'gms'));
   return [...all].map(([, first = '', language, use, name, needs, text, last = ''], index) => {
     const file = name ?? `block-${index}.${language}`;
@@ -171,8 +172,9 @@ export async function runPage(t, home, document) {
       continue;
     }
     const program = programOf(language, file, text);
-    if (use === 'run') {
-      await succeed(program, options).catch((error) => {
+    if (use === 'run' || use === 'doctor') {
+      const attempt = use === 'run' ? runScript : runDoctor;
+      await succeed(() => attempt(program, options)).catch((error) => {
         throw new Error(`${error.message}\n${readFileSync(log, 'utf8').slice(-8_000)}`);
       });
     }
@@ -197,11 +199,27 @@ function programOf(language, file, text) {
   return text.replaceAll(/^PATH=.*\n|^(\S+ +){5}/gm, '').replaceAll(/^\w+=/gm, 'export $&');
 }
 
-async function succeed(program, options) {
+function runScript(program, options) {
   const timeout = /^npm (install|test)|pip install/m.test(program) ? INSTALL_MS : 2 * PATIENCE_MS;
+  return execute('bash', ['-ec', program], { ...options, timeout });
+}
+
+async function runDoctor(command, options) {
+  const { stdout } = await runScript(`${command.trim()} --json || test $? = 5`, options);
+  const { findings } = JSON.parse(stdout);
+  const isVersion = ({ check, found }) => check === 'etcd' && found.startsWith('version ');
+  const wrong = findings.filter((each) => each.state === 'wrong' && !isVersion(each));
+  assert.deepEqual(wrong, []);
+  for (const part of ['cluster', 'etcd']) {
+    const isChecked = findings.some(({ check, state }) => check === part && state !== 'skipped');
+    assert.ok(isChecked, `${part} was not checked: ${stdout}`);
+  }
+}
+
+async function succeed(attempt) {
   for (const deadlineMs = performance.now() + PATIENCE_MS; ; await delay(500)) {
     try {
-      return await execute('bash', ['-ec', program], { ...options, timeout });
+      return await attempt();
     } catch (error) {
       if (performance.now() > deadlineMs) throw error;
     }

@@ -14,6 +14,17 @@ const files = ['core', 'wire', 'member', 'client', 'program']
   .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
   .filter((path) => path.endsWith('.test.js') && !/\.(slow|timing)\./.test(path));
 
+const [undici] = /(?<=npm install )undici@\d+/.exec(
+  readFileSync('packages/client/README.md', 'utf8'),
+);
+const dispatch = `
+  const server = require('node:http').createServer((_, answer) => answer.end('ok'));
+  server.listen(0, '127.0.0.1', async () => {
+    const dispatcher = new (require('undici').Agent)();
+    const response = await fetch('http://127.0.0.1:' + server.address().port, { dispatcher });
+    process.stdout.write(await response.text(), () => process.exit());
+  });`;
+
 describe('tests of what is published', () => {
   const home = mkdtempSync(join(tmpdir(), 'herald-node-'));
   after(() => rmSync(home, { recursive: true, force: true }));
@@ -22,10 +33,16 @@ describe('tests of what is published', () => {
     writeFileSync(join(home, 'package.json'), '{}');
     const name = `node-${process.platform}-${process.arch}`;
     const wanted = Object.entries(versions).map(([as, version]) => `${as}@npm:${name}@${version}`);
-    await execute('npm', ['install', '--prefer-offline', '--no-audit', ...wanted], { cwd: home });
+    const words = ['install', '--prefer-offline', '--no-audit', ...wanted, undici];
+    await execute('npm', words, { cwd: home });
   });
 
   for (const [name, version] of Object.entries(versions)) {
+    it(`${undici}, which the client's README advises, is a dispatcher for the ${name} Node`, async () => {
+      const node = join(home, 'node_modules', name, 'bin/node');
+      assert.equal((await execute(node, ['-e', dispatch], { cwd: home })).stdout, 'ok');
+    });
+
     it(`pass on the ${name} Node, ${version}`, async () => {
       const node = join(home, 'node_modules', name, 'bin/node');
       // With this variable set, the nested runner would report to the outer one.

@@ -30,8 +30,9 @@ import { warnOfTwin } from './warn-of-twin.ts';
 
 /**
  * Starts an elector, which campaigns in its elections and publishes the leader to all nodes.
- * Resolves when the elector is listening, etcd has answered, and the elector is leader or standby
- * (unless it is paused).
+ * Resolves when the elector is listening and etcd has answered. Its state can then still be
+ * `joining`, even if it is the only candidate. To wait until it leads, use
+ * `for await (const leadership of elector.election(name).leadership())`.
  *
  * @throws ElectorError `INVALID_ARGUMENT` if an option is invalid; `LISTEN_FAILED` if it cannot
  *   listen; `ETCD_UNREACHABLE` if etcd does not answer in time

@@ -8,8 +8,8 @@ import { timeLimit } from '../time-limit.ts';
 /** Enough for a package, an archive or an image on a slow connection. */
 export const downloadTimeoutMs = 10 * 60_000;
 
-/** The first release of its series without the bugs that docs/ETCD.md lists. */
-const release = 'v3.6.9';
+/** The newest 3.6, which has none of the bugs that docs/ETCD.md lists. */
+export const release = 'v3.6.18';
 const officialReleaseUrl = `https://github.com/etcd-io/etcd/releases/download/${release}`;
 
 export interface DownloadOptions {

@@ -7,11 +7,11 @@ import { delimiter, dirname, join } from 'node:path';
 import { run } from '../program/run.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { readKeys, readStatus } from './ask-etcd.ts';
-import { downloadPackages, downloadRelease, downloadTimeoutMs } from './download-etcd.ts';
+import { downloadPackages, downloadRelease, downloadTimeoutMs, release } from './download-etcd.ts';
 import type { Download, DownloadOptions } from './download-etcd.ts';
 import { cacheFolder, fillCache } from './etcd-cache.ts';
 
-const defaultImage = 'gcr.io/etcd-development/etcd:v3.6.6';
+const defaultImage = `gcr.io/etcd-development/etcd:${release}`;
 
 export type EtcdSource =
   /** An etcd that is run by others. It is used, but never stopped. */

@@ -15,7 +15,7 @@ export interface TestEtcdOptions {
 export interface TestEtcd extends AsyncDisposable {
   /** The URL for an elector's option `etcd`. It stays the same after a restart. */
   readonly endpoint: string;
-  /** The version of etcd, such as `3.6.9`. */
+  /** The version of etcd, such as `3.6.18`. */
   readonly version: string;
   /** Kills etcd as a crash would, and keeps its data. */
   readonly stop: () => Promise<void>;
