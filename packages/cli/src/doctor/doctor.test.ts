@@ -85,6 +85,18 @@ test('a port is reported as free, as taken by a member, or as taken by another p
   assert.deepEqual([free.found, free.remedy], ['free', undefined]);
 });
 
+test('a member that holds a port is found at any loopback address in --join', async (t) => {
+  const server = createServer().listen(0, '0.0.0.0');
+  t.after(() => server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const address = { host: '0.0.0.0', port };
+  const through = async (seed: string): Promise<string> =>
+    (await checkPort(address, (asked) => Promise.resolve(asked === seed), [seed])).state;
+  assert.equal(await through(`127.0.0.7:${port}`), 'ok');
+  assert.equal(await through(`192.0.2.7:${port}`), 'wrong', 'a member on another machine');
+});
+
 /** Answers as etcd does over HTTP, with one JSON document for each path. */
 async function serveEtcd(
   t: TestContext,

@@ -225,7 +225,7 @@ function ports({ connection, options, signal }: CheckContext): Promise<readonly 
     const asked = connection?.transport.members(parseAddress(address), call);
     return (await asked?.then(Boolean, () => false)) ?? false;
   };
-  return Promise.all(options.listen.map((address) => checkPort(address, isMember)));
+  return Promise.all(options.listen.map((address) => checkPort(address, isMember, options.join)));
 }
 
 function formatFindings(findings: readonly Finding[], { tone }: Screen): string {

@@ -76,6 +76,7 @@ function userLimit(name: string): number | undefined {
 export async function checkPort(
   address: ListenAddress,
   isMember: (address: string) => Promise<boolean>,
+  seeds: readonly string[] = [],
 ): Promise<Finding> {
   const subject = joinAddress(address);
   const server = createServer().listen({
@@ -99,7 +100,7 @@ export async function checkPort(
         remedy,
       );
     }
-    const asked = await Promise.all(localAddresses(address).map(isMember));
+    const asked = await Promise.all(localAddresses(address, seeds).map(isMember));
     if (asked.includes(true)) return finding('port', subject, 'taken by a member of the cluster');
     const command =
       process.platform === 'darwin'
@@ -112,12 +113,14 @@ export async function checkPort(
 
 /**
  * The addresses at which the process that holds this port may be listening. For a wildcard these
- * are all local addresses, because a listener on any one of them blocks the wildcard.
+ * are all local addresses, because a listener on any one of them blocks the wildcard. The
+ * interfaces list only 127.0.0.1 of the loopback addresses, so the others come from the seeds.
  */
-function localAddresses(address: ListenAddress): readonly string[] {
+function localAddresses(address: ListenAddress, seeds: readonly string[]): readonly string[] {
   if (!isWildcard(address)) return [joinAddress(address)];
   return Object.values(networkInterfaces())
     .flatMap((addresses) => addresses ?? [])
     .filter(({ address: host }) => !/^fe[89ab]/i.test(host))
-    .map(({ address: host }) => joinAddress({ ...address, host }));
+    .map(({ address: host }) => joinAddress({ ...address, host }))
+    .concat(seeds.filter((seed) => /^127[.\d]+:(\d+)$/.exec(seed)?.[1] === String(address.port)));
 }
