@@ -1,9 +1,9 @@
 # A Herald cluster on one machine, in containers: etcd of three members, three electors with a copy of a small service
 # each, HAProxy in front of the copies, ten gossip nodes and one more that is published. For `docker compose` and for
-# docker-compose 1.29. docs/COMPOSE.md shows what to do with it.
+# docker-compose 1.29, which lacks --wait. docs/COMPOSE.md shows what to do with it.
 #
-#   docker compose up --build --detach
-#   curl http://127.0.0.1:17480/payments/1
+#   docker compose up --build --detach --wait
+#   curl http://127.0.0.1:17480/payments/1       the service; the page is at http://127.0.0.1:9410
 #   docker compose run --rm herald leader --timeout 30s
 #   docker compose up --detach --scale node=50
 #   docker compose down --volumes
@@ -39,21 +39,22 @@ x-herald: &herald
 
 x-etcd: &etcd
   <<: *container
-  image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.6.6}
+  image: ${ETCD_IMAGE:-gcr.io/etcd-development/etcd:v3.6.18}
   command: etcd
-  # The user of Herald's image, which owns the volume.
+  # The user of Herald's image, which owns the volume. Each member mounts it with `nocopy`, or Docker would give the
+  # empty volume to root, who owns /var/lib/etcd in etcd's image, and `certs` could not write to it.
   user: '1000:1000'
   depends_on:
     certs: { condition: service_completed_successfully }
   mem_limit: 512m
   cpus: 1.0
   pids_limit: 256
-  # The check makes a read that needs a quorum, so a member without a quorum is unhealthy.
+  # The check makes a read that needs a quorum, so a member without a quorum is unhealthy. Electors wait for it.
   healthcheck:
     test: [CMD, etcdctl, endpoint, health]
-    interval: 10s
+    interval: 3s
     timeout: 10s
-    retries: 5
+    retries: 15
     start_period: 30s
 
 # etcd has its own CA. It accepts clients with a certificate of that CA, which only the electors have, and peers only
@@ -139,7 +140,7 @@ x-payments: &payments
 x-node: &node
   <<: *member
   command: node
-  environment:
+  environment: &node-environment
     HERALD_KEYS: /keys
     HERALD_ADVERTISE: own-address:7410
     HERALD_HTTP_LISTEN: 0.0.0.0:9410
@@ -152,7 +153,7 @@ x-node: &node
     elector-1: { condition: service_started }
     elector-2: { condition: service_started }
     elector-3: { condition: service_started }
-  mem_limit: 192m
+  mem_limit: 256m
 
 x-command: &command
   <<: *herald
@@ -196,7 +197,7 @@ services:
       ETCD_NAME: etcd-1
       ETCD_ADVERTISE_CLIENT_URLS: https://etcd-1:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-1:2380
-    volumes: ['etcd-1:/var/lib/etcd']
+    volumes: ['etcd-1:/var/lib/etcd:nocopy']
 
   etcd-2:
     <<: *etcd
@@ -205,7 +206,7 @@ services:
       ETCD_NAME: etcd-2
       ETCD_ADVERTISE_CLIENT_URLS: https://etcd-2:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-2:2380
-    volumes: ['etcd-2:/var/lib/etcd']
+    volumes: ['etcd-2:/var/lib/etcd:nocopy']
 
   etcd-3:
     <<: *etcd
@@ -214,7 +215,7 @@ services:
       ETCD_NAME: etcd-3
       ETCD_ADVERTISE_CLIENT_URLS: https://etcd-3:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-3:2380
-    volumes: ['etcd-3:/var/lib/etcd']
+    volumes: ['etcd-3:/var/lib/etcd:nocopy']
 
   elector-1:
     <<: *elector
@@ -285,10 +286,15 @@ services:
   node:
     <<: *node
     scale: 10
+    entrypoint: [herald-init, node, --import, /name-node.mjs, /herald/bin/herald.js]
+    volumes: ['node:/keys:ro', './examples/compose/name-node.js:/name-node.mjs:ro,z']
 
   # A node that is reachable from outside the containers.
   published-node:
     <<: *node
+    environment:
+      <<: *node-environment
+      HERALD_ID: published-node
     ports:
       - 127.0.0.1:${HERALD_PORT:-7410}:7410
       - 127.0.0.1:${HERALD_HTTP_PORT:-9410}:9410

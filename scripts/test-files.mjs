@@ -10,7 +10,7 @@ const SLOW_TESTS = {
   kubernetes: ['/deploy/kubernetes/'],
   release: [
     '/deploy/systemd/',
-    '/compose-2.',
+    '/compose-1.',
     '/compose-upgrade.',
     '/upgrade-older.',
     '/earlier-elector.',

@@ -11,6 +11,8 @@ const ALLOWED = [
     reason: 'no Docker engine answers',
     applies: !isOnGitHub && !env.ETCD_IMAGE,
   },
+  // GitHub's machines have only a later Compose.
+  { file: '/containers/', reason: 'Compose 1.29 is not installed', applies: isOnGitHub },
   // These need a spare cluster of three machines.
   { file: '/kubernetes/', reason: 'HERALD_TEST_KUBECONFIG names no Kubernetes cluster' },
   // Under cgroup v2, even root cannot limit a child of a cgroup that has processes.

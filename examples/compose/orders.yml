@@ -3,7 +3,7 @@ x-orders: &orders
   image: herald:local # or your own, with the user 1000, who owns the keys
   pull_policy: never
   entrypoint: [herald-init, node, /herald/orders.js]
-  volumes: ['orders:/keys:ro', './examples/compose/orders.js:/herald/orders.js:ro,z']
+  volumes: ['orders:/keys:ro,nocopy', './examples/compose/orders.js:/herald/orders.js:ro,z']
   depends_on:
     etcd-1: { condition: service_healthy }
   restart: unless-stopped

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { startProgram, takeFreePorts, temporaryFolder } from '@herald/testbed';
 import type { EndedProgram, Program } from '@herald/testbed';
@@ -11,8 +11,8 @@ import { ownBuild } from '../deploy/earlier-build.ts';
 /** The time limit of any command, with room for building the images on a busy machine. */
 const commandMs = 15 * 60_000;
 
-/** The commands that may be Compose. `.ci/release` installs the last one. */
-const composePrograms = ['docker-compose', 'docker compose', 'docker-compose-2'];
+/** The commands that may be Compose 2. `.ci/install-tools` installs the last one. */
+const composePrograms = ['docker compose', 'docker-compose', 'docker-compose-2'];
 
 /** The fields of `docker inspect` that the tests read. */
 export interface Container {
@@ -45,6 +45,8 @@ export interface ComposeCluster extends AsyncDisposable {
   readonly run: (line: string) => Promise<EndedProgram>;
   /** Runs a line that must end with 0, and returns its standard output. */
   readonly succeed: (line: string) => Promise<string>;
+  /** Forgets the variables that earlier lines have set. */
+  readonly openNewTerminal: () => Promise<void>;
   /** Runs `docker compose ARGS`, as `run` does. */
   readonly compose: (...args: readonly string[]) => Promise<EndedProgram>;
   /** Docker's state of each container, including those that have exited. */
@@ -53,14 +55,23 @@ export interface ComposeCluster extends AsyncDisposable {
   readonly dialledHosts: () => Promise<readonly string[]>;
 }
 
-/** The first Compose on this machine that has at least this major version. */
-export function findCompose(majorMin: number): { program: string; version: string } {
+/** The options of a test that runs `docker-compose` as Compose 1.29. */
+export const needsCompose1 = {
+  skip: !versionOf('docker-compose').startsWith('1.29.') && 'Compose 1.29 is not installed',
+};
+
+/** The first Compose on this machine that has version 2 or later. */
+export function findCompose(): { program: string; version: string } {
   for (const program of composePrograms) {
-    const { stdout } = spawnSync(`${program} version --short`, { shell: true, encoding: 'utf8' });
-    const version = stdout.trim().replace(/^v/, '');
-    if (Number.parseInt(version, 10) >= majorMin) return { program, version };
+    const version = versionOf(program);
+    if (Number.parseInt(version, 10) >= 2) return { program, version };
   }
-  throw new Error(`none of ${composePrograms.join(', ')} is Compose ${majorMin} or later`);
+  throw new Error(`none of ${composePrograms.join(', ')} is Compose 2 or later`);
+}
+
+function versionOf(program: string): string {
+  const { stdout } = spawnSync(`${program} version --short`, { shell: true, encoding: 'utf8' });
+  return stdout.trim().replace(/^v/, '');
 }
 
 /** Starts no container. In its shell, `docker compose` stands for `program`. */
@@ -121,6 +132,7 @@ export async function prepareCompose(program: string): Promise<ComposeCluster> {
     start,
     run,
     succeed,
+    openNewTerminal: () => rm(join(folder.path, 'variables')),
     compose: (...args) => run('docker compose "$@"', ...args),
     inspect: async () => {
       const all = `docker ps --all ${ofProject} | xargs -r docker inspect --format '{{json .}}'`;

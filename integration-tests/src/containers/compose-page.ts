@@ -17,7 +17,7 @@ import type { ComposeCluster } from './compose-cluster.ts';
 const limits = { timeoutMs: 240_000, pollMs: 500 };
 
 /** These commands change nothing, so a reader repeats them until the containers have started. */
-const question = /^(\w+=\$\()?(curl|herald (leader|status|convergence))\b/;
+const question = /^(\w+=\$\()?(curl|herald (leader|status|convergence|members|doctor))\b/;
 /** This command runs until the reader ends it. */
 const loopCommand = 'node examples/follow.js';
 
@@ -60,6 +60,7 @@ export async function openPage(
   }
 
   async function runSection(section: string): Promise<void> {
+    if (section.startsWith('Clean up')) await cluster.openNewTerminal();
     const blocks = section.matchAll(/^```(\w+) ?(\S*)\n(.*?)^```$/gms);
     for (const [, language, path = '', text = ''] of blocks) {
       if (language === 'console') {

@@ -24,14 +24,21 @@ interface KnownLeader {
 }
 
 test('docker-compose.yml', async (t) => {
-  const { program, version } = findCompose(1);
+  const { program, version } = findCompose();
   t.diagnostic(`Compose ${version}`);
   await using cluster = await prepareCompose(program);
   const { compose, inspect, succeed, withOwnPorts } = cluster;
-  // Fifty nodes take minutes on two cores, so only compose-2.slow.test.ts starts them all.
+  // Fifty nodes take minutes on two cores, so only compose-1.slow.test.ts starts them all.
   await using page = await openPage(t, cluster, (text) =>
     text.replace('node=50', 'node=12').replaceAll(/\b54\b/g, '16'),
   );
+  await page.runUntil('Get the keys');
+
+  await t.test('is healthy when `up --wait` returns', async () => {
+    const others = (await inspect()).filter(({ State }) => State.Health?.Status !== 'healthy');
+    assert.deepEqual(others.map(serviceOf), ['certs']);
+  });
+
   await page.runUntil('More nodes');
 
   const address = withOwnPorts('127.0.0.1:7410');
@@ -79,6 +86,23 @@ test('docker-compose.yml', async (t) => {
       /<title>Herald/,
     );
     assert.equal((await fetch(withOwnPorts('http://127.0.0.1:9410/readyz'))).status, 200);
+  });
+
+  await t.test('names each node after its container', async () => {
+    const { stdout } = await herald('members');
+    const names = Array.from({ length: 10 }, (_, index) => `node-${index + 1}`);
+    for (const name of [...names, 'published-node']) {
+      assert.match(stdout, new RegExp(`^${name} `, 'm'));
+    }
+  });
+
+  await t.test('passes `herald doctor` inside an elector and a node', async () => {
+    for (const service of ['elector-1', 'published-node']) {
+      const { stdout, stderr } = await inside(service, 'herald', 'doctor');
+      assert.match(stdout, /^ok +cluster compose/m, stdout + stderr);
+      // ETCD_IMAGE may name an old etcd.
+      assert.doesNotMatch(stdout, /^WRONG(?! +etcd \S+ version )/m);
+    }
   });
 
   await t.test('gives no container more than it needs', async () => {
