@@ -75,6 +75,12 @@ test('if HERALD_ELECTION names several elections, a command shows all or require
   }
 });
 
+test('the settings of docker-compose.yml are not taken for typos', async () => {
+  const ports = { HERALD_PORT: '7411', HERALD_HTTP_PORT: '9411', HERALD_PORT_PREFIX: '175' };
+  const { stderr } = await read('status', { HERALD_INSECURE: 'true', ...ports });
+  assert.equal(stderr, '');
+});
+
 test('the list of variables is complete, and a typo still gets a warning', async () => {
   const ofOptions = commands.flatMap(({ options }) => Object.values(options));
   const missing = ofOptions.flatMap(({ env }) => (env && !variables.includes(env) ? env : []));

@@ -9,6 +9,9 @@ const setForCommands = 'ATTEMPT DUE EPOCH LINEAGE';
 /** The units of `deploy/systemd` set this. */
 const setByUnits = 'SYSTEMD';
 
+/** Users export these for `docker-compose.yml`, in the shell in which they run `herald`. */
+const ofCompose = 'HTTP_PORT PORT PORT_PREFIX';
+
 const ofOptions = `
   ADDRESS ADDRESS_MAP ADVERTISE ALLOW_FOREIGN CHECK CLUSTER CONFIG CONNECTIONS_PER_ADDRESS_MAX DNS_LISTEN ELECTION ELECTOR
   ETCD ETCD_CA ETCD_CERT ETCD_KEY ETCD_PASSWORD_FILE ETCD_USERNAME ETCD_WAIT FANOUT FINISH_TIMEOUT HTTP_LISTEN
@@ -16,6 +19,7 @@ const ofOptions = `
   RESTART RETRY SCHEDULE SIGNING_KEY STANDBY START_TIMEOUT STATE STOP_DELAY STOP_TIMEOUT TIMEZONE TLS_CA
   TLS_CERT TLS_KEY TRUSTED_KEYS TTL WAIT WATCHES_MAX XDS_LISTEN ZONE`;
 
-export const variables: readonly string[] = `${setForCommands} ${setByUnits} ${ofOptions}`
-  .split(/\s+/)
-  .map((name) => `HERALD_${name}`);
+export const variables: readonly string[] =
+  `${setForCommands} ${setByUnits} ${ofCompose} ${ofOptions}`
+    .split(/\s+/)
+    .map((name) => `HERALD_${name}`);
