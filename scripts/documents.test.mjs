@@ -5,8 +5,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { describe, it } from 'node:test';
+import { isStatusForRootOnly, judgeVersion } from '../packages/cli/dist/doctor/etcd-versions.js';
 import { sections, slugOf, withOutsideLinks } from '../site/pages.mjs';
-import { pages } from './documents.mjs';
+import { documents, pages } from './documents.mjs';
 import { withManual } from './manual.mjs';
 
 const anchors = new Map();
@@ -116,6 +117,33 @@ describe('links in the README of a published package', () => {
     const readme = readFileSync('packages/client/README.md', 'utf8');
     writeFileSync(join(folder, 'README.md'), withManual(readme, 'packages/client', folder));
     checkPackage(folder);
+  });
+});
+
+describe('samples that start etcd', () => {
+  it('name only versions in which `herald doctor` finds no fault', () => {
+    const pattern = /(?<=etcd[:-]v|const release = 'v)3\.\d+\.\d+/g;
+    const named = ['.', '.ci', '.github']
+      .flatMap((folder) => readdirSync(folder, { withFileTypes: true }))
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name));
+    const below = ['deploy', 'examples', 'packages/testbed/src']
+      .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
+      .filter((entry) => entry.isFile())
+      .map((entry) => join(entry.parentPath, entry.name))
+      .filter((path) => !/node_modules|\.test\./.test(path));
+    const found = [...pages, ...named, ...below].flatMap((path) =>
+      (readFileSync(path, 'utf8').match(pattern) ?? []).map((version) => ({ path, version })),
+    );
+    assert.ok(found.length >= 3);
+    const isFaulty = ({ version }) => judgeVersion(version) || isStatusForRootOnly(version);
+    assert.deepEqual(found.filter(isFaulty), []);
+  });
+
+  it('compact its history in production, as docs/ETCD.md asks', () => {
+    const [flag] = /--auto-compaction-retention=\w+/.exec(readFileSync('docs/ETCD.md', 'utf8'));
+    const { blocks } = documents.find(({ path }) => path === 'docs/SETUP.md');
+    assert.ok(blocks.find(({ file }) => file === 'etcd.sh').text.includes(flag));
   });
 });
 
