@@ -155,9 +155,15 @@ async function measure(
   return { allLeadMs, takeoverMs, knownMs, requests, leader, standby, node, etcd };
 }
 
-/** The number of messages that etcd has received so far, including those in streams. */
+/**
+ * The number of requests that etcd has received so far. Keep-alives are counted by their answers,
+ * because from 3.6 on etcd also counts the end of each stream as a received message.
+ */
 async function requestsOf(etcd: EtcdServer): Promise<number> {
   const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
-  const received = metrics.matchAll(/^grpc_server_msg_received_total\{.*\} (\S+)$/gm);
-  return sum([...received].map(([, count]) => Number(count)));
+  const counters = metrics.matchAll(/^grpc_server_msg_(received|sent)_total\{(.*)\} (\S+)$/gm);
+  const counted = [...counters].filter(
+    ([, direction, labels = '']) => (direction === 'sent') === labels.includes('"LeaseKeepAlive"'),
+  );
+  return sum(counted.map(([, , , count]) => Number(count)));
 }
