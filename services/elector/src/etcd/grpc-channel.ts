@@ -5,7 +5,7 @@
  */
 import { on } from 'node:events';
 import type { EventEmitter } from 'node:events';
-import { ChannelCredentials, connectivityState, InterceptingCall, status } from '@grpc/grpc-js';
+import { ChannelCredentials, InterceptingCall, status } from '@grpc/grpc-js';
 import type { CallOptions, Channel, ClientOptions, Interceptor } from '@grpc/grpc-js';
 import { Etcd3 } from 'etcd3';
 import type { IOptions, IWatchCreateRequest, IWatchResponse } from 'etcd3';
@@ -69,36 +69,41 @@ function hostOf(endpoint: string): string {
 interface EtcdHost {
   readonly channelCredentials: unknown;
   channelOptions: ClientOptions;
+  /** Closes the channels of all gRPC services. */
+  resetAllServices: () => void;
 }
 
 /** An etcd3 client that uses Herald's gRPC channels. etcd3 still creates the credentials. */
 class EtcdClient extends Etcd3 {
-  /** etcd3 opens one channel for each gRPC service, and replaces the channels after errors. */
-  #channels: Channel[] = [];
+  readonly #host: EtcdHost;
+  readonly #closeServices: () => void;
+  /** etcd3 opens one channel for each gRPC service. */
+  readonly #channels: Channel[] = [];
 
   constructor(options: IOptions) {
     super(options);
-    const { hosts } = this.pool as unknown as { readonly hosts: readonly EtcdHost[] };
-    for (const host of hosts) {
-      // If etcd3 uses another copy of grpc-js than Herald does, leave its channels as they are.
-      if (!(host.channelCredentials instanceof ChannelCredentials)) continue;
-      withoutAddressAsServerName(host.channelCredentials);
-      host.channelOptions = { ...host.channelOptions, channelFactoryOverride: this.#open };
-    }
+    const [host] = (this.pool as unknown as { readonly hosts: readonly [EtcdHost] }).hosts;
+    this.#host = host;
+    // etcd3 calls this after a call that timed out or was refused (`withConnection` and `markFailed`
+    // in its `connection-pool.ts`), which would break the watch and all other calls.
+    this.#closeServices = host.resetAllServices;
+    host.resetAllServices = () => undefined;
+    // If etcd3 uses another copy of grpc-js than Herald does, leave its channels as they are.
+    if (!(host.channelCredentials instanceof ChannelCredentials)) return;
+    withoutAddressAsServerName(host.channelCredentials);
+    host.channelOptions = { ...host.channelOptions, channelFactoryOverride: this.#open };
   }
 
   override close(): void {
     // etcd3 would wait one second for each channel that is still connecting.
     for (const channel of this.#channels) channel.close();
+    this.#host.resetAllServices = this.#closeServices;
     super.close();
   }
 
   readonly #open: typeof openOwnedChannel = (...options) => {
     const channel = openOwnedChannel(...options);
-    const open = this.#channels.filter(
-      (other) => other.getConnectivityState(false) !== connectivityState.SHUTDOWN,
-    );
-    this.#channels = [...open, channel];
+    this.#channels.push(channel);
     return channel;
   };
 }
@@ -234,8 +239,6 @@ class GrpcChannel implements EtcdChannel {
       for await (const [answer] of answers as AsyncIterable<[IWatchResponse]>) yield answer;
     } finally {
       this.#streams.delete(stream);
-      // etcd3 closes all channels of the connection if a stream fails that is still writable (`watch` in its `rpc.ts`).
-      stream.end();
       stream.cancel();
     }
   }

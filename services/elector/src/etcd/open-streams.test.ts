@@ -8,6 +8,7 @@ import { Client } from '@grpc/grpc-js';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { Etcd } from './etcd.ts';
+import { openGrpcChannel } from './grpc-channel.ts';
 
 const repeats = 20;
 
@@ -68,4 +69,21 @@ describe('P6.1: streams at etcd', () => {
     });
     assert.equal((await streamsOf('LeaseKeepAlive')).started, repeats);
   });
+});
+
+test('P15.3: a call that times out or is refused closes no channel of its connection', async (t) => {
+  const channel = openGrpcChannel(etcd.endpoint, undefined, undefined);
+  t.after(() => {
+    channel.close();
+  });
+  await channel.call('status', {}, 120_000);
+  const closed = t.mock.method(Client.prototype, 'close');
+  etcd.pause();
+  await assert.rejects(channel.call('status', {}, 50), /DEADLINE_EXCEEDED/);
+  await assert.rejects(channel.call('leaseKeepAlive', { ID: '1' }, 50), /DEADLINE_EXCEEDED/);
+  await etcd.resume();
+  const success = [{ request_put: { key: Buffer.from('a'), value: Buffer.alloc(3 * 2 ** 20) } }];
+  await assert.rejects(channel.call('txn', { success }, 120_000), /RESOURCE_EXHAUSTED/);
+  await channel.call('status', {}, 120_000);
+  assert.equal(closed.mock.callCount(), 0);
 });
