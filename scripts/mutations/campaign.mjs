@@ -112,6 +112,24 @@ export const campaign = [
     [['P6.1', 'leases wait behind other calls on one connection', "open('lease')", 'this.#data']],
   ),
   editsOf(
+    'etcd/edits.ts',
+    ['etcd/edits', 'etcd/etcd'],
+    [
+      [
+        'P1.5',
+        'a key that was changed since is deleted',
+        "isAt(name, 'Mod', edit.key.modRevision)], deletion",
+        "isAt('none', 'Mod', 0n)], deletion",
+      ],
+      ['P6.1', 'puts on a lease with many keys are not paced', 'existing + created]', 'existing]'],
+    ],
+  ),
+  editsOf(
+    'etcd/grpc-channel.ts',
+    ['etcd/open-streams'],
+    [['P15.3', 'a slow call closes the channels', 'host.resetAllServices = () => undefined;', '']],
+  ),
+  editsOf(
     'campaign/campaign.ts',
     ['simulation/calls'],
     [
@@ -287,18 +305,12 @@ export const campaign = [
         '[condition], [{ request_put: put }]',
         '[], [{ request_put: put }]',
       ],
-      [
-        'P1.5',
-        'a key that was changed since is deleted',
-        "isAt(name, 'Mod', edit.key.modRevision)], deletion",
-        "isAt('none', 'Mod', 0n)], deletion",
-      ],
       ['P1.9', 'a key is removed without its condition', '[stands(other)]', '[]'],
       [
         'P2.4',
         'keys are created in an etcd with another mark',
-        "const condition = [isAt(mark.key, 'Mod', mark.modRevision)];",
-        'const condition = [];',
+        "[isAt(mark.key, 'Mod', mark.modRevision)],\n        toOperations",
+        '[],\n        toOperations',
       ],
       [
         'P1.5',

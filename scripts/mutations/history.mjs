@@ -33,7 +33,7 @@ export const history = [
       'etcd.readWithMark(history.markKey, names)',
     ],
   ]),
-  editsOf('etcd/etcd.ts', written, [
+  editsOf('etcd/edits.ts', written, [
     [
       'P16.2',
       "a write replaces another elector's entry",

@@ -195,7 +195,7 @@ export class LeaseKeeper {
       do: 'create',
       key: each.startTicket(lease),
     }));
-    const outcomes = await this.#edit(edits, mark);
+    const outcomes = await this.#edit(edits, mark, this.#keysOn(lease.id).length);
     const refusals = outcomes.filter((each) => isElectorError(each));
     if (refusals[0] !== undefined && refusals.length === this.#campaigns.length) throw refusals[0];
     for (const [index, campaign] of campaigns.entries())
@@ -228,13 +228,15 @@ export class LeaseKeeper {
   async #edit(
     edits: readonly KeyEdit[],
     mark: Pick<EtcdKey, 'key' | 'modRevision'>,
+    keysOnLease = 0,
   ): Promise<readonly Outcome[]> {
     try {
-      return await this.#options.etcd.edit(edits, mark);
+      return await this.#options.etcd.edit(edits, mark, keysOnLease);
     } catch (error) {
       if (!isElectorError(error) || !isRefusedForKeys(error)) throw error;
       if (edits.length === 1) return [error];
-      return (await Promise.all(halves(edits).map((half) => this.#edit(half, mark)))).flat();
+      const editHalf = (half: readonly KeyEdit[]) => this.#edit(half, mark, keysOnLease);
+      return (await Promise.all(halves(edits).map(editHalf))).flat();
     }
   }
 

@@ -102,7 +102,7 @@ describe('keys', () => {
       do: 'create' as const,
       key: { key: `k6/${name}`, value, leaseId },
     });
-    // More edits than fit into one transaction.
+    // More edits than fit into one list of a transaction.
     const names = Array.from({ length: 250 }, (_, index) => String(index));
     await client.edit(
       names.map((name) => create(name)),
@@ -131,6 +131,19 @@ describe('keys', () => {
       client.edit([create('late')], { key: 'k6/new', modRevision: 1n }),
       (error) => isElectorError(error, 'FENCED'),
     );
+  });
+
+  test('the keys of the most elections are created at one revision, and each edit has its own outcome', async () => {
+    using client = open();
+    const { leaseId } = await client.grant(60);
+    const keys = Array.from({ length: 1_024 }, (_, n) => ({ key: `k8/${n}`, value: '', leaseId }));
+    const { createRevision } = await client.create({ key: 'k8/700', value: '', leaseId }, noMark);
+    const edits = keys.map((key) => ({ do: 'create' as const, key }));
+    assert.deepEqual(
+      await client.edit(edits, noMark, 1),
+      keys.map((_, n) => (n === 700 ? undefined : createRevision + 1n)),
+    );
+    await client.revoke(leaseId);
   });
 
   test('proposals of more than 4 MB together can be read', async () => {

@@ -15,12 +15,16 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';
 import type { RaftLog } from './connection.ts';
+import { isAt, splitEdits, toOperations, whichSucceeded } from './edits.ts';
+import type { KeyEdit } from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
 import { EtcdSession } from './session.ts';
 import type { CallLimits, EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes } from './watch.ts';
 import type { KeyChange, KeyRange } from './watch.ts';
+
+export type { KeyEdit };
 
 export interface EtcdKey {
   readonly key: string;
@@ -62,21 +66,6 @@ export interface KeysRead<Key extends KeyHead = KeyHead> extends HistoryRead {
  */
 export type Condition =
   Pick<EtcdKey, 'key' | 'createRevision'> | Pick<EtcdKey, 'key' | 'modRevision'>;
-
-/** A key to be written or deleted together with others. */
-export type KeyEdit =
-  | { readonly do: 'create'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'leaseId'> }
-  /** Puts a key without a lease, if it is still at `modRevision`. */
-  | { readonly do: 'replace'; readonly key: Pick<EtcdKey, 'key' | 'value' | 'modRevision'> }
-  | { readonly do: 'delete'; readonly key: Pick<EtcdKey, 'key' | 'modRevision'> }
-  /** Deletes the key unconditionally. */
-  | { readonly do: 'clear'; readonly key: Pick<EtcdKey, 'key'> };
-
-/**
- * etcd allows 128 operations in a transaction (`--max-txn-ops`), including those of nested
- * transactions.
- */
-const editsPerTransactionMax = 100;
 
 const repeatable = { isRepeatable: true } as const;
 
@@ -251,6 +240,7 @@ export class Etcd implements Disposable {
    * Creates keys that do not exist, and replaces or deletes keys that are unchanged. Each edit succeeds or
    * fails on its own. If its condition fails, the key stays as it is, and the next read shows it.
    *
+   * @param keysOnLease See `splitEdits`.
    * @returns for each edit the revision at which it was done; undefined if its condition failed
    * @throws ElectorError `FENCED` if the history mark has changed since the given revision;
    *   `LEASE_LOST`
@@ -258,30 +248,26 @@ export class Etcd implements Disposable {
   async edit(
     edits: readonly KeyEdit[],
     mark: { readonly key: string; readonly modRevision: bigint },
+    keysOnLease = 0,
   ): Promise<readonly (bigint | undefined)[]> {
-    const parts = Array.from({ length: Math.ceil(edits.length / editsPerTransactionMax) }, (_, n) =>
-      edits.slice(n * editsPerTransactionMax, (n + 1) * editsPerTransactionMax),
-    );
-    const condition = [isAt(mark.key, 'Mod', mark.modRevision)];
-    const revisions = await Promise.all(
-      parts.map(async (part) => {
-        const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
-        const { succeeded, header, responses } = await this.#transact(
-          what,
-          condition,
-          part.map(toOperation),
-          [],
-          // A successor waits for a deletion, whose condition makes a second one harmless.
-          { isRepeatable: part.every((edit) => edit.do === 'delete') },
-        );
-        if (!succeeded) {
-          throw new ElectorError('FENCED', `${readable(what)}: ${mark.key} was changed meanwhile`);
-        }
-        const revision = BigInt(header.revision);
-        return responses.map((each) => (each.response_txn.succeeded ? revision : undefined));
-      }),
-    );
-    return revisions.flat();
+    const revisions: (bigint | undefined)[] = [];
+    for (const part of splitEdits(edits, keysOnLease)) {
+      const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
+      const { succeeded, header, responses } = await this.#transact(
+        what,
+        [isAt(mark.key, 'Mod', mark.modRevision)],
+        toOperations(part),
+        [],
+        // A successor waits for a deletion, whose condition makes a second one harmless.
+        { isRepeatable: part.every((edit) => edit.do === 'delete') },
+      );
+      if (!succeeded) {
+        throw new ElectorError('FENCED', `${readable(what)}: ${mark.key} was changed meanwhile`);
+      }
+      const revision = BigInt(header.revision);
+      revisions.push(...whichSucceeded(part, responses).map((is) => (is ? revision : undefined)));
+    }
+    return revisions;
   }
 
   /**
@@ -513,46 +499,10 @@ export class Etcd implements Disposable {
   }
 }
 
-/** A transaction inside of another one has conditions of its own, and fails alone. */
-function toOperation(edit: KeyEdit): IRequestOp {
-  const name = edit.key.key;
-  const key = toBytes(name);
-  const deletion = { request_delete_range: { key } };
-  const when = (compare: ICompare[], then: IRequestOp): IRequestOp => ({
-    request_txn: { compare, success: [then], failure: [] },
-  });
-  switch (edit.do) {
-    case 'create': {
-      const put = { key, value: toBytes(edit.key.value), lease: edit.key.leaseId.toString() };
-      return when([isAt(name, 'Create', 0n)], { request_put: put });
-    }
-    case 'replace':
-      return when([isAt(name, 'Mod', edit.key.modRevision)], {
-        request_put: { key, value: toBytes(edit.key.value) },
-      });
-    case 'delete':
-      return when([isAt(name, 'Mod', edit.key.modRevision)], deletion);
-    case 'clear':
-      return when([], deletion);
-  }
-}
-
 function stands(other: Condition): ICompare {
   return 'createRevision' in other
     ? isAt(other.key, 'Create', other.createRevision)
     : isAt(other.key, 'Mod', other.modRevision);
-}
-
-/**
- * A condition that the key was created, or last changed, at that revision. 0 means that it does not
- * exist.
- */
-function isAt(key: string, target: 'Create' | 'Mod', revision: bigint): ICompare {
-  const at = revision.toString();
-  const base = { result: 'Equal', key: toBytes(key) } as const;
-  return target === 'Create'
-    ? { ...base, target, create_revision: at }
-    : { ...base, target, mod_revision: at };
 }
 
 /**
