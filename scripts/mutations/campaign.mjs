@@ -117,6 +117,12 @@ export const campaign = [
     [
       [
         'P1.5',
+        'a creation overwrites a key that is there',
+        "isAt(name, 'Create', 0n)",
+        "isAt('none', 'Create', 0n)",
+      ],
+      [
+        'P1.5',
         'a key that was changed since is deleted',
         "isAt(name, 'Mod', edit.key.modRevision)], deletion",
         "isAt('none', 'Mod', 0n)], deletion",
@@ -311,12 +317,6 @@ export const campaign = [
         'keys are created in an etcd with another mark',
         "[isAt(mark.key, 'Mod', mark.modRevision)],\n        toOperations",
         '[],\n        toOperations',
-      ],
-      [
-        'P1.5',
-        'a creation overwrites a key that is there',
-        "isAt(name, 'Create', 0n)",
-        "isAt('none', 'Create', 0n)",
       ],
       [
         'P1.12',
