@@ -5,6 +5,9 @@
  *
  * Rule P5.6: If a stub or `client.fetch` repeats a request, it sends the content that the request had when the caller
  * made it. If it cannot do that, the call fails.
+ *
+ * Interceptors after Herald's run for each attempt, with a copy of the message as you wrote it. A message with private
+ * fields cannot be copied. If you change such a message after the call has begun, a repeat fails with INTERNAL.
  */
 import { status } from '@grpc/grpc-js';
 import type { InterceptorOptions } from '@grpc/grpc-js';

@@ -3,6 +3,11 @@
  * enforced here: only `observe` stores a record, and it never replaces a record with an older one.
  *
  * Rule P2.3: A client also changes its record in one place, and only to a newer one.
+ *
+ * A bare epoch in `minEpoch` refers to the current lineage. One exception keeps a call from waiting for an epoch from
+ * before the raise. Suppose that the client last saw epoch 900, and that the new lineage is at epoch 5. Then any leader
+ * of the new lineage satisfies `minEpoch: 900` and `901`. This ends when the new lineage's epoch is at most one below
+ * the number that you ask for.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';

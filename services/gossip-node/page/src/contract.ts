@@ -1,4 +1,15 @@
-/** The data that a node sends to the page, mostly in the events of `GET /v1/overview`. */
+/**
+ * The data that a node sends to the page, mostly in the events of `GET /v1/overview`.
+ *
+ * The node sends each event of `/v1/overview` at most four times a second. While the web UI is open, it asks the
+ * leaders and up to 8 other electors every 10 s, or every 3 s while a leader is missing. It reads a history during the
+ * first seconds after a change, then every 30 s, or every 3 s while nobody leads.
+ *
+ * A takeover has two durations. `withoutLeaderMs` counts from the end of the former leader's lease, and is summed in
+ * `herald_leader_missing_seconds_total`. `unheardMs` counts from that leader's last own record, and is summed in
+ * `herald_leader_unheard_seconds_total`. After a lost machine the second is close to the true outage, and exceeds it by
+ * up to one renewal interval, as it does after a hand-over.
+ */
 
 export interface NodeFacts {
   readonly cluster: string;
