@@ -2,6 +2,9 @@
  * The edits of `npm run mutate`, which are listed in `mutations/`.
  * Each breaks one rule of docs/SPEC.md: [rule, name, text, replacement]. The text occurs exactly
  * once in its file. A fifth entry says why an edit that survives breaks no promise.
+ *
+ * The mutation test is a list of edits, each with the promise that it breaks. Each run of the tests takes seconds, and
+ * a list says which rules are covered. Refused: StrykerJS, with thousands of mutants.
  */
 import { readFileSync } from 'node:fs';
 import { campaign } from './mutations/campaign.mjs';

@@ -5,6 +5,18 @@
  * the root `package.json` and optional peers stay outside the library. All other libraries are built in.
  *
  * With `--folder` it only writes their folders to `dist/`. `dist/herald/` is what this repository is when npm installs it from git.
+ *
+ * The program is bundled with all its libraries. Node takes longer to find and link a module than to run it. Refused: a
+ * single executable, minifying, compile caches: none is faster.
+ *
+ * The library installs only gRPC, and has `etcd3` and the others built in. An installed `etcd3` can get a different
+ * grpc-js from Herald's. Refused: installing them, although their fixes would then need no release of Herald.
+ *
+ * OpenTelemetry and stubs have separate entry points. So do the test tools, but the main entry still exports some of
+ * them. Programs should not load them by accident, and old imports must keep working.
+ *
+ * The client does not import `packages/program`, and `createElector` only its small entries, such as `clock` and
+ * `embedding`. Its main entry brings the command line and its libraries.
  */
 import { execFileSync } from 'node:child_process';
 import {

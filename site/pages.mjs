@@ -12,6 +12,7 @@ export const sections = {
     'Concepts and walkthrough': 'docs/START.md',
     'Failover example': 'examples/three-replicas/README.md',
     Alternatives: 'docs/CHOOSE.md',
+    FAQ: 'docs/FAQ.md',
   },
   Build: {
     'Node service': 'docs/PRODUCTION.md',

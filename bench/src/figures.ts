@@ -75,7 +75,8 @@ export function median(values: readonly number[]): number {
 
 /** Formats the quantile `share` of the times. */
 export function timeAt(share: number, times: readonly number[]): string {
-  return formatMs(quantile(times, share) ?? Number.NaN);
+  const timeMs = quantile(times, share);
+  return timeMs === undefined ? '–' : formatMs(timeMs);
 }
 
 /** `4.20 s`, or `not within 60 s` if the event did not happen in time. */

@@ -1,6 +1,11 @@
 /**
  * The fault matrix (docs/RELIABILITY.md): applies one fault after another to real processes, and checks each with the
  * same witness.
+ *
+ * All rows of the fault matrix share one cluster and one witness. A test with a cluster of its own checks only what its
+ * author thought of.
+ *
+ * Faults use proxies and a replaced `Date`. `tc netem` needs privileges, and libfaketime is on few machines.
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';

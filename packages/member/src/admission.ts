@@ -8,6 +8,9 @@
  * can always override a false claim in its name with a higher version.
  *
  * Rule P6.4: Connections are bounded per address and in total, from the moment that they are accepted.
+ *
+ * Limits apply to each address as well as in total. Otherwise one peer could use up the whole limit. Refused: limiting
+ * how often an address asks: a firewall can do that.
  */
 import type { Socket } from 'node:net';
 import { limits, plainPeer, splitAddress, TokenBucket } from '@herald/core';

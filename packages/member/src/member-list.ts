@@ -1,4 +1,9 @@
-/** The lists of members that a member answers with: all, a page, or a sample. */
+/**
+ * The lists of members that a member answers with: all, a page, or a sample.
+ *
+ * Older members ignore `sample_size` and `addresses`, and send the first page. They refuse a request of more than 1,024
+ * bytes.
+ */
 import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';
 import type { Engine } from '@herald/core/engine';

@@ -16,6 +16,10 @@
  * have waited over 200 ms, and asks those clients to stay away for 2 s. Established watches (P4.4), links, lists of
  * members and the elector's own service, which `verify` calls, are never queued. Nor are the calls of operators. In
  * plain text an operator cannot be recognised, so its requests about leaders count as a client's.
+ *
+ * Clients' requests wait for later turns of the event loop, and are refused if they have waited too long. A refusal
+ * costs almost as much as an answer, so refusing alone would not shorten the turns. Refused: refusing when timers are
+ * late: a process under a CPU quota is late at rest.
  */
 import { Metadata, ServerInterceptingCall, status } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';

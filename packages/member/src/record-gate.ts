@@ -10,6 +10,9 @@
  * trusted key, and that key has signed the batch. The batch's signature covers their exact bytes and signatures. An
  * elector includes the records of others only if it has verified them. A forged batch ends the link, and none of its
  * records counts.
+ *
+ * A bad signature ends the connection, but an unknown key does not. Honest members check before they send, but during a
+ * rotation they may trust different keys.
  */
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';

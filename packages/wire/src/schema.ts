@@ -2,6 +2,10 @@
  * Each message is declared once, as a table of its fields. The table determines its encoding,
  * decoding, validation and type. Field names are those of the proto file, in camel case.
  * `fields.ts` has the scalar fields, and this file has the combinators.
+ *
+ * A hop uses the generated codec, and V8's default settings. A record arrives about once a second, so most of its cost
+ * is cold caches. Nothing tried saved more than a sixth of the main thread's time. Refused: a hand-written codec: 5 %
+ * less, for a second parser of untrusted bytes; earlier optimisation by V8: 15 % less, but twice the CPU in all.
  */
 import { errorIn, WireError, within } from './errors.ts';
 

@@ -2,6 +2,9 @@
  * Tracks who needs the leader of one election: pending calls, and followers such as `watchLeader`.
  * It also keeps the time of the last call. From these it decides how long a node is watched, and
  * which version the next search must find.
+ *
+ * After the last call, a watch stays open for as long as the client had been in use, but at least 2 s and at most a
+ * minute. An open stream keeps a Node process alive, so a short script would hang.
  */
 import { isNewer } from '@herald/core';
 import type { Version } from '@herald/core';

@@ -9,6 +9,9 @@
  * which it watches, and one to a spare. While no member can be reached, only one election searches for one, on behalf
  * of all. While a search waits for silent members, it retries a failed seed every 0.75 s. So do searches that only meet
  * refusals. Redirects may open 15 new connections, and then one in 2 s.
+ *
+ * A client keeps a spare connection, and asks it first. A request costs a tenth of a handshake, and a leader's crash
+ * must not make every client dial. Refused: a retry budget: it limits requests, not connections.
  */
 import { jittered, pickSome } from '@herald/core';
 import type { Address, Random, Role } from '@herald/core';

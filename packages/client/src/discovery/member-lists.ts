@@ -7,6 +7,9 @@
  * as a last resort. It fetches a sample of members when its home changes, and every four minutes. An address that is
  * not in the sample is used only after a member has confirmed it. A seed may confirm an address that it named. Any
  * other member may do so only if the client has tried two further members, or all that it knows, without an answer.
+ *
+ * Clients ask seeds and members only, and follow a leader only if its elector is a member. An elector that is not in
+ * their sample of members must be confirmed first (P13.4). A lying node must not send clients anywhere.
  */
 import type { Address } from '@herald/core';
 import type { MemberInfo } from '@herald/wire';

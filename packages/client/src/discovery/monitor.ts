@@ -9,6 +9,10 @@
  *       ▲    ▲                  │  │  └───at an elector, or provisional──► reopened
  *       │    └──ended, lied─────┘  └──────overdue: second opinions───────► left, if others know more
  *       └──nobody asked for a while
+ *
+ * Small classes decide whom a client asks, and a simulation tries them together. Programs see the hedges, redirects and
+ * attempts of each call, so every rule has to stay, whatever holds it. Refused: one pure state machine: it needs the
+ * same rules, and a driver for streams and calls on top.
  */
 import { Backoff, isNewer, isSameChange } from '@herald/core';
 import type { Address, ElectionName, Version } from '@herald/core';

@@ -3,6 +3,10 @@
  * is *silent* if it or the network hangs. Its leader is *overdue* if renewals are missing, because
  * the node is cut off or there is no leader. Both are detected with `startPatientTimer`, which
  * waits longer after a pause of this process, so the node is not blamed for the pause.
+ *
+ * A watched node repeats its answer every second. After 1.3 s of silence a second node is watched too. Silence then
+ * means a fault of the node or of the path to it, not of the leader. Refused: relying on renewals: when a leader dies,
+ * all clients would change nodes at once.
  */
 import { isBehind, isNewer, jittered, LinkClock, messageOf } from '@herald/core';
 import type { Address, Version } from '@herald/core';

@@ -12,6 +12,10 @@
  * once for each election. All later second opinions are limited for the client as a whole: nine in the first minute,
  * and four in each minute after that. They may open three new connections, and then one a minute. None is opened before
  * the leader has been gone for a second. From the third minute on, every fourth goes to a seed.
+ *
+ * To get a second opinion from other nodes, a client opens at most three connections in the first minute. If half of
+ * the nodes are cut off, one client in 16 needs more, unless it reaches an elector. Refused: asking around until a
+ * leader is found: an outage of etcd then overloads the nodes.
  */
 import { TokenBucket } from '@herald/core';
 import type { Address, Random } from '@herald/core';

@@ -7,6 +7,9 @@
  * This file also hides redirects from `fetch` while a stream is uploaded. `fetch` keeps all of a
  * body in memory unless `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and
  * in that mode it would drop a redirect.
+ *
+ * `client.fetch` observes its dispatcher to learn whether a request left, and follows each redirect as a new call. An
+ * error does not show how far the request came. Refused: a dependency on undici; redirects inside `fetch`.
  */
 import type { FetchDispatcher } from '../options/http-options.ts';
 

@@ -8,6 +8,9 @@
  * before the raise. Suppose that the client last saw epoch 900, and that the new lineage is at epoch 5. Then any leader
  * of the new lineage satisfies `minEpoch: 900` and `901`. This ends when the new lineage's epoch is at most one below
  * the number that you ask for.
+ *
+ * A client holds one record for each election, fed by one watch. Several ways to learn the leader would disagree on
+ * what is fresh.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';

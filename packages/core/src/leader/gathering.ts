@@ -11,6 +11,9 @@
  * Rule P6.9: If more than ten electors lead, their renewals are aggregated and share messages. A renewal then waits for
  * up to a ninth of its lease, or a sixth if the aggregating elector is lost or of an earlier release. Changes,
  * retractions, repairs and late renewals never wait.
+ *
+ * The renewals of more than ten services are aggregated at one elector. A node would otherwise handle a message and a
+ * signature each second for each service. Refused: delaying at every hop, which adds up and saves no signature check.
  */
 import type { ElectionName, LinkId, NodeId } from '../ids.ts';
 import type { Outbox } from '../outbox.ts';

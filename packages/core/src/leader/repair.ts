@@ -5,6 +5,15 @@
  *
  * Rule P14.5: Late renewals do not multiply the traffic. A member that is itself far behind asks only one link per
  * round for them, and a digest never makes a peer repeat a renewal.
+ *
+ * If a record misses a renewal, the member requests it once on all links. Any link may be dead without having been
+ * detected yet, and one request per link is cheap even if all members send them. Refused: a longer validity; renewals
+ * on lazy links.
+ *
+ * When a record has used 70 % of its validity (95 % at most, if it arrived late), the member sends its version over all
+ * links, once, unless it is itself more than 250 ms behind with its work. A peer that lacks the renewal too sends it as
+ * soon as it has it. A peer that lacks only the very next renewal gets no repair for 250 ms, because the tree is
+ * probably delivering it. A digest makes a peer repeat a change that it has already sent, but not a renewal.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';

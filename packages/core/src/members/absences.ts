@@ -2,6 +2,9 @@
  * The members that are unreachable or have left. A fleet may remember a hundred of them for each
  * live member, so they are kept in one list per kind, sorted by time. Finding the oldest or a
  * random one then takes constant time.
+ *
+ * A newcomer accepts all dead members without a check. Members of released versions include them in their hashes, and a
+ * dead member cannot answer a check. Refused: leaving the dead out of the hashes.
  */
 import type { Contact } from '../contact.ts';
 import type { NodeId } from '../ids.ts';

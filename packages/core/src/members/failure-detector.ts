@@ -21,6 +21,19 @@
  * neighbours use an existing link to it if they have one, and dial only otherwise. A member that is overloaded itself
  * does not dial for others, does not treat time-outs as evidence of a failure, and opens no more links once it has
  * three. It then also dials members that it holds for dead only a tenth as often.
+ *
+ * A silent member whose port accepts keeps its link for 13 s. Updates about the leader need working links more than
+ * they need a quick verdict, and each new link costs a slow member a handshake. Refused: closing the link when phi is
+ * high: the fleet then dials when it can least afford to.
+ *
+ * Eight neighbours probe a member whose port does not answer, before it is suspected. Two zones that cannot reach each
+ * other must not declare each other dead while a third reaches both. Refused: four neighbours: more false suspicions;
+ * two degrees of suspicion.
+ *
+ * A port is checked half a second after a link breaks, within 5 s after it ends gracefully, and at once if a dial gets
+ * no greeting. A member without a link whose port accepts is dialled once more, and has 39 s to greet. If a neighbour
+ * reaches a member, it is not probed again for a minute. A suspicion is sent only after all these waits, because
+ * members of earlier releases consider the suspect dead 1.2 s after they receive it.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';

@@ -7,6 +7,14 @@
  * `beatMs` shows only how much the peer had to send. Such a gap counts as a punctual heartbeat, and
  * a link yields one sample per `beatMs` however busy it is. So traffic that starts or stops does
  * not change the score.
+ *
+ * Phi decides only when a port is checked, between 4 and 8 s. A port check is cheap, so a wrong score does little harm.
+ * The upper bound keeps the detection of a lost machine within 15 s. Refused: a fixed 4 s: many needless port checks on
+ * links with jitter.
+ *
+ * Phi counts a gap of less than 3 s as a punctual heartbeat. Only the heartbeat is guaranteed. Other frames stop
+ * whenever a link leaves the tree. Refused: sampling every gap; heartbeats on busy links, which released members do not
+ * send.
  */
 
 /**

@@ -11,6 +11,9 @@
  *
  * Rule P13.6: A process begins at most two TLS handshakes in one turn of its event loop, so handshakes slow down while
  * the loop is busy. They never stop entirely, because links and operators need them too.
+ *
+ * TLS handshakes take turns: eight at a time, two new ones in a turn of the event loop, the newest first. Otherwise
+ * some handshakes never finish if many nodes start at once. Refused: longer time-outs, a limit for each address.
  */
 import type { Socket } from 'node:net';
 

@@ -3,6 +3,8 @@
  * cannot differ.
  *
  * Rule P9.5: `GET /openapi.json` describes every route.
+ *
+ * Zod checks requests, not Fastify. Fastify drops fields that a schema does not name, without an error.
  */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';

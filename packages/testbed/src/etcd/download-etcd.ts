@@ -1,4 +1,9 @@
-/** Two ways to download etcd's programs. Neither needs root, or writes outside the folder that it is given. */
+/**
+ * Two ways to download etcd's programs. Neither needs root, or writes outside the folder that it is given.
+ *
+ * A missing etcd is downloaded into the user's cache. Trials and tests must not need root or change the system. The
+ * release's `SHA256SUMS` detects damage, but not a forged release. Refused: `apt-get install`.
+ */
 import { createHash } from 'node:crypto';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

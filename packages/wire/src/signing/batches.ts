@@ -7,6 +7,12 @@
  *
  * Batches are only an optimisation. Each record keeps its own signature, which is verified whenever
  * it travels without its batch.
+ *
+ * An elector also signs the records that it issues together as a batch, which travels as one message. Checking each
+ * signature would be most of a member's work. Clients and members of earlier versions still need each record's own
+ * signature. Refused: a signed list of hashes: it costs a hash and 32 bytes for each record.
+ *
+ * Members before 0.3.0 drop the batch's signature, so the members that they forward to check each record.
  */
 import type { ElectionName, SealedRecord } from '@herald/core';
 import { fitsOneMessage, pushBytesMax } from '../link-messages.ts';

@@ -2,6 +2,8 @@
  * Builds the content that a signature covers: a prefix with the kind of content and the cluster's
  * name, followed by the exact bytes of a record or batch. So a record is not valid in another
  * cluster that trusts the same key, and nothing else that the key signs can pass for a record.
+ *
+ * The age of a record is not signed. It changes at each hop. `verify`, guard and fence do not depend on it.
  */
 import type { ClusterName, SealedRecord } from '@herald/core';
 

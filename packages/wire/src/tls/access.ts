@@ -5,6 +5,9 @@
  * added here.
  *
  * Rule P10.3: One table says which role may call which method. Methods that are not in it are for operators.
+ *
+ * A client accepts an `elector` or `node` of its own cluster as server, and for `Confirm`, `Status`, `StepDown` and
+ * `SetPaused` only an `elector`.
  */
 import type { ClusterName } from '@herald/core';
 import { discoveryPath } from '../discovery.ts';

@@ -38,6 +38,9 @@
  * For P2.4, a read that shows an earlier revision than is already known is discarded. The loss counts as certain only
  * when a second read, which goes through Raft's log, confirms it. In the new lineage, a running elector keeps no lease
  * and no revision of the old one.
+ *
+ * Other electors vouch for a silent leader only after two TTLs in one Raft term. A dead leader must not reappear after
+ * an outage. Refused: comparing the remaining time: etcd reports whole seconds.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {

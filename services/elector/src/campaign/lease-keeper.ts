@@ -1,6 +1,9 @@
 /**
  * Manages an elector's lease in etcd, and its key in each election. Creates the lease and the keys.
  * Also removes ended keys and leases, because no successor can lead until they are gone.
+ *
+ * An expired lease is revoked as soon as etcd answers again. etcd restarts all leases when it restarts or changes its
+ * Raft leader, so a dead candidate would block the standbys.
  */
 import { Backoff } from '@herald/core';
 import type { ElectionName } from '@herald/core';

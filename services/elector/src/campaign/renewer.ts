@@ -12,6 +12,9 @@
  * Rule P15.1: Renewals are sent on a fixed beat. They wait neither for each other nor for other work of the elector,
  * and an answer counts until the deadline. They run on the program's own thread, so a leader that hangs loses its
  * lease. A standby that cannot read its elections for two leases leaves them.
+ *
+ * The renewal of a lease and the read that confirms it are sent together. If the read reaches a quorum in the same Raft
+ * term and finds the key, the lease was renewed no earlier than the moment of sending. Refused: a second read.
  */
 import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';

@@ -7,6 +7,9 @@
  *   the handler answers, or for a minute (`Term.abandon`).
  * - A response stream has no end to wait for. It is ended when no new work may begin, or left alone
  *   if `endStreams` is false.
+ *
+ * Streams end with the leadership, but unary calls may finish. A watch at the old leader would be silent for ever,
+ * whereas a handler knows what it has done.
  */
 import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';

@@ -10,6 +10,10 @@
  * of `signal-exit`, end the process only if they are the only listener. Herald recognises them by their source. After
  * its hand-over, it raises the signal again only if every other listener is of that kind, and only after the electors
  * of an earlier Herald have closed. This holds in Node, `tsx`, Bun and Deno.
+ *
+ * Such a listener is `signal-exit`, an earlier Herald, one that begins with
+ * `if (process.listenerCount(signal) > 1) return;`, or one that compares that count and then calls `process.exit` or
+ * `process.kill` without a callback or `await`.
  */
 
 /** Matches `process.listenerCount(signal)` and `process.listeners('SIGTERM').length`. */

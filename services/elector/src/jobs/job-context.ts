@@ -1,3 +1,8 @@
+/**
+ * Herald detects that `close()` or `stepDown()` is called from inside the leader's work only if that work is a job's
+ * run. The detection needs `AsyncLocalStorage`, which slows down every promise of the process up to Node 22. Runs are
+ * rare. Refused: the same for loops and guarded calls.
+ */
 import type { NodeId, Random, Warn } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';

@@ -1,4 +1,9 @@
-/** When a job is due next, from its record. */
+/**
+ * When a job is due next, from its record.
+ *
+ * The next run is planned from the last run's due time, not from its end. Otherwise a run that became due during a long
+ * run would be lost. Refused: making up for every missed time.
+ */
 import { noOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';

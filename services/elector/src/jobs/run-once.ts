@@ -2,6 +2,9 @@
  * One run of a job by a short-lived process, such as one that cron starts. The process handles
  * either the latest due time before its start, or one manual run. `job.ts` does the work as for any
  * schedule, and this file only decides when the process is done.
+ *
+ * `herald once` takes the due time from its schedule. It is a candidate, but not a member. On a machine that is late,
+ * cron starts it at another minute. It lives only for seconds, so members should not link to it.
  */
 import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';

@@ -5,6 +5,9 @@
  * The calculation is croner's, the only library of its kind that handles daylight saving changes: a
  * time of day that occurs twice is due once, and one that is skipped is due right after the gap. If
  * croner and Debian's cron read a line differently, cron's reading is used.
+ *
+ * Schedules are in UTC by default, even for `herald once`. Another default would run jobs twice during an upgrade.
+ * Refused: the machine's time zone.
  */
 import { Cron } from 'croner';
 import type { CronOptions } from 'croner';

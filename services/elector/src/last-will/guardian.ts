@@ -10,6 +10,9 @@
  * Rule P1.8: The lease of a dead process is given back early only if none of its threads can run any more. The guardian
  * of a last will therefore acts only when its pipe to the process has closed and the system has given the guardian
  * another parent. A process that is stopped or cut off keeps its lease.
+ *
+ * A guardian watches a pipe and its parent (P1.8). A closed pipe alone does not prove a crash, because a live process
+ * can close one. Refused: process ids: they are reused.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';

@@ -5,6 +5,12 @@
  * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But the token may be
  * invalid: it expires, and etcd forgets it at a restart or when the password changes. In that case
  * the guardian signs in itself.
+ *
+ * The guardian calls etcd over Node's HTTP/2. The etcd library takes far more memory, and etcd's JSON gateway can be
+ * off. Refused: loading HTTP/2 on demand: it delays the revocation.
+ *
+ * The guardian gets the password through its pipe, and signs in if etcd refuses the elector's token. Tokens expire, and
+ * etcd forgets them at a restart or a change of password. Refused: always signing in: it delays the revocation.
  */
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';

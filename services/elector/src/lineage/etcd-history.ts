@@ -18,6 +18,10 @@
  * A restore under the same cluster token begins a new Raft log, but that sign can be gone after a few dozen requests.
  * With authentication on, etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11 show their log only
  * to root.
+ *
+ * A loss of history is confirmed by a read through Raft's log, and by looking up the latest write that the elector saw.
+ * Older etcd can answer with stale data, and the revision of a restored one can catch up between two reads. Refused: a
+ * lower Raft term as proof: a deposed leader reports one too.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';

@@ -24,6 +24,9 @@
  * An elector leaves an accepted history only for a higher lineage, which only an operator can
  * write. The elections are checked as well: `campaign/decide.ts` compares the tier's record of each
  * with etcd's candidates.
+ *
+ * The key `.lineage` holds the id of etcd's cluster, and how far the index of Raft's log was ahead of etcd's revision.
+ * A wipe removes the key, a new token changes the id, and a restore starts a new log.
  */
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';

@@ -5,6 +5,8 @@
  * The lineage is raised only if that is needed, so a command given by mistake changes nothing.
  * After a loss it is raised only when no leader can be left. Leases of the old etcd mean nothing in
  * the new one, so a successor must not begin before its predecessor's last record has expired.
+ *
+ * `lineage raise` waits until the last leader's record has expired. The new etcd does not know the old leases.
  */
 import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';

@@ -13,6 +13,9 @@
  * When the command ends by itself, its leadership is given up. A job keeps its leadership, and its
  * command runs again when it is due. Background processes of a job's command belong to the run, and
  * have until the stop timeout to end by themselves.
+ *
+ * A command is ended when its leadership ends, and started again for the next one. Herald could not tell whether a
+ * running command had obeyed an order to stop leading. Refused: telling a standby to stop leading.
  */
 import { assert } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';

@@ -9,6 +9,11 @@
  * `herald_leader_missing_seconds_total`. `unheardMs` counts from that leader's last own record, and is summed in
  * `herald_leader_unheard_seconds_total`. After a lost machine the second is close to the true outage, and exceeds it by
  * up to one renewal interval, as it does after a hand-over.
+ *
+ * The web UI consists of static files, and follows the present in one stream whose events hold the whole state. After a
+ * lost connection, the next event is enough to be up to date again. Refused: deltas.
+ *
+ * The tree is a canvas and a table. A thousand elements would be slow, and keyboards and screen readers need text.
  */
 
 export interface NodeFacts {

@@ -1,4 +1,8 @@
-/** The option `--xds-listen` and its server. */
+/**
+ * The option `--xds-listen` and its server.
+ *
+ * `--xds-listen` is in plain text, on loopback only. Java and Node cannot show a certificate to an xDS server.
+ */
 import type { Member } from '@herald/member';
 import { isLoopback, listenAddress } from '@herald/program';
 import type { CommandContext } from '@herald/program';
