@@ -22,6 +22,7 @@ const promised = [...section.matchAll(/^\| (`.+?) +\| (`.+?) +\|$/gm)].flatMap(
 
 const operands = {
   runs: ['payments'],
+  history: ['payments'],
   pause: ['a'],
   resume: ['a'],
   ...Object.fromEntries(

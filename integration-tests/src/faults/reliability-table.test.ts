@@ -37,14 +37,13 @@ const document = [
 ].join('\n');
 
 describe('the table of docs/RELIABILITY.md', () => {
-  it('sums up the runs of a row: median and worst time, everything else added', () => {
+  it('sums up the runs of a row: median and worst time', () => {
     const runs = [
       outcome(2_000),
-      outcome(9_000, { errors: { EXPIRED: 2, UNREACHABLE: 1 } }),
-      outcome(1_000, { errors: {} }),
+      outcome(9_000),
+      outcome(1_000),
       outcome(500, {
         row: { id: 'slow', fault: 'etcd is slow', isCountedFromEnd: true },
-        errors: {},
       }),
     ];
     const lines = withTable(document, runs, circumstances).split('\n');
@@ -55,10 +54,12 @@ describe('the table of docs/RELIABILITY.md', () => {
         .slice(1, -1)
         .map((cell) => cell.trim());
     assert.deepEqual(cellsOf('the leader is killed'), [
-      ...['the leader is killed', '1.00 s, 4.50 s', '0.06 s, 0.06 s', '2.00 s, 9.00 s', '30'],
-      'EXPIRED 3, UNREACHABLE 1',
+      'the leader is killed',
+      '1.00 s, 4.50 s',
+      '0.06 s, 0.06 s',
+      '2.00 s, 9.00 s',
     ]);
-    assert.deepEqual(cellsOf('etcd is slow')?.slice(3), ['0.50 s from its end', '10', 'none']);
+    assert.deepEqual(cellsOf('etcd is slow')?.slice(3), ['0.50 s from its end']);
   });
 
   it('stays between its markers, however often it is written', () => {

@@ -10,14 +10,7 @@ import type { RowOutcome } from './fault-row.ts';
 const beginMarker = '<!-- measured: npm run reliability -->';
 const endMarker = '<!-- end of what was measured -->';
 
-const columns = [
-  'fault',
-  'nobody led for',
-  'no write for',
-  'all well after',
-  'writes',
-  'errors, all typed',
-] as const;
+const columns = ['fault', 'nobody led for', 'no write for', 'all well after'] as const;
 
 export interface Trial extends Circumstances {
   readonly electors: number;
@@ -58,18 +51,7 @@ function cells(runs: readonly RowOutcome[]): string[] {
     times(runs.map(({ vacancyMs }) => vacancyMs)),
     times(runs.map(({ longestGapMs }) => longestGapMs)),
     row?.isCountedFromEnd === true ? `${recovered} from its end` : recovered,
-    String(runs.reduce((total, { writes }) => total + writes, 0)),
-    errorsOf(runs),
   ];
-}
-
-function errorsOf(runs: readonly RowOutcome[]): string {
-  const counts = new Map<string, number>();
-  for (const { errors } of runs)
-    for (const [code, count] of Object.entries(errors))
-      counts.set(code, (counts.get(code) ?? 0) + count);
-  const words = [...counts].toSorted().map(([code, count]) => `${code} ${count}`);
-  return words.length === 0 ? 'none' : words.join(', ');
 }
 
 /** The median and the worst, or the only one. */

@@ -34,7 +34,7 @@ export function openTelemetryHooks(options: OpenTelemetryOptions = {}): Required
   const tracer = given.tracer ?? trace.getTracer(scope);
   const meter = given.meter ?? metrics.getMeter(scope);
   const attempts = meter.createHistogram('herald.client.attempt.duration', {
-    description: 'How long one question to one endpoint, or one run of work at a leader, took',
+    description: 'How long one request to one endpoint, or one run of work at a leader, took',
     unit: 'ms',
   });
   const calls = meter.createHistogram('herald.client.call.duration', {

@@ -3,6 +3,9 @@
  *
  * Older members ignore `sample_size` and `addresses`, and send the first page. They refuse a request of more than 1,024
  * bytes.
+ *
+ * Rule P13.7: The size of a sample of members does not grow with the fleet. Nor does its cost for the member, which
+ * indexes its members again only after they have changed.
  */
 import { pickSomeInPlace } from '@herald/core';
 import type { Address, ClusterName, MemberView, NodeId, Random } from '@herald/core';

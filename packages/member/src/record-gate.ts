@@ -13,6 +13,8 @@
  *
  * A bad signature ends the connection, but an unknown key does not. Honest members check before they send, but during a
  * rotation they may trust different keys.
+ *
+ * Rule P7.2: A member accepts and passes on only records that a trusted key has signed.
  */
 import type { ElectionName, HeldRecord, LinkId, SealedRecord } from '@herald/core';
 import type { Batches, PushesFrame, RecordCheck, RecordObjection } from '@herald/wire';

@@ -26,7 +26,8 @@ const troubleEveryMs = 1_000;
 export const leaderCommand = (asking: Asking) =>
   askCommand({
     name: 'leader',
-    description: 'Shows who leads an election, how old that news is, and for how long it is valid.',
+    description:
+      'Shows who leads an election, how old that answer is, and for how long it is valid.',
     options: {
       election,
       join,

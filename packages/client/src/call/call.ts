@@ -1,4 +1,8 @@
-/** The state of one pending call: its requirement, its deadline, why it ended, and its attempts. */
+/**
+ * The state of one pending call: its requirement, its deadline, why it ended, and its attempts.
+ *
+ * Rule P5.2: Every wait ends with the call's deadline, and the error lists the attempts.
+ */
 import { AttemptLog } from '../base/attempts.ts';
 import type { Requirement } from '../leader/belief.ts';
 import type { Clock } from '../base/clock.ts';

@@ -1,6 +1,11 @@
 /**
  * The time limit of a call. A limit that the user has set is exact. The default limit restarts whenever the leader
  * announces a hand-over, because the leader may wait for its work for longer than a call normally waits.
+ *
+ * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call times out 5 s after its start. That
+ * limit restarts whenever the leader announces a hand-over, up to 15 s in total. An operator's order has no such
+ * maximum. A stub's call without a deadline has the same default limit, unless the client sets `timeoutMs`. In that
+ * case it is repeated for a fixed 5 s.
  */
 import { defaults, handOverTuning } from '../base/tuning.ts';
 

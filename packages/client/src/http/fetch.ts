@@ -1,6 +1,9 @@
 /**
  * `client.fetch`. Each request to the leader is one call of `withLeader`, and a redirect leads to a
  * new call. So a failure after a redirect never repeats the request that was redirected.
+ *
+ * Rule P5.5: `client.fetch` repeats a request that is not idempotent only if it was refused or never had a connection.
+ * A redirect never causes such a repeat. A body is sent in full, or the request fails.
  */
 import { messageOf } from '@herald/core';
 import type { WithLeaderOptions } from '../options/client-options.ts';

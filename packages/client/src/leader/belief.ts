@@ -11,6 +11,8 @@
  *
  * A client holds one record for each election, fed by one watch. Several ways to learn the leader would disagree on
  * what is fresh.
+ *
+ * Rule P7.4: A client accepts only records that a trusted key has signed.
  */
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';

@@ -4,6 +4,9 @@
  *
  * Rule P4.1: The age needs no common clock: each hop adds how long it held the record and how long the record was on
  * its way, including waits in queues and sockets. It is never less than the true age if clocks run at the same rate.
+ *
+ * Rule P4.2: An answer is valid for the stated validity less its age. Then the record is expired, and watchers are
+ * told. They are also told when a renewal makes it valid again.
  */
 import type { Address, ElectionName, NodeId } from '../ids.ts';
 import type { Version } from '../version.ts';

@@ -14,6 +14,12 @@
  * links, once, unless it is itself more than 250 ms behind with its work. A peer that lacks the renewal too sends it as
  * soon as it has it. A peer that lacks only the very next renewal gets no repair for 250 ms, because the tree is
  * probably delivering it. A digest makes a peer repeat a change that it has already sent, but not a renewal.
+ *
+ * Rule P3.5: A member's record does not expire if, throughout the last lease, the member had a path to the living
+ * leader that lost no message. Such a path cannot run through a member that was paused or far behind. Herald does not
+ * lengthen any validity to achieve this. The exception is an overload. If a renewal arrives with over 60 % of its
+ * validity used, it can expire before the next one arrives. The same applies if it only seems that old, because its
+ * link's delay was measured during the overload.
  */
 import type { Outbox } from '../outbox.ts';
 import type { DigestEntry, DigestFrame, WantFrame } from '../frames.ts';

@@ -1,6 +1,9 @@
 /**
  * Decides whether to accept a hello, and which of two links to the same member stays. If two
  * members dial each other at the same time, both must keep the same link.
+ *
+ * Rule P6.2: A member has a bounded number of links and sends a bounded amount each round. No heartbeat goes to
+ * everybody.
  */
 import type { Contact } from '../contact.ts';
 import type { HelloFrame, ProtocolRange, RefuseReason } from '../frames.ts';

@@ -9,6 +9,8 @@
  * An answer has the number of members, how many hold the change, and the names of up to 32 that do not. With details it
  * also has the version, hops, age on arrival and parent of each member. A member that is asked twice answers 0. The
  * first member waits for 5 s, and each further hop 250 ms less. A member forwards at most ten requests a second.
+ *
+ * A `CensusRequest` travels along the tree, and each member adds itself to the answers of its subtree.
  */
 import type { MemberContext } from '../context.ts';
 import type { CensusReplyFrame, CensusRequestFrame } from '../frames.ts';

@@ -34,6 +34,10 @@
  * no greeting. A member without a link whose port accepts is dialled once more, and has 39 s to greet. If a neighbour
  * reaches a member, it is not probed again for a minute. A suspicion is sent only after all these waits, because
  * members of earlier releases consider the suspect dead 1.2 s after they receive it.
+ *
+ * Rule P14.1: A member whose port still accepts connections keeps its links through a stall of 9 s, so it needs no new
+ * handshakes afterwards. The time that it needs to catch up counts as part of the stall. If it stays silent, all others
+ * consider it dead within 15 s.
  */
 import type { Contact } from '../contact.ts';
 import type { MemberContext } from '../context.ts';

@@ -1,6 +1,8 @@
 /**
  * A leader record over HTTP. Ages are rounded up and validities down, so that no reader trusts an answer for too
  * long.
+ *
+ * Rule P9.2: Caches keep an answer no longer than it can be true.
  */
 import { formatVersion } from '@herald/core';
 import type { LeaderRecord, RecordStatus, Version } from '@herald/core';

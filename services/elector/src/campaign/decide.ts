@@ -41,6 +41,9 @@
  *
  * Other electors vouch for a silent leader only after two TTLs in one Raft term. A dead leader must not reappear after
  * an outage. Refused: comparing the remaining time: etcd reports whole seconds.
+ *
+ * Rule P7.7: A candidate that is not Herald's (`etcdctl elect`) is named as leader only with `--allow-foreign`.
+ * Otherwise the election is reported as held by an unknown candidate.
  */
 import { ageMs, isSameChange, limits } from '@herald/core';
 import type {

@@ -3,6 +3,8 @@
  * once. A timeout can be the fault of this process, so only several in a row count. An unhealthy
  * service has to pass several checks, so that a flapping service does not move the leadership each
  * time.
+ *
+ * Rule K1: `herald elector` leads only while its service passes its health check.
  */
 import { isInstance } from '@herald/core';
 import type { Clock } from '../time/clock.ts';

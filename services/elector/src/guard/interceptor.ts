@@ -13,6 +13,8 @@
  *   with ABORTED.
  *
  * Rule P8.5: If the interceptor's option `guards` throws, the call is guarded.
+ *
+ * Rule P8.2: NOT_LEADER means that the call did not run.
  */
 import { ServerInterceptingCall, ServerListenerBuilder, status } from '@grpc/grpc-js';
 import type { ServerInterceptor } from '@grpc/grpc-js';

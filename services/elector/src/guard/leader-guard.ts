@@ -4,6 +4,8 @@
  *
  * The guard cannot tell whether the leadership will still hold when the call takes effect. Use the
  * leadership's signal for that and, where it matters, a fence (`fence.ts`).
+ *
+ * Rule P8.1: A guarded call begins only while its elector leads and its caller knows of no later leader.
  */
 import type { ServerInterceptor } from '@grpc/grpc-js';
 import { parseElectionName, takeName, takeObject, withJson } from '@herald/core';

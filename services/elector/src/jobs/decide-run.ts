@@ -21,6 +21,12 @@
  *
  * Rule P11.5: No run is claimed while a hold is stored in etcd, because the claim's transaction also requires that the
  * operators' orders are unchanged since they were read. Due times before the release are skipped.
+ *
+ * Rule P11.3: The leader runs the latest due time that has passed, if that is later than the last one for which a run
+ * began. Earlier due times are skipped.
+ *
+ * Rule P11.4: A run that did not finish is reported. It is begun again only if the job is configured to retry, with at
+ * most three attempts in total. A run that failed is never retried.
  */
 import { limits } from '@herald/core';
 import type { ElectionName, FencingToken, NodeId } from '@herald/core';

@@ -16,6 +16,12 @@
  *
  * A command is ended when its leadership ends, and started again for the next one. Herald could not tell whether a
  * running command had obeyed an order to stop leading. Refused: telling a standby to stop leading.
+ *
+ * Rule P1.10: The command of `herald run` runs only while `herald run` leads. It starts only after the guardian has
+ * been told of it. The lease is given back only when no process of the command's session can run and the file of
+ * `--standby` is gone, even after a failed health check. If the lease is not renewed, `herald run` or its guardian ends
+ * the session and removes that file by the leader's deadline. Without the `/proc` of Linux, only the command's process
+ * group is ended.
  */
 import { assert } from '@herald/core';
 import { aborted, visibleText } from '@herald/program';

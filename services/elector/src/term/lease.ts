@@ -8,6 +8,10 @@
  *
  * `isLeader()` reads the clock on every call. So its answer is correct even if a timer fires late
  * because the process was paused.
+ *
+ * Rule P1.1: `isLeader()` compares its deadline with the clock when it is called. No timer has to fire first. The
+ * deadline is the time when the renewal was sent, plus the granted TTL, minus a margin. All leaderships of a process
+ * share one lease, so all of them end if it is lost.
  */
 import { assert } from '@herald/core';
 import type { Version } from '@herald/core';

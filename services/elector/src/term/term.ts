@@ -8,6 +8,9 @@
  * still renewed. If the ticket ends for any reason, all waits end at once. Each request for a
  * hand-over goes through these steps on its own. The request with the shortest wait therefore
  * decides, and a later request never extends a limit.
+ *
+ * Rule P12.2: Once a running job has finished, the leader stops accepting new work: `isLeader()` is false, signals
+ * abort, the guard and `/leader` refuse, and a command gets SIGTERM.
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';

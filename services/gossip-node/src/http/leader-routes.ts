@@ -1,6 +1,9 @@
 /**
  * The HTTP routes that name leaders. If callers must not act on an answer, the answer has an error
  * status, and its problem details include the last known leader.
+ *
+ * Rule P9.1: Status 200 means that the named leader's record has not expired. An elector's `/leader` is 200 only while
+ * it leads.
  */
 import type { ElectionName } from '@herald/core';
 import {

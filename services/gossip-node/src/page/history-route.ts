@@ -55,7 +55,7 @@ export function addHistoryRoute(
     ) === true;
   addApiRoute(routes, {
     path: '/v1/elections/:election/history',
-    summary: 'The last leaderships and why they ended, as the page shows them',
+    summary: 'The last leaderships and why they ended, as the web UI shows them',
     params: electionPath,
     query: z.strictObject({}),
     answers: {

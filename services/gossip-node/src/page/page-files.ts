@@ -52,7 +52,7 @@ export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
     }));
   addApiRoute(routes, {
     path: '/',
-    summary: 'The page: who leads, who knows, how the news travelled',
+    summary: 'The web UI: who leads, who knows, how the update travelled',
     params: noParameters,
     query: noParameters,
     answers: {
@@ -68,7 +68,7 @@ export function addPageFiles(routes: HttpRoutes, from: URL = folder): void {
   });
   addApiRoute(routes, {
     path: '/assets/:name',
-    summary: 'Scripts, styles and images of the page; the name of each has its hash',
+    summary: 'Scripts, styles and images of the web UI; the name of each has its hash',
     params: z.object({ name: z.string() }),
     query: noParameters,
     answers: {
