@@ -112,7 +112,10 @@ export class Transaction {
     const found = request.count_only ? [] : entries.filter((each) => each.modRevision >= since);
     const more = found.length > limit;
     if (more) found.length = limit;
-    const kvs = found.map(({ kv }) => (request.keys_only ? { ...kv, value: noBytes } : kv));
+    // From 3.7 on, etcd answers `keys_only` from its index, which has no leases.
+    const kvs = found.map(({ kv }) =>
+      request.keys_only ? { ...kv, value: noBytes, lease: '0' } : kv,
+    );
     // The count ignores both the filter and the limit.
     return { header: innerHeader(this.revision), kvs, more, count: String(entries.length) };
   }

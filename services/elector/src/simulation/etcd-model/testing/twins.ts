@@ -1,6 +1,12 @@
 /** A real etcd and the model, side by side. Each call goes to both, and fails unless answers and logs agree. */
 import assert from 'node:assert/strict';
-import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
+import type {
+  IStatusResponse,
+  ITxnRequest,
+  ITxnResponse,
+  IWatchCreateRequest,
+  IWatchResponse,
+} from 'etcd3';
 import { messageOf } from '@herald/core';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
@@ -134,6 +140,9 @@ export class Twins implements AsyncDisposable {
     token: Token,
   ): Promise<Record<keyof Token, object | string>> {
     const real = await this.#real.call(method, request, token.real).catch(messageOf);
+    if (method === 'txn' && typeof real === 'object') {
+      dropLeasesOfKeysOnly(request, real as ITxnResponse);
+    }
     const model = await Promise.resolve()
       .then(() => this.model[method](request as never, token.model))
       .catch(messageOf);
@@ -182,6 +191,18 @@ export function comparable(value: unknown): unknown {
     ([name]) => !notCompared.has(name) && !(isStatus && name === 'version'),
   );
   return Object.fromEntries(fields.map(([name, field]) => [name, comparable(field)]));
+}
+
+/** etcd before 3.7 names the leases in a `keys_only` read. The model never does, so that no code relies on them. */
+function dropLeasesOfKeysOnly(
+  { success = [], failure = [] }: ITxnRequest,
+  { succeeded, responses }: ITxnResponse,
+): void {
+  for (const [index, response] of responses.entries()) {
+    const { request_range, request_txn } = (succeeded ? success : failure)[index] ?? {};
+    if (request_txn) dropLeasesOfKeysOnly(request_txn, response.response_txn);
+    if (request_range?.keys_only) for (const kv of response.response_range.kvs) kv.lease = '0';
+  }
 }
 
 /** The time that is left depends on how fast the test runs, and etcd lists a lease's keys in any order. */
