@@ -98,6 +98,32 @@ export const campaign = [
   editsOf('etcd/hedge.ts', steadiness, [
     ['P15.3', 'a pause of the process counts against etcd', 'turnsMin = 4', 'turnsMin = 1'],
   ]),
+  editsOf(
+    'etcd/sign-in.ts',
+    ['simulation/tokens'],
+    [
+      [
+        'P15.5',
+        "one member's refusal discards the token",
+        'if (!token.isProven && ',
+        'this.#token = undefined;\n    if (!token.isProven && ',
+      ],
+      ['P15.5', 'each connection signs in', 'own === undefined && waitMs > 0', 'false'],
+      [
+        'P15.5',
+        'a sign-in without an answer holds up the others',
+        'lateMs = 1_000',
+        'lateMs = 5_000',
+      ],
+      [
+        'P15.6',
+        'the other members forget the token',
+        'keepAliveMs = 120_000',
+        'keepAliveMs = 400_000',
+      ],
+      ['P15.6', 'each forgotten token costs a sign-in', 'repairMs = 900_000', 'repairMs = 0'],
+    ],
+  ),
   editsOf('campaign/renewal-report.ts', steadiness, [
     ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
   ]),

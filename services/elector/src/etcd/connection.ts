@@ -1,6 +1,6 @@
 /**
- * One connection to etcd, and what it caches about the other end: a token, whether that is a proxy,
- * and its raft log.
+ * One connection to etcd, and what it caches about the other end: the token that it has
+ * refused, whether it is a proxy, and its raft log.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { IStatusResponse, IWatchCreateRequest, IWatchResponse } from 'etcd3';
@@ -17,7 +17,7 @@ import type {
   ResponseOf,
 } from './channel.ts';
 import { isPermissionDenied, refusalKindOf } from './etcd-errors.ts';
-import type { EtcdUser, SignIn } from './sign-in.ts';
+import type { EtcdUser, SignIn, Token } from './sign-in.ts';
 
 /**
  * This elector's credentials for etcd. Rotated values apply from the next connection or the next
@@ -62,7 +62,8 @@ export class EtcdConnection {
   readonly #signIn: SignIn | undefined;
   readonly #openedAtMs: number;
   #answeredAtMs = -Infinity;
-  #signingIn: Promise<string> | undefined;
+  #spentToken: Token | undefined;
+  #signingIn: Promise<Token> | undefined;
   #raftLog: Promise<RaftLog | undefined> | undefined;
   #isStatusRefused = false;
   #isProxy: boolean | undefined;
@@ -73,7 +74,7 @@ export class EtcdConnection {
     this.#openedAtMs = clock.nowMs();
     this.#tls = tls;
     this.#signIn = signIn;
-    this.#channel = openChannel(endpoint, tls, signIn && (() => signIn.token));
+    this.#channel = openChannel(endpoint, tls, signIn && (() => this.token));
   }
 
   /** @param untilMs The call's deadline, on the clock. */
@@ -110,16 +111,18 @@ export class EtcdConnection {
 
   /**
    * Await this before each call. It fetches a token if a user is configured and there is no token
-   * yet.
+   * that this member may accept.
    *
    * @param timeoutMs How long this call waits. The fetch continues afterwards for the next call,
    *   because on a busy machine etcd takes longer to check a password than a short timeout allows.
-   * @returns the token, which is empty if etcd needs none
+   * @returns the token; undefined if no user is configured
    */
-  async signIn(timeoutMs: number): Promise<string> {
-    if (this.#signIn === undefined) return '';
+  async signIn(timeoutMs: number): Promise<Token | undefined> {
+    if (this.#signIn === undefined) return undefined;
     this.#signingIn ??= this.#signIn
-      .fetch((user) => this.#authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)))
+      .fetch(this.#spentToken, (user) =>
+        this.#authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)),
+      )
       .finally(() => {
         this.#signingIn = undefined;
       });
@@ -132,9 +135,24 @@ export class EtcdConnection {
     );
   }
 
+  /**
+   * Stops using `token` on this connection if the error of a call shows that it is of no use here.
+   *
+   * @returns whether etcd did nothing, so the call may be repeated with a new token
+   */
+  dropIfSpent(token: Token | undefined, error: unknown): boolean {
+    if (token === undefined || this.#signIn?.isSpent(token, error) !== true) return false;
+    // Several calls can fail with the same token, also after it was replaced.
+    if (token === this.#signIn.token && token !== this.#spentToken) {
+      this.#spentToken = token;
+      this.#signIn.noteRefusal(token, error);
+    }
+    return true;
+  }
+
   /** The token that calls send to etcd; empty if etcd needs none. */
   get token(): string {
-    return this.#signIn?.token ?? '';
+    return this.#signIn?.token?.text ?? '';
   }
 
   /** Whether this connection was opened with these certificates. */

@@ -1,6 +1,6 @@
 /**
  * The connections of one session. At rest there is one, the *present* connection. *Spares* to the
- * next endpoints exist only while calls are late.
+ * next endpoints exist only while calls are late, or the token is kept alive (`sign-in.ts`).
  *
  * Rule P15.3: In trouble, an elector sends each call up to three times, and has up to six connections to an etcd of
  * three members. A standby renews twice as often while answers are outstanding. A call is late only if it takes longer
@@ -51,6 +51,11 @@ export class Connections implements Disposable {
     const [first, { length }] = [this.#index, this.#endpoints];
     const count = Math.min(length, endpointsPerCallMax);
     return Array.from({ length: count }, (_, n) => () => this.#at((first + n) % length));
+  }
+
+  /** A connection to each endpoint. All but the present one are spares. */
+  all(): readonly EtcdConnection[] {
+    return this.#endpoints.map((_, index) => this.#at(index));
   }
 
   isOpen(connection: EtcdConnection): boolean {

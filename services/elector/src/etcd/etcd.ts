@@ -19,7 +19,7 @@ import { isAt, splitEdits, toOperations, whichSucceeded } from './edits.ts';
 import type { KeyEdit } from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
-import { EtcdSession } from './session.ts';
+import { EtcdSession, signInOf } from './session.ts';
 import type { CallLimits, EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes } from './watch.ts';
 import type { KeyChange, KeyRange } from './watch.ts';
@@ -101,8 +101,9 @@ export class Etcd implements Disposable {
   readonly #leases: EtcdSession;
 
   constructor({ onCall, ...options }: EtcdClientOptions) {
+    const signIn = signInOf(options);
     const open = (connection: 'data' | 'lease'): EtcdSession =>
-      new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) });
+      new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) }, signIn);
     this.#data = open('data');
     this.#leases = open('lease');
   }

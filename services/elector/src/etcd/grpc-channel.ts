@@ -158,7 +158,9 @@ function showing(token: () => string): Interceptor {
   return (options, nextCall) =>
     new InterceptingCall(nextCall(options), {
       start: (metadata, _, next) => {
-        if (token() !== '') metadata.set('token', token());
+        // Some releases refuse a sign-in that sends a token which they have forgotten.
+        const isSignIn = options.method_definition.path.endsWith('/Authenticate');
+        if (!isSignIn && token() !== '') metadata.set('token', token());
         next(metadata, {
           // Change the text, because etcd3 retries immediately and for ever if it recognizes this
           // error.

@@ -31,6 +31,7 @@ import {
 import { openGrpcChannel } from './grpc-channel.ts';
 import { hedge } from './hedge.ts';
 import { SignIn } from './sign-in.ts';
+import type { Token } from './sign-in.ts';
 
 /** The part of etcd's response header that matters here. */
 export interface RawHeader {
@@ -87,6 +88,12 @@ type Perform<Response> = (connection: EtcdConnection, untilMs: number) => Promis
 /** What the first answer is expected to take, with a handshake and the check of a password. */
 const firstAnswerMs = 500;
 
+/** Undefined if no user is configured. */
+export function signInOf(options: Omit<EtcdSessionOptions, 'onCall'>): SignIn | undefined {
+  const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
+  return access?.user && new SignIn({ user: access.user, clock, random, onUnneeded });
+}
+
 export class EtcdSession implements Disposable {
   readonly clock: Clock;
   readonly #options: EtcdSessionOptions;
@@ -99,18 +106,19 @@ export class EtcdSession implements Disposable {
   /** No endpoint could be reached. Until one answers, a call ends with its first failure, to spare them the dials. */
   #isFailing = false;
 
-  constructor(options: EtcdSessionOptions) {
+  /** @param signIn Shared by the sessions of one elector. */
+  constructor(options: EtcdSessionOptions, signIn = signInOf(options)) {
     assert(options.endpoints.length > 0, 'a session needs an endpoint');
     this.#options = options;
-    const { access, clock = processClock, onUserUnneeded: onUnneeded, random } = options;
+    const { access, clock = processClock, random } = options;
     this.clock = clock;
-    if (access?.user) this.#signIn = new SignIn({ user: access.user, clock, random, onUnneeded });
+    this.#signIn = signIn;
     this.#ttlMs = options.ttlMs ?? defaults.ttlSeconds * 1_000;
     const { endpoints, openChannel = openGrpcChannel } = options;
     // Start at a random endpoint, so that electors do not all load the same etcd member.
     const first = Math.floor(random() * endpoints.length);
     this.#connections = new Connections(endpoints, first, clock, (endpoint) => {
-      const [signIn, tls] = [this.#signIn, access?.tls?.()];
+      const tls = access?.tls?.();
       return new EtcdConnection({ clock, endpoint, openChannel, signIn, tls });
     });
   }
@@ -181,6 +189,9 @@ export class EtcdSession implements Disposable {
     this.#isFailing = false;
     this.#latencyMs = clock.nowMs() - sentAtMs;
     this.#connections.prefer(connection, startMs);
+    if (this.#options.endpoints.length > 1 && this.isOpen(connection)) {
+      this.#signIn?.keepAlive(() => this.#connections.all());
+    }
     return response;
   }
 
@@ -191,24 +202,30 @@ export class EtcdSession implements Disposable {
     { anyCluster, isRepeatable, timeoutMs }: Required<CallLimits>,
   ): Promise<Response> {
     const sentAtMs = this.clock.nowMs();
-    let token: string | undefined;
-    const attempt = async (): Promise<Response> => {
-      token = await connection.signIn(timeoutMs);
-      return perform(connection, this.clock.nowMs() + timeoutMs);
-    };
-    try {
-      const response = await attempt().catch((error: unknown) => {
+    let token: Token | undefined;
+    const may = { askAgain: isRepeatable, replaceToken: true };
+    const attempt = async (leftMs: number): Promise<Response> => {
+      token = undefined;
+      try {
+        token = await connection.signIn(leftMs);
+        return await perform(connection, this.clock.nowMs() + leftMs);
+      } catch (error) {
         // This member has just learnt of etcd's new leader, so it is the best one to ask again.
-        if (isRepeatable && isLeaderChanged(error) && this.isOpen(connection)) {
-          return perform(connection, sentAtMs + timeoutMs);
+        if (may.askAgain && isLeaderChanged(error) && this.isOpen(connection)) {
+          may.askAgain = false;
+          return attempt(sentAtMs + timeoutMs - this.clock.nowMs());
         }
         // etcd did nothing, so the call is safe to repeat with a new token.
-        if (token === undefined || this.#signIn?.dropIfSpent(token, error) !== true) throw error;
-        return attempt();
-      });
+        if (!connection.dropIfSpent(token, error) || !may.replaceToken) throw error;
+        may.replaceToken = false;
+        return attempt(timeoutMs);
+      }
+    };
+    try {
+      const response = await attempt(timeoutMs);
       connection.noteAnswer();
       this.#hasTimedOut = false;
-      this.#signIn?.prove();
+      if (token !== undefined) this.#signIn?.prove(token);
       if (!anyCluster) this.#checkCluster(response.header, connection);
       this.#options.onCall?.('ok');
       return response;
@@ -239,7 +256,6 @@ export class EtcdSession implements Disposable {
     sentAtMs: number,
   ): ElectorError {
     const error = fromEtcd(thrown, what, connection.endpoint);
-    this.#signIn?.dropIfSpent(connection.token, thrown);
     const isToBlame =
       isConnectionTrouble(error) ||
       // Another endpoint may belong to the right cluster, so one wrong entry must not stop the
@@ -263,7 +279,6 @@ export class EtcdSession implements Disposable {
 
   /** Checks the header of an answer that came on a stream. */
   checkHeader(connection: EtcdConnection, header: RawHeader): void {
-    this.#signIn?.prove();
     this.#checkCluster(header, connection);
   }
 

@@ -1,7 +1,16 @@
 /**
  * Decides when to sign in to etcd for a token. Each sign-in costs etcd a bcrypt comparison, which
- * is 50 to 100 ms of CPU. So a token is reused across connections, and a refused sign-in is retried
- * with back-off, unless the name or the password has changed.
+ * is 50 to 100 ms of CPU, and needs a Raft leader. So all connections of an elector share one token,
+ * and a refused sign-in is retried with back-off, unless the name or the password has changed.
+ *
+ * Rule P15.5: A member that refuses the token holds up only the calls to that member. The others get the token until a
+ * sign-in has replaced it. That sign-in serves all connections, and a second one starts only if it is late.
+ *
+ * Rule P15.6: Every 2 minutes an elector sends its token to each endpoint, so that a hedged call needs no sign-in. If a
+ * member has forgotten the token, the elector signs in, but for this reason at most four times an hour.
+ *
+ * A new token is valid on all members. But each of them forgets it when it restarts, or has not seen it for
+ * `--auth-token-ttl`, which is 5 minutes by default (`server/auth/simple_token.go` in etcd).
  *
  * etcd can switch authentication on and off at any time. While it is off it gives no tokens, and
  * some releases (3.4.23) refuse a call that still sends one.
@@ -10,7 +19,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../config.ts';
+import { defaults, pace } from '../config.ts';
+import { Changes } from '../time/wait.ts';
 import { refusalKindOf } from './etcd-errors.ts';
 
 export interface EtcdUser {
@@ -29,87 +39,137 @@ export interface SignInOptions {
   readonly onUnneeded?: (() => void) | undefined;
 }
 
+/** The result of one sign-in. Tokens are compared by identity, because two sign-ins can give the same text. */
+export interface Token {
+  /** Empty while authentication is off. */
+  readonly text: string;
+  readonly user: EtcdUser;
+  /** Whether a call has succeeded with it. */
+  isProven: boolean;
+}
+
+type Authenticate = (user: EtcdUser) => Promise<string>;
+
+/**
+ * After this time a sign-in no longer holds up others, because its member may have fallen silent. A
+ * shorter time would add work just when many electors wait for the check of their password.
+ */
+const lateMs = 1_000;
+/** With etcd's default, a token outlasts one call that is lost. */
+const keepAliveMs = 120_000;
+/** Bounds the sign-ins at an etcd that forgets tokens sooner than they are kept alive. */
+const repairMs = 900_000;
+
+/** The part of a connection that keeping a token alive needs. */
+interface Member {
+  call(method: 'txn', request: object, untilMs: number): Promise<unknown>;
+  dropIfSpent(token: Token, error: unknown): boolean;
+  signIn(timeoutMs: number): Promise<unknown>;
+}
+
 export class SignIn {
   readonly #options: SignInOptions;
   readonly #backoff: Backoff;
-  /**
-   * Undefined before the first sign-in, and after etcd has refused the token. Empty while
-   * authentication is off.
-   */
-  #token: string | undefined;
-  /** The user of the last sign-in. */
-  #user: EtcdUser | undefined;
-  /** Whether a call has succeeded since the last sign-in. */
-  #isProven = false;
+  /** Notified when a sign-in ends. */
+  readonly #ends = new Changes();
+  #token: Token | undefined;
+  #lastAttempt: { readonly user: EtcdUser; awaitedUntilMs: number } | undefined;
   #refused: { readonly error: unknown; readonly untilMs: number } | undefined;
+  #keptAliveAtMs = -Infinity;
+  #repairedAtMs = -Infinity;
 
   constructor(options: SignInOptions) {
     this.#options = options;
     this.#backoff = new Backoff({ ...pace.signInBackoff, random: options.random });
   }
 
-  /** The token that calls send to etcd; empty if etcd needs none. */
-  get token(): string {
-    return this.#token ?? '';
+  /** The newest token; undefined before the first sign-in. */
+  get token(): Token | undefined {
+    return this.#token;
   }
 
   /**
-   * Fetches a token, unless there is one.
+   * Resolves with the newest token, as soon as that is not `spent`. Signs in if no other connection does.
    *
    * @throws the error of `authenticate`. If etcd refused the user, the same error is thrown again
    *   during the back-off, without a call.
    */
-  async fetch(authenticate: (user: EtcdUser) => Promise<string>): Promise<string> {
-    if (this.#token !== undefined) return this.#token;
-    const user = { ...this.#options.user() };
-    const isReplaced = !isDeepStrictEqual(user, this.#user);
-    if (isReplaced) this.#backoff.reset();
-    else if (this.#refused && this.#options.clock.nowMs() < this.#refused.untilMs)
-      throw this.#refused.error;
-    this.#user = user;
-    this.#isProven = false;
-    this.#refused = undefined;
-    try {
-      this.#token = await authenticate(user);
-    } catch (error) {
-      const refusal = refusalKindOf(error);
-      // Another user may have signed in meanwhile, on another connection.
-      if (refusal === 'user' && this.#user === user) this.#holdBack(error);
-      if (refusal !== 'open') throw error;
-      this.#token = '';
-      this.#options.onUnneeded?.();
+  async fetch(spent: Token | undefined, authenticate: Authenticate): Promise<Token> {
+    const { clock } = this.#options;
+    let own: Promise<void> | undefined;
+    while (this.#token === undefined || this.#token === spent) {
+      const waitMs = (this.#lastAttempt?.awaitedUntilMs ?? -Infinity) - clock.nowMs();
+      if (own === undefined && waitMs > 0) await clock.sleep(waitMs, undefined, this.#ends);
+      else await Promise.race([(own ??= this.#attempt(authenticate)), this.#ends.next()]);
     }
     return this.#token;
   }
 
-  /** Records that a call has succeeded with the current token. */
-  prove(): void {
-    if (this.#isProven) return;
-    this.#isProven = true;
+  /** P15.6: sends the token to all members, if that is due. */
+  keepAlive(members: () => readonly Member[]): void {
+    const [token, nowMs] = [this.#token, this.#options.clock.nowMs()];
+    if (!token?.text || nowMs - this.#keptAliveAtMs < keepAliveMs) return;
+    this.#keptAliveAtMs = nowMs;
+    const timeoutMs = defaults.etcdCallTimeoutMs;
+    for (const member of members()) {
+      // An empty transaction needs neither a permission nor a quorum, and every release checks its token.
+      member
+        .call('txn', {}, nowMs + timeoutMs)
+        .catch(async (error: unknown) => {
+          if (nowMs - this.#repairedAtMs < repairMs || !member.dropIfSpent(token, error)) return;
+          this.#repairedAtMs = nowMs;
+          await member.signIn(timeoutMs);
+        })
+        // No call depends on this. If a member is needed later, that call reports its trouble.
+        .catch(() => undefined);
+    }
+  }
+
+  /** Records that a call has succeeded with `token`. */
+  prove(token: Token): void {
+    if (token.isProven) return;
+    token.isProven = true;
     this.#backoff.reset();
   }
 
-  /**
-   * Drops `token` if the error of a call shows that it is no longer usable.
-   *
-   * @returns whether etcd did nothing, so the call may be repeated with a new token
-   */
-  dropIfSpent(token: string, error: unknown): boolean {
+  /** Whether the error of a call shows that etcd did nothing, and that a new token may help. */
+  isSpent({ text, user }: Token, error: unknown): boolean {
     const refusal = refusalKindOf(error);
-    const isOther = () => token === '' || !isDeepStrictEqual(this.#options.user(), this.#user);
-    if (refusal !== 'token' && !(refusal === 'user' && isOther())) return false;
-    // Several calls can fail with the same token. Only the first failure drops it.
-    if (token === this.#token) {
-      this.#token = undefined;
-      if (!this.#isProven) this.#holdBack(error);
-    }
-    return true;
+    const isOther = () => text === '' || !isDeepStrictEqual(this.#options.user(), user);
+    return refusal === 'token' || (refusal === 'user' && isOther());
   }
 
-  /**
-   * Delays the next sign-in. This also applies if a token is refused before any call has succeeded
-   * with it.
-   */
+  /** Delays the next sign-in if `token` was refused before any call had succeeded with it. */
+  noteRefusal(token: Token, error: unknown): void {
+    if (!token.isProven && this.#refused === undefined) this.#holdBack(error);
+  }
+
+  async #attempt(authenticate: Authenticate): Promise<void> {
+    const nowMs = this.#options.clock.nowMs();
+    const user = { ...this.#options.user() };
+    if (!isDeepStrictEqual(user, this.#lastAttempt?.user)) this.#backoff.reset();
+    else if (this.#refused && nowMs < this.#refused.untilMs) throw this.#refused.error;
+    const [former, attempt] = [this.#token, { user, awaitedUntilMs: nowMs + lateMs }];
+    this.#lastAttempt = attempt;
+    this.#refused = undefined;
+    try {
+      const text = await authenticate(user).catch((error: unknown) => {
+        const refusal = refusalKindOf(error);
+        // Another user may have signed in meanwhile, on another connection.
+        if (refusal === 'user' && this.#lastAttempt === attempt) this.#holdBack(error);
+        if (refusal !== 'open') throw error;
+        this.#options.onUnneeded?.();
+        return '';
+      });
+      if (this.#token !== former) return;
+      this.#token = { text, user, isProven: false };
+      this.#keptAliveAtMs = nowMs;
+    } finally {
+      attempt.awaitedUntilMs = -Infinity;
+      this.#ends.notify();
+    }
+  }
+
   #holdBack(error: unknown): void {
     this.#refused = { error, untilMs: this.#options.clock.nowMs() + this.#backoff.nextMs() };
   }

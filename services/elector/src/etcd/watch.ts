@@ -8,6 +8,7 @@ import { ElectorError } from '../errors.ts';
 import { isAborted } from '../time/wait.ts';
 import { fromBytes } from './bytes.ts';
 import type { EtcdSession } from './session.ts';
+import type { Token } from './sign-in.ts';
 
 /** All keys that start with a prefix; or those with the prefix `first`, those with `last`, and all in between. */
 export type KeyRange = string | { readonly first: string; readonly last: string };
@@ -47,8 +48,9 @@ export async function* watchPrefixes(
   const cancelTimer = session.clock.after(session.callTimeoutMs, () => {
     over.abort(new ElectorError('ETCD_TIMEOUT', `${what}: etcd did not create a watch in time`));
   });
+  let token: Token | undefined;
   try {
-    await connection.signIn(session.callTimeoutMs);
+    token = await connection.signIn(session.callTimeoutMs);
     // Events carry values, also those of other users. Without `fragment`, an answer could be larger
     // than this client accepts.
     const start = { start_revision: startRevision.toString(), fragment: true };
@@ -63,6 +65,7 @@ export async function* watchPrefixes(
     throw new ElectorError('WATCH_ENDED', `${what}: etcd ended it`);
   } catch (thrown) {
     if (isAborted(signal) || !session.isOpen(connection)) return;
+    connection.dropIfSpent(token, thrown);
     throw session.failed(
       connection,
       over.signal.aborted ? over.signal.reason : thrown,

@@ -106,7 +106,12 @@ class Run {
       password,
       elections: chance(0.6) ? ['payments'] : ['payments', 'reports'],
       ttlSeconds: chance(0.8) ? 3 : 10,
-      etcd: { isStatusForRoot: this.#isStatusForRoot, checksTokenOnRenewal: chance(0.5) },
+      etcd: {
+        isStatusForRoot: this.#isStatusForRoot,
+        checksTokenOnRenewal: chance(0.5),
+        // A run is too short for etcd's default to pass.
+        tokenTtlMs: 5_000,
+      },
     });
     const [hasState, hasHealth, hasPriority, hasLoops, retry] = [0.5, 0.2, 0.2, 0.6, 0.5].map(
       chance,

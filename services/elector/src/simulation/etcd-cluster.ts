@@ -10,6 +10,8 @@ import type { EtcdModelOptions } from './etcd-model/index.ts';
 
 /** How often etcd looks for expired leases. */
 const expiryIntervalMs = 500;
+/** How long bcrypt takes for one password. */
+const passwordCheckMs = 80;
 
 export const connectionDropped = (): Error => new Error('14 UNAVAILABLE: Connection dropped');
 
@@ -28,6 +30,7 @@ export class EtcdCluster {
   readonly #streams = new Set<(error: Error) => void>();
   /** For each lease that no longer exists, the time at which it would have expired. */
   readonly #formerEnds = new Map<bigint, number>();
+  readonly #checksUntilMsByMember = new Map<string, number>();
   #state: 'up' | 'down' | 'no-quorum' = 'up';
 
   constructor(time: VirtualTime, options: Omit<EtcdModelOptions, 'nowMs'>) {
@@ -53,6 +56,14 @@ export class EtcdCluster {
   /** Until when etcd has promised the lease, even if it was revoked earlier. */
   leaseEndMs(leaseId: bigint): number {
     return this.model.leaseEndsAtMs(leaseId) ?? this.#formerEnds.get(leaseId) ?? -Infinity;
+  }
+
+  /** Queues a sign-in at a member, which checks one password at a time. @returns how long its answer is delayed */
+  checkPassword(member: string): number {
+    const { nowMs } = this.#time;
+    const untilMs = Math.max(nowMs, this.#checksUntilMsByMember.get(member) ?? 0) + passwordCheckMs;
+    this.#checksUntilMsByMember.set(member, untilMs);
+    return untilMs - nowMs;
   }
 
   /** @param onStale Called if the answer has old data. */

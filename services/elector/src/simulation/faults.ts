@@ -82,6 +82,7 @@ const ofEtcd = {
     machine.network.disturb(() => ({ isInMinority: true }), forMs);
   },
   etcdRestart: ({ forMs, world }) => world.etcd.stop(forMs),
+  forgottenTokens: ({ world }) => world.etcd.model.forgetTokensOf(pick(world, endpoints)),
   staleRead: ({ world }) => void (world.etcd.staleRevisions = pick(world, [1, 2, 5, 100])),
   compaction: ({ world }) => world.etcd.model.compact(),
   revocation: ({ election, world }) => {

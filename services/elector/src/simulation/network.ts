@@ -82,8 +82,9 @@ export class Network {
         reject(new Error('4 DEADLINE_EXCEEDED: Deadline exceeded'));
       });
       const reply = (settle: () => void): void => {
+        const workMs = call.method === 'authenticate' ? etcd.checkPassword(call.endpoint) : 0;
         if (replyMs === Infinity) return;
-        process.receive(replyMs, () => {
+        process.receive(workMs + replyMs, () => {
           cancelDeadline();
           settle();
         });
@@ -91,6 +92,7 @@ export class Network {
       if (process.isDead || requestMs === Infinity) return;
       // A request reaches etcd even if its caller has given up or died meanwhile.
       time.after(requestMs, () => {
+        etcd.model.answerAs(call.endpoint);
         try {
           const answer = isInMinority
             ? this.#answerInMinority(call, token)
@@ -149,6 +151,7 @@ export class Network {
     onCall();
     const { requestMs } = this.#fateOf(call);
     let end = time.after(requestMs, () => {
+      etcd.model.answerAs(endpoint);
       end = etcd.watch(requests, token, send, send);
     });
     for (const signal of signals) signal.addEventListener('abort', wake);

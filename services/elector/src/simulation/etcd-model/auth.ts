@@ -1,13 +1,24 @@
-/** Authentication with simple tokens, for one user of any name who may use all keys but is not root. */
+/**
+ * Authentication with simple tokens, for one user of any name who may use all keys but is not root. All members learn
+ * of a new token, but each of them prolongs and forgets it on its own.
+ */
 import { refusal } from './refusals.ts';
 
 /** While authentication is off, a caller without a token is root, and etcd 3.4.23 refuses every token. */
 export type Caller = 'root' | 'user' | 'anonymous' | 'invalid';
 
+interface Token {
+  /** When it expires on the members that have not seen it since the sign-in. */
+  readonly endsAtMs: number;
+  readonly endsAtMsByMember: Map<string, number>;
+}
+
 export class Auth {
+  /** The member that answers. Any text names a member. */
+  member = '';
   readonly #nowMs: () => number;
   readonly #tokenTtlMs: number;
-  readonly #endsAtMsByToken = new Map<string, number>();
+  readonly #tokens = new Map<string, Token>();
   #password: string | undefined;
   #issuedCount = 0;
   #isRootActing = false;
@@ -22,15 +33,18 @@ export class Auth {
     this.forgetTokens();
   }
 
-  forgetTokens(): void {
-    this.#endsAtMsByToken.clear();
+  /** @param member Default: all members. */
+  forgetTokens(member?: string): void {
+    if (member === undefined) this.#tokens.clear();
+    else for (const token of this.#tokens.values()) token.endsAtMsByMember.set(member, -Infinity);
   }
 
   issueToken(password: string): string {
     if (this.#password === undefined) throw refusal('authenticationOff');
     if (password !== this.#password) throw refusal('wrongPassword');
     const token = `token.${++this.#issuedCount}`;
-    this.#endsAtMsByToken.set(token, this.#nowMs() + this.#tokenTtlMs);
+    const endsAtMs = this.#nowMs() + this.#tokenTtlMs;
+    this.#tokens.set(token, { endsAtMs, endsAtMsByMember: new Map() });
     return token;
   }
 
@@ -41,9 +55,10 @@ export class Auth {
   identify(token: string): Caller {
     if (this.#isRootActing) return 'root';
     if (token === '') return this.#password === undefined ? 'root' : 'anonymous';
-    const nowMs = this.#nowMs();
-    if ((this.#endsAtMsByToken.get(token) ?? nowMs) <= nowMs) return 'invalid';
-    this.#endsAtMsByToken.set(token, nowMs + this.#tokenTtlMs);
+    const [known, nowMs] = [this.#tokens.get(token), this.#nowMs()];
+    if (known === undefined) return 'invalid';
+    if ((known.endsAtMsByMember.get(this.member) ?? known.endsAtMs) <= nowMs) return 'invalid';
+    known.endsAtMsByMember.set(this.member, nowMs + this.#tokenTtlMs);
     return 'user';
   }
 

@@ -229,6 +229,16 @@ export class EtcdModel {
     this.#watchers.dropAll();
   }
 
+  /** One member has restarted, and the others have served meanwhile. */
+  forgetTokensOf(member: string): void {
+    this.#auth.forgetTokens(member);
+  }
+
+  /** The calls from now on reach this member. The members differ only in the tokens that they know. */
+  answerAs(member: string): void {
+    this.#auth.member = member;
+  }
+
   /** Compacts up to the current revision. */
   compact(): void {
     this.addLogEntries(1);

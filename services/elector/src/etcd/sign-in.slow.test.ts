@@ -1,0 +1,56 @@
+/** Tokens on a real etcd of three members, which forget a token that they have not seen for some seconds. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { startEtcd } from '@herald/testbed';
+import { Clock, processClock } from '../time/clock.ts';
+import { Etcd } from './etcd.ts';
+
+const user = { username: 'herald', password: 'secret' };
+const tokenTtlSeconds = 4;
+
+class SkippingClock extends Clock {
+  skippedMs = 0;
+
+  nowMs(): number {
+    return processClock.nowMs() + this.skippedMs;
+  }
+
+  dayMs(): number {
+    return processClock.dayMs();
+  }
+
+  after(delayMs: number, then: () => void): () => void {
+    return processClock.after(delayMs, then);
+  }
+}
+
+for (const isKeptAlive of [true, false]) {
+  const title = isKeptAlive
+    ? 'P15.6: a token that is kept alive works on a member that has served no call'
+    : 'P15.5: a token that a member has forgotten is replaced, and no call fails';
+  test(title, async () => {
+    const flags = [`--auth-token-ttl=${tokenTtlSeconds}`];
+    await using etcd = await startEtcd({ members: 3, flags });
+    await etcd.admitOnly(user, 'herald/');
+    const clock = new SkippingClock();
+    using client = new Etcd({
+      endpoints: etcd.endpoints,
+      access: { user: () => user },
+      callTimeoutMs: 30_000,
+      random: () => 0,
+      clock,
+    });
+    const { leaseId } = await client.grant(60);
+    const { token } = client.leaseRoute;
+    // etcd looks for expired tokens once a second.
+    for (let count = 0; count < 2 * (tokenTtlSeconds + 2); count++) {
+      if (isKeptAlive) clock.skippedMs += 120_000;
+      await client.readHistory('herald/mark');
+      await delay(500);
+    }
+    await etcd.members[0]!.stop();
+    await Promise.all([client.readHistory('herald/mark'), client.renew(leaseId)]);
+    assert.equal(client.leaseRoute.token === token, isKeptAlive);
+  });
+}
