@@ -5,16 +5,25 @@ import { Etcd3 } from 'etcd3';
 import { messageOf } from '@herald/core';
 import { createElector } from '@herald/elector';
 import { serveWorker } from '@herald/testbed';
+import type { EtcdUser } from '@herald/testbed';
 import type { Outcome } from './outcomes.ts';
+
+/** What a production etcd asks of its clients. */
+export interface Access {
+  readonly user: EtcdUser;
+  /** As PEM text. */
+  readonly tls: Readonly<Record<'ca' | 'cert' | 'key', string>>;
+}
 
 interface Plan {
   readonly endpoints: string[];
+  readonly access: Access | undefined;
   readonly ttlSeconds: number;
   readonly name: string;
   readonly report: (what: Outcome) => void;
 }
 
-async function herald({ endpoints, name, report, ttlSeconds }: Plan): Promise<void> {
+async function herald({ access, endpoints, name, report, ttlSeconds }: Plan): Promise<void> {
   const options = {
     insecure: true,
     handleSignals: false,
@@ -23,7 +32,7 @@ async function herald({ endpoints, name, report, ttlSeconds }: Plan): Promise<vo
   } as const;
   const elector = await createElector({
     ...options,
-    etcd: endpoints,
+    etcd: { endpoints, ...access },
     elections: [name],
     ttlSeconds,
   });
@@ -52,14 +61,15 @@ async function etcd3({ endpoints, name, report, ttlSeconds }: Plan): Promise<voi
 }
 
 const functions = {
-  lead: (endpoints: string[], ttls: readonly number[]): void => {
-    for (const [kind, lead] of Object.entries({ herald, etcd3 })) {
+  lead: (endpoints: string[], ttls: readonly number[], access?: Access): void => {
+    const kinds = access ? { production: herald } : { herald, etcd3 };
+    for (const [kind, lead] of Object.entries(kinds)) {
       for (const [index, ttlSeconds] of ttls.entries()) {
         const report = (what: Outcome): void =>
           void process.stdout.write(`${kind} ${ttlSeconds} ${index} ${what}\n`);
         // An event finds each leader at another point between two renewals.
         void delay((Math.random() * ttlSeconds * 1_000) / 3).then(() =>
-          lead({ endpoints, name: `${kind}-${index}`, report, ttlSeconds }),
+          lead({ access, endpoints, name: `${kind}-${index}`, report, ttlSeconds }),
         );
       }
     }

@@ -154,7 +154,7 @@ export class EtcdServer extends EtcdCluster {
     }));
     const state = { token: firstToken, access: { tls: tls?.client } };
     const joined = new Set<string>();
-    const common = [...flags, ...(tls ? tlsFlags(tls.server) : []), `--bcrypt-cost=${bcryptCost}`];
+    const common = [`--bcrypt-cost=${bcryptCost}`, ...flags, ...(tls ? tlsFlags(tls.server) : [])];
     const members = places.map(
       (place) =>
         new EtcdMember({
