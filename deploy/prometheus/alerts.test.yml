@@ -491,3 +491,21 @@ tests:
               summary: payments had 3 new leaders within 15 minutes
               description: Run herald history ELECTION. It shows why each leadership ended.
               runbook: docs/TROUBLE.md#heraldleaderflapping
+
+  - name: etcd is reported well before its quota
+    interval: 1m
+    input_series:
+      - series: 'etcd_mvcc_db_total_size_in_bytes{instance="e"}'
+        values: 60x10 75x10
+      - series: 'etcd_server_quota_backend_bytes{instance="e"}'
+        values: 100x21
+    alert_rule_test:
+      - { eval_time: 10m, alertname: HeraldEtcdFillsUp, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: HeraldEtcdFillsUp
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: e }
+            exp_annotations:
+              summary: etcd at e uses 75% of its quota
+              description: Turn on --auto-compaction-retention, then run etcdctl defrag. Nobody leads once etcd is full.
+              runbook: docs/TROUBLE.md#heraldetcdfillsup

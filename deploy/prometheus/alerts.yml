@@ -166,3 +166,14 @@ groups:
           summary: Somebody sent {{ $labels.instance }} a leader that no elector has signed
           description: Find the sender under "record refused" in the log, and treat it as compromised.
           runbook: docs/TROUBLE.md#heraldforgednews
+
+      - alert: HeraldEtcdFillsUp
+        # These are etcd's own metrics, so Prometheus has to scrape its members too.
+        expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.7
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: etcd at {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its quota
+          description: Turn on --auto-compaction-retention, then run etcdctl defrag. Nobody leads once etcd is full.
+          runbook: docs/TROUBLE.md#heraldetcdfillsup

@@ -29,6 +29,8 @@ export interface EtcdFacts {
   readonly sizeBytes: number;
   /** Undefined if the member's metrics do not include the quota. */
   readonly quotaBytes: number | undefined;
+  /** The number of revisions, if the member's metrics show that it has never compacted. */
+  readonly uncompacted?: number | undefined;
 }
 
 /**
@@ -36,6 +38,9 @@ export interface EtcdFacts {
  * so no elector can join an election.
  */
 const fullAt = 0.8;
+
+/** With a few kB for each, this many revisions are some per cent of the default quota. */
+const manyRevisions = 10_000;
 
 type EtcdCheck = (facts: EtcdFacts) => readonly [found: string, remedy: string] | undefined;
 
@@ -76,12 +81,23 @@ export function judgeEtcd(url: string, facts: EtcdFacts): Finding[] {
     const problem = judge(facts);
     return problem === undefined ? [] : finding('etcd', url, ...problem);
   });
-  if (problems.length > 0) return problems;
+  const notes = noteOnCompaction(url, facts.uncompacted);
+  if (problems.length > 0) return [...problems, ...notes];
   const { quotaBytes, sizeBytes, version } = facts;
   const quota = quotaBytes === undefined ? '' : ` of ${megabytes(quotaBytes)}`;
   return [
     finding('etcd', url, `healthy, version ${version}, ${megabytes(sizeBytes)}${quota} in use`),
+    ...notes,
   ];
+}
+
+/** Not a problem, because the first compaction may still be ahead. */
+function noteOnCompaction(url: string, revisions = 0): Finding[] {
+  if (revisions < manyRevisions) return [];
+  const text =
+    `note: it has never compacted its ${revisions} revisions. Unless it runs with ` +
+    '--auto-compaction-retention, it fills up, and then nobody leads';
+  return [finding('etcd', url, text)];
 }
 
 /** All members are asked at the same time. */
@@ -160,14 +176,17 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
 class UserWanted extends Error {
   /** Every release reports its version without authentication. */
   readonly version: string;
+  /** The metrics need no authentication either. */
+  readonly uncompacted: number | undefined;
 
-  constructor(message: string | undefined, version: string) {
+  constructor(message: string | undefined, version: string, uncompacted: number | undefined) {
     super(message);
     this.version = version;
+    this.uncompacted = uncompacted;
   }
 }
 
-function judgeWithoutStatus(url: string, { message, version }: UserWanted): Finding[] {
+function judgeWithoutStatus(url: string, { message, uncompacted, version }: UserWanted): Finding[] {
   const problem = judgeVersion(version);
   const noHint =
     `${url} has version ${version}, which refuses Status to all users but root, so a restore under the same flags ` +
@@ -176,6 +195,7 @@ function judgeWithoutStatus(url: string, { message, version }: UserWanted): Find
     skipped('etcd', `${url} answers, but reports its status only to signed-in users: ${message}`),
     ...(isStatusForRootOnly(version) ? [skipped('etcd', noHint)] : []),
     ...(problem === undefined ? [] : [finding('etcd', url, ...problem)]),
+    ...noteOnCompaction(url, uncompacted),
   ];
 }
 
@@ -219,12 +239,17 @@ async function readFacts(
     message,
     version,
   } = JSON.parse(status) as StatusInJson;
+  const metric = (name: string): number | undefined => {
+    const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1];
+    return value === undefined ? undefined : Number(value);
+  };
+  const hasCompacted = (metric('etcd_debugging_mvcc_compact_revision') ?? 1) > 0;
+  const uncompacted = hasCompacted ? undefined : metric('etcd_debugging_mvcc_current_revision');
   if (header === undefined) {
     const { etcdserver } = JSON.parse(await ask('/version')) as { etcdserver: string };
-    throw new UserWanted(message, etcdserver);
+    throw new UserWanted(message, etcdserver, uncompacted);
   }
   const { members = [] } = JSON.parse(memberList) as { members?: readonly EtcdMember[] };
-  const quota = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1];
   return {
     isHealthy: isHealthy === 'true',
     reason,
@@ -234,7 +259,8 @@ async function readFacts(
     members,
     alarms: ['NOSPACE', 'CORRUPT'].filter((alarm) => `${errors.join()} ${reason}`.includes(alarm)),
     sizeBytes: Number(dbSize),
-    quotaBytes: quota === undefined ? undefined : Number(quota),
+    quotaBytes: metric('etcd_server_quota_backend_bytes'),
+    uncompacted,
   };
 }
 

@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { startEtcd } from '@herald/testbed';
+import { checkEtcd } from './etcd.ts';
+
+test('an etcd with many revisions gets a note until it has compacted', async () => {
+  await using etcd = await startEtcd();
+  const notes = async () => {
+    const findings = await checkEtcd([etcd.endpoint], {}, new AbortController().signal);
+    return findings.filter(({ found }) => found.includes('never compacted'));
+  };
+  assert.deepEqual(await notes(), []);
+  const put = { method: 'POST', body: '{"key":"YQ=="}' };
+  await Promise.all(
+    Array.from({ length: 100 }, async () => {
+      for (let count = 0; count < 100; count++) {
+        await (await fetch(`${etcd.endpoint}/v3/kv/put`, put)).text();
+      }
+    }),
+  );
+  const [note] = await notes();
+  assert.match(note?.found ?? '', /its 10001 revisions.*--auto-compaction-retention/);
+  assert.equal(note?.state, 'ok');
+  await etcd.ctl('compact', '5');
+  assert.deepEqual(await notes(), []);
+});
+
+test('etcd has the metrics that the alerts ask it for', async () => {
+  await using etcd = await startEtcd();
+  const metrics = await (await fetch(`${etcd.endpoint}/metrics`)).text();
+  const alerts = new URL('../../../../deploy/prometheus/alerts.yml', import.meta.url);
+  const names = (await readFile(alerts, 'utf8')).match(/\betcd_\w+/g) ?? [];
+  assert.ok(names.length > 0);
+  for (const name of names) assert.match(metrics, new RegExp(`^${name} [1-9]`, 'm'));
+});
