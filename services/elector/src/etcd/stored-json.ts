@@ -54,3 +54,12 @@ export function timeIn(value: unknown): number {
 export function isPlainObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !(Symbol.iterator in value);
 }
+
+/** Holds the fields that a later version has added to a value, so that they are written back with it. */
+export interface Extensible {
+  readonly laterFields?: Readonly<Record<string, unknown>>;
+}
+
+export function asLaterFields(laterFields: Readonly<Record<string, unknown>>): Extensible {
+  return Object.keys(laterFields).length === 0 ? {} : { laterFields };
+}

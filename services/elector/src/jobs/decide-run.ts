@@ -188,6 +188,7 @@ function recordFor(
   const { text, timezone } = schedule;
   if (held?.schedule === text && held.timezone === timezone) return held;
   return {
+    ...held,
     schedule: text,
     timezone,
     lineage: token.lineage,

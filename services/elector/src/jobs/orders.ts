@@ -12,7 +12,8 @@ import { limits } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
-import { readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import { asLaterFields, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import type { Extensible } from '../etcd/stored-json.ts';
 import { formatRuns, formatTime, readRun, valueBytesMax } from './record.ts';
 import type { Run } from './record.ts';
 
@@ -23,7 +24,7 @@ export interface Order {
   readonly atMs: number;
 }
 
-export interface Orders {
+export interface Orders extends Extensible {
   /** The lineage that `run` and `runs` belong to. */
   readonly lineage: number;
   /** Present while the job is held. */
@@ -90,7 +91,7 @@ export function describeHold({ atMs, by }: Order): string {
   return `held by ${by} since ${formatTime(atMs - (atMs % 1_000))}`;
 }
 
-export function formatOrders({ hold, lineage, release, run, runs }: Orders): string {
+export function formatOrders({ hold, laterFields, lineage, release, run, runs }: Orders): string {
   const format = (order: Order | undefined) =>
     order && { by: order.by, at: formatTime(order.atMs) };
   return JSON.stringify({
@@ -100,6 +101,7 @@ export function formatOrders({ hold, lineage, release, run, runs }: Orders): str
     release: format(release),
     run: format(run),
     runs: formatRuns(runs),
+    ...laterFields,
   });
 }
 
@@ -107,7 +109,7 @@ export function formatOrders({ hold, lineage, release, run, runs }: Orders): str
 export function readOrders(value: string): Orders | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
-    const { herald, hold, lineage, release, run, runs } = readFields(value);
+    const { herald, hold, lineage, release, run, runs, ...others } = readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
     return {
       lineage: wholeNumberIn(lineage, 0, lineageMax),
@@ -115,6 +117,7 @@ export function readOrders(value: string): Orders | undefined {
       release: readOrder(release),
       run: readOrder(run),
       runs: runs.map(readRun),
+      ...asLaterFields(others),
     };
   } catch {
     return undefined;

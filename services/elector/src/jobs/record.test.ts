@@ -32,11 +32,14 @@ test('a value that is not a record, or has a later format, is rejected', () => {
   for (const value of ['', 'null', '{}', later, ' '.repeat(100_000)]) {
     assert.equal(readJob(value), undefined, value.slice(0, 20));
   }
-  assert.deepEqual(
-    readJob(formatJob(record).replace('{', '{"new":1,')),
-    record,
-    'fields are added',
-  );
+});
+
+test('the fields that a later version has added are read past, and written back', () => {
+  const later = formatJob(record).replaceAll('{', '{"new":1,');
+  const { laterFields, runs, ...known } = readJob(later)!;
+  assert.deepEqual({ ...known, runs: record.runs }, record);
+  assert.deepEqual([laterFields, runs[0]], [{ new: 1 }, { ...record.runs[0], laterFields }]);
+  assert.deepEqual(JSON.parse(formatJob(readJob(later)!)), JSON.parse(later));
 });
 
 test("a command's text can neither break a terminal line nor exceed the record's size limit", () => {

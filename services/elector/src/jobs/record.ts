@@ -6,13 +6,14 @@ import { limits, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
 import { printableText } from '@herald/wire';
 import { lineageMax } from '../lineage/index.ts';
-import { readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import { asLaterFields, readFields, textIn, timeIn, wholeNumberIn } from '../etcd/stored-json.ts';
+import type { Extensible } from '../etcd/stored-json.ts';
 
 /** `cut-off`: its elector lost the leadership or died, perhaps before the run began. */
 export type RunResult = 'ok' | 'failed' | 'cut-off';
 
 /** A due time that a leader has claimed for itself. */
-export interface Run {
+export interface Run extends Extensible {
   readonly dueMs: number;
   /** 1 for the first attempt, and higher if a run that was cut off is retried. */
   readonly attempt: number;
@@ -34,7 +35,7 @@ export interface Run {
   readonly orderedBy?: string | undefined;
 }
 
-export interface JobRecord {
+export interface JobRecord extends Extensible {
   readonly schedule: string;
   readonly timezone: string;
   /** The lineage that the runs belong to. */
@@ -63,12 +64,13 @@ export function jobKey(clusterPath: string, election: ElectionName): string {
   return `${jobsPrefix(clusterPath)}${election}`;
 }
 
-export function formatJob({ runs, sinceMs, ...record }: JobRecord): string {
+export function formatJob({ laterFields, runs, sinceMs, ...record }: JobRecord): string {
   return JSON.stringify({
     herald: valueFormat,
     ...record,
     since: formatTime(sinceMs),
     runs: formatRuns(runs),
+    ...laterFields,
   });
 }
 
@@ -85,6 +87,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
       detail: detail === undefined ? undefined : printableText(detail, detailBytesMax),
       ended: endedMs === undefined ? undefined : formatTime(endedMs),
       orderedBy: run.orderedBy,
+      ...run.laterFields,
     }));
 }
 
@@ -92,7 +95,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
 export function readJob(value: string): JobRecord | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
-    const { herald, lineage, runs, schedule, since, timezone } = readFields(value);
+    const { herald, lineage, runs, schedule, since, timezone, ...others } = readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
     return {
       // Every user of this etcd can write these texts, and they are printed to terminals.
@@ -101,6 +104,7 @@ export function readJob(value: string): JobRecord | undefined {
       lineage: wholeNumberIn(lineage, 0, lineageMax),
       sinceMs: timeIn(since),
       runs: runs.map(readRun),
+      ...asLaterFields(others),
     };
   } catch {
     return undefined;
@@ -108,7 +112,7 @@ export function readJob(value: string): JobRecord | undefined {
 }
 
 export function readRun(run: Readonly<Record<string, unknown>>): Run {
-  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, result } = run;
+  const { attempt, begun, by, detail, due, ended, epoch, orderedBy, result, ...others } = run;
   if (result !== undefined && !results.includes(result)) throw new Error('must be a result');
   return {
     dueMs: timeIn(due),
@@ -122,6 +126,7 @@ export function readRun(run: Readonly<Record<string, unknown>>): Run {
     ...(orderedBy !== undefined && {
       orderedBy: printableText(textIn(orderedBy), limits.nameBytesMax),
     }),
+    ...asLaterFields(others),
   };
 }
 
