@@ -347,8 +347,8 @@ export const campaign = [
       [
         'P1.12',
         'an edit that etcd skipped is taken for done',
-        'each.response_txn.succeeded ?',
-        'true ?',
+        '(is ? revision : undefined)',
+        'revision',
       ],
       [
         'P2.4',

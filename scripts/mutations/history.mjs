@@ -9,6 +9,13 @@ export const history = [
     ['P16.1', 'the key grows without a limit', '.slice(-limits.leadershipsMax)', ''],
     ['P16.1', 'a later format is taken for this one', 'herald !== valueFormat || ', ''],
   ]),
+  editsOf('history/entries.ts', list, [
+    ['P16.1', 'the fields of a later version are dropped', 'entry.stored ?? ', ''],
+  ]),
+  editsOf('history/readers.ts', written, [
+    ['P6.1', 'each reader of a history reads etcd', 'known !== undefined', 'false'],
+    ['P6.1', 'reads of many histories are not limited', 'burst: 200', 'burst: 2_000'],
+  ]),
   editsOf('history/list.ts', list, [
     ['P16.3', "the former leader's clock is trusted", 'Math.max(ms, seen?.heardMs ?? ms)', 'ms'],
     ['P16.3', 'a gap that nobody saw is exact', 'seen === undefined ? 0 : ', ''],
@@ -24,6 +31,7 @@ export const history = [
       ': (readEntries(value) ?? []);',
     ],
     ['P16.2', 'a takeover is counted before its cause is known', 'readAtMs < untilMs', 'false'],
+    ['P16.2', 'a crash is counted only from the history', 'hasExpired || seen', 'seen'],
     ['P16.4', 'the history is written at once', 'delayMs: 300', 'delayMs: 1'],
     ['P16.4', 'a flapping leader writes each change', '!rounds.take(clock.nowMs())', 'false'],
     [

@@ -22,7 +22,7 @@ import { defaults } from './config.ts';
 import { Etcd } from './etcd/etcd.ts';
 import { EtcdHistory, raiseLineage } from './lineage/index.ts';
 import type { RaiseAnswer } from './lineage/index.ts';
-import { HistoryWriter, readHistory } from './history/index.ts';
+import { HistoryReaders, HistoryWriter, readHistory } from './history/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
 import { LastWill } from './last-will/index.ts';
 import { noMeter } from './report/meter.ts';
@@ -40,7 +40,7 @@ type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
 export interface RuntimeOptions extends CandidacyOptions {
   /** See `ElectorRuntime.raiseLineage`. */
   readonly raise: (request: RaiseLineageRequest, by?: string) => Promise<RaiseAnswer>;
-  readonly readHistory: (election: ElectionName) => Promise<History>;
+  readonly readers: Pick<HistoryReaders, 'close' | 'read'>;
   readonly recorder?: HistoryWriter | undefined;
 }
 
@@ -100,7 +100,7 @@ export class ElectorRuntime implements AsyncDisposable {
 
   /** The last leaderships of any election of the cluster. */
   leaderships(election: ElectionName): Promise<History> {
-    return this.#options.readHistory(election);
+    return this.#options.readers.read(election);
   }
 
   /** This method and the next three work on any job of the cluster. See `ElectorJobs`. */
@@ -142,6 +142,7 @@ export class ElectorRuntime implements AsyncDisposable {
     mode: HandOverMode = { waitsFor: 'none' },
     listener?: Listener,
   ): Promise<void> {
+    this.#options.readers.close();
     const parts = {
       ...this.#options,
       campaigns: this.#campaigns,
@@ -246,7 +247,9 @@ export async function startRuntime(
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
     raise: (request, by) => raiseLineage({ etcd, gossip, history, logger }, request, by),
-    readHistory: (election) => readHistory({ clusterPath, election, etcd }, clock.dayMs()),
+    readers: new HistoryReaders(clock, (election) =>
+      readHistory({ clusterPath, election, etcd }, clock.dayMs()),
+    ),
     // Each run of `herald once` is a leadership, and the job's record already lists those.
     recorder:
       isMember === false

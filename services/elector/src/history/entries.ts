@@ -21,6 +21,11 @@ export interface Entry {
   /** Undefined if this leader has seen no record of an earlier one. */
   readonly former: Sighting | undefined;
   readonly end: End | undefined;
+  /**
+   * The entry as it was read from etcd. It is written back in this form, because a later version
+   * may have added fields and causes.
+   */
+  readonly stored?: object;
 }
 
 /** What an elector has seen of a leadership in the gossip tier. */
@@ -64,8 +69,18 @@ export function mergeEntries(known: readonly Entry[], news: readonly Entry[]): r
     .slice(-limits.leadershipsMax);
 }
 
-export function formatEntries(entries: readonly Entry[]): string {
-  const leaderships = entries.map(({ beganMs, end, former, id, token }) => ({
+/** @param replaced A value that `readEntries` accepts. Its other fields are kept. */
+export function formatEntries(entries: readonly Entry[], replaced = '{}'): string {
+  const leaderships = entries.map((entry) => entry.stored ?? formatEntry(entry));
+  const value = JSON.stringify({ ...readFields(replaced), herald: valueFormat, leaderships });
+  if (Buffer.byteLength(value) <= valueBytesMax) return value;
+  // No elector would read a longer value.
+  if (entries.length > 1) return formatEntries(entries.slice(1), replaced);
+  return JSON.stringify({ herald: valueFormat, leaderships: entries.map(formatEntry) });
+}
+
+function formatEntry({ beganMs, end, former, id, token }: Entry): object {
+  return {
     token: formatToken(token),
     id,
     began: formatTime(beganMs),
@@ -83,8 +98,7 @@ export function formatEntries(entries: readonly Entry[]): string {
       earliest: end.earliestMs === end.atMs ? undefined : formatTime(end.earliestMs),
       at: formatTime(end.atMs),
     },
-  }));
-  return JSON.stringify({ herald: valueFormat, leaderships });
+  };
 }
 
 /** Undefined if the value is no history, or has a later format. Never throws. */
@@ -107,6 +121,7 @@ function readEntry(value: unknown): Entry {
     beganMs: readTime(began),
     former: ifSet(former, readSighting),
     end: ifSet(end, readEnd),
+    stored: fieldsOf(value),
   };
 }
 

@@ -104,6 +104,22 @@ describe('the stored value', () => {
     assert.equal(last?.end?.summary, 'step-down by alice: <b>$(x)</b> [2J');
   });
 
+  test('P16.1: keeps the fields and causes of a later version, and stays readable', () => {
+    const end = { cause: 'evicted', at: '2027-03-01T04:00:00.000Z', node: 'n1' };
+    const later = { token: '0:5', id: 'a', began: '2027-03-01T03:00:00.000Z', zone: 'z', end };
+    const rewrite = (fields: object) => {
+      const value = JSON.stringify({ herald: 1, ...fields });
+      return formatEntries(mergeEntries(readEntries(value)!, [entry(9, 0)]), value);
+    };
+    const { leaderships, total } = JSON.parse(rewrite({ total: 7, leaderships: [later] })) as {
+      total: number;
+      leaderships: object[];
+    };
+    assert.deepEqual([total, leaderships.length, leaderships[0]], [7, 2, later]);
+    const large = { ...later, zone: 'z'.repeat(65_350) };
+    assert.equal(readEntries(rewrite({ leaderships: [large] }))?.length, 1);
+  });
+
   test('of a later format, or of another program, is not taken for a history', () => {
     for (const value of [
       '',

@@ -1,6 +1,14 @@
 /** Follows the records of the gossip tier, so that a new leader can tell what it saw of the former one. */
-import type { ElectionName, FencingToken, HeldRecord } from '@herald/core';
+import type { ElectionName, FencingToken, HeldRecord, MemberView } from '@herald/core';
 import type { Sighting } from './entries.ts';
+
+/** A sighting, with the signs of a crash. These are not stored. */
+export interface LiveSighting extends Sighting {
+  /** When the leader's last own record expires. */
+  readonly validUntilMs: number;
+  /** Whether the leader's member has restarted since that record, without leaving first. */
+  readonly hasRestarted: boolean;
+}
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
@@ -9,7 +17,7 @@ export class Sightings {
    * The last two leaderships of each election, newest first, with times on the tier's clock. One is
    * not enough, because others may vouch for a new leader before it knows that it leads.
    */
-  readonly #last = new Map<ElectionName, readonly Mutable<Sighting>[]>();
+  readonly #last = new Map<ElectionName, readonly Mutable<LiveSighting>[]>();
 
   constructor(elections: Iterable<ElectionName>) {
     for (const election of elections) this.#last.set(election, []);
@@ -22,7 +30,8 @@ export class Sightings {
     const { epoch, lineage } = record.version;
     let [seen] = last;
     if (seen?.token.epoch !== epoch || seen.token.lineage !== lineage) {
-      seen = { token: { lineage, epoch }, id: undefined, heardMs: undefined, goneMs: undefined };
+      const unseen = { id: undefined, heardMs: undefined, goneMs: undefined };
+      seen = { token: { lineage, epoch }, ...unseen, validUntilMs: Infinity, hasRestarted: false };
       this.#last.set(record.election, [seen, ...last.slice(0, 1)]);
     }
     const issuedMs = appliedAtMs - ageAtApplyMs;
@@ -34,11 +43,22 @@ export class Sightings {
     // A record that another elector has issued only shows that the lease has not run out.
     if (record.issuer !== record.leader.id) return;
     if (record.validityMs === 0) seen.goneMs ??= issuedMs;
-    else seen.heardMs = issuedMs;
+    else {
+      seen.heardMs = issuedMs;
+      seen.validUntilMs = issuedMs + record.validityMs;
+      seen.hasRestarted = false;
+    }
+  }
+
+  memberChanged(view: MemberView | undefined, previous: MemberView | undefined): void {
+    if (view?.state.contact.role !== 'elector' || previous?.state.status !== 'up') return;
+    const { generation, nodeId } = view.state.contact;
+    if (generation === previous.state.contact.generation) return;
+    for (const seen of [...this.#last.values()].flat()) seen.hasRestarted ||= seen.id === nodeId;
   }
 
   /** The leadership before the one with this token. */
-  before(election: ElectionName, { epoch, lineage }: FencingToken): Sighting | undefined {
+  before(election: ElectionName, { epoch, lineage }: FencingToken): LiveSighting | undefined {
     return this.#last
       .get(election)
       ?.find(({ token }) =>

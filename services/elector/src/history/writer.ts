@@ -6,8 +6,9 @@
  * is no trouble of the elector.
  *
  * Rule P16.2: Each leader records its own start, and its end with the cause. Without that end it counts as vanished,
- * and without that start its cause is unknown. Its successor counts the change as unplanned unless the cause is
- * unknown, a shutdown, a step-down, a pause or the exit code 0.
+ * and without that start its cause is unknown. Its successor counts the change as unplanned unless the cause is a
+ * shutdown, a step-down, a pause or the exit code 0. If the cause is unknown, or the history cannot be read, it counts
+ * the change if gossip shows a crash: the leader's record has expired, or its member is gone without having left.
  *
  * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change, in batches, and only
  * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
@@ -22,12 +23,14 @@ import { describeTrouble, isElectorError } from '../errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import type { Meter } from '../report/meter.ts';
 import { describeCause, isUnplanned } from '../term/cause.ts';
+import type { Cause } from '../term/cause.ts';
 import { Changes, isAborted, Turns } from '../time/wait.ts';
 import { formatEntries, historyKey, mergeEntries, readEntries } from './entries.ts';
 import type { Entry } from './entries.ts';
 import { causeOf, formerOf } from './list.ts';
 import { describeUnreadable } from './read.ts';
 import { Sightings } from './sightings.ts';
+import type { LiveSighting } from './sightings.ts';
 
 const timing = {
   /** The pause between a change and its write. The news reaches a large fleet meanwhile. */
@@ -56,7 +59,17 @@ interface Notes {
   /** Entries that etcd does not hold in this form. */
   unwritten: readonly Entry[];
   /** Leaderships of this elector whose predecessor's cause is not known yet. */
-  unexplained: readonly { readonly entry: Entry; readonly untilMs: number }[];
+  unexplained: readonly Takeover[];
+}
+
+interface Takeover {
+  readonly entry: Entry;
+  /** What this elector has seen of its predecessor. */
+  readonly seen: LiveSighting | undefined;
+  /** Whether the predecessor's last record expired before anybody reported its end. */
+  readonly hasExpired: boolean;
+  /** When the predecessor's cause is no longer expected. */
+  readonly untilMs: number;
 }
 
 export class HistoryWriter implements LeadershipRecorder {
@@ -76,7 +89,7 @@ export class HistoryWriter implements LeadershipRecorder {
     this.#sightings = sightings;
     for (const held of elections.flatMap((each) => gossip.leader(each) ?? []))
       sightings.applied(held);
-    gossip.observers.add({ applied: (held) => sightings.applied(held) });
+    gossip.observers.add(sightings);
     void this.#run();
   }
 
@@ -87,11 +100,17 @@ export class HistoryWriter implements LeadershipRecorder {
     const offsetMs = beganMs - gossip.nowMs();
     const toDay = (ms: number | undefined) => (ms === undefined ? ms : Math.floor(ms + offsetMs));
     const seen = this.#sightings.before(election, token);
-    const former = seen && { ...seen, heardMs: toDay(seen.heardMs), goneMs: toDay(seen.goneMs) };
+    const former = seen && {
+      token: seen.token,
+      id: seen.id,
+      heardMs: toDay(seen.heardMs),
+      goneMs: toDay(seen.goneMs),
+    };
     const entry = { token, id, beganMs, former, end: undefined };
     this.#entries.set(ticket, entry);
     const notes = this.#note(election, entry);
-    const open = { entry, untilMs: clock.nowMs() + timing.causeWaitMs };
+    const hasExpired = (seen?.goneMs ?? gossip.nowMs()) >= (seen?.validUntilMs ?? Infinity);
+    const open = { entry, seen, hasExpired, untilMs: clock.nowMs() + timing.causeWaitMs };
     notes.unexplained = [...notes.unexplained, open].slice(-limits.leadershipsMax);
     return former?.id;
   }
@@ -166,7 +185,10 @@ export class HistoryWriter implements LeadershipRecorder {
         return true;
       } catch (error) {
         const isRefused = !isElectorError(error) || error.code === 'ETCD_REFUSED';
-        if (isRefused) this.#warnOnce(describeTrouble(error));
+        if (!isRefused) return false;
+        this.#warnOnce(describeTrouble(error));
+        const nowMs = this.#options.clock.nowMs();
+        for (const [election, notes] of this.#notes) this.#explain(election, notes, [], nowMs);
         return false;
       }
     });
@@ -189,18 +211,16 @@ export class HistoryWriter implements LeadershipRecorder {
       const key = historyKey(clusterPath, election);
       const { modRevision = 0n, value } = stored.get(key) ?? {};
       const known = value === undefined ? [] : readEntries(value);
+      this.#explain(election, notes, known ?? [], readAtMs);
       if (known === undefined) {
         this.#warnOnce(describeUnreadable(key));
-        this.#notes.delete(election);
-        return [];
+        notes.unwritten = [];
       }
       const news = notes.unwritten;
-      const entries = mergeEntries(known, news);
-      this.#explain(election, notes, entries, readAtMs);
-      if (news.length === 0) return [];
+      if (known === undefined || news.length === 0) return [];
       const edit: KeyEdit = {
         do: 'replace',
-        key: { key, modRevision, value: formatEntries(entries) },
+        key: { key, modRevision, value: formatEntries(mergeEntries(known, news), value) },
       };
       return { edit, election, news, notes };
     });
@@ -220,18 +240,19 @@ export class HistoryWriter implements LeadershipRecorder {
   }
 
   /** Logs and counts each takeover once, as soon as its cause is recorded or no longer expected. */
-  #explain(
-    election: ElectionName,
-    notes: Notes,
-    entries: readonly Entry[],
-    readAtMs: number,
-  ): void {
+  #explain(election: ElectionName, notes: Notes, stored: readonly Entry[], readAtMs: number): void {
     const { changeLevel = 'info', logger, meter } = this.#options;
-    notes.unexplained = notes.unexplained.filter(({ entry, untilMs }) => {
-      const former = formerOf(entries, entry.token);
+    notes.unexplained = notes.unexplained.filter((takeover) => {
+      const { entry, untilMs } = takeover;
+      const former = formerOf(
+        mergeEntries(mergeEntries(stored, [entry]), notes.unwritten),
+        entry.token,
+      );
       if (former === undefined) return false;
       if (former.end === undefined && readAtMs < untilMs) return true;
-      const cause = causeOf(former);
+      const isUnrecorded = former.beganMs === undefined;
+      const cause: Cause =
+        isUnrecorded && this.#showsCrash(takeover) ? { code: 'vanished' } : causeOf(former);
       if (isUnplanned(cause)) meter.tookOverUnplanned(election);
       const { heardMs, id: formerLeaderId } = entry.former ?? {};
       if (formerLeaderId === undefined || formerLeaderId !== former.id) return false;
@@ -240,6 +261,15 @@ export class HistoryWriter implements LeadershipRecorder {
       logger[changeLevel]({ ...fields, cause: describeCause(cause) }, 'took over');
       return false;
     });
+  }
+
+  /** A last will ends the lease of a crashed leader at once, so its record does not expire. */
+  #showsCrash({ hasExpired, seen }: Takeover): boolean {
+    if (seen?.heardMs === undefined) return false;
+    if (hasExpired || seen.hasRestarted) return true;
+    const { members } = this.#options.gossip.members();
+    const facts = members.find(({ contact }) => contact.nodeId === seen.id)?.facts;
+    return facts?.status === 'up' && (facts.suspected || facts.reachability === 'unreachable');
   }
 
   #warnOnce(trouble: string): void {

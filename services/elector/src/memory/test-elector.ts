@@ -96,7 +96,7 @@ export class TestElector implements AsyncDisposable {
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
       raise: refuseOperator,
-      readHistory: refuseOperator,
+      readers: { read: refuseOperator, close: () => undefined },
       random: () => 0.5,
       standbys,
       warn,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
+import { parseElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { planned } from '../term/hand-over-mode.ts';
 import { clusterPath } from './lines.ts';
@@ -73,6 +74,50 @@ test('P16.2: a planned change is not counted although its cause is recorded afte
   await untilLeads(world, b);
   await world.run(10_000);
   assert.equal(b.unplannedCount, 0);
+});
+
+describe('P16.2: without a history that can be read', () => {
+  async function unplannedAfter(act: (scene: Scene) => unknown): Promise<number> {
+    const scene = await threeInLine();
+    const { b, world } = scene;
+    await world.run(2_000);
+    world.etcd.put(Buffer.from(key), '{"herald":2}');
+    await act(scene);
+    await untilLeads(world, b);
+    await world.run(20_000);
+    return b.unplannedCount;
+  }
+
+  test('a crash is counted, because the record expires', async () => {
+    assert.equal(await unplannedAfter(({ a }) => a.crash(Infinity)), 1);
+  });
+
+  test('a step-down is not counted', async () => {
+    assert.equal(await unplannedAfter(({ a }) => a.call(() => candidacyOf(a).stepDown())), 0);
+  });
+});
+
+test('P6.1: readers of histories cost etcd a bounded number of requests', async () => {
+  const world = new World();
+  const a = await join(world, 'a');
+  let [requests, answers] = [0, 0];
+  a.network.disturb(() => void (requests += 1));
+  async function requestsOf(nameOf: (reader: number) => string): Promise<number> {
+    [requests, answers] = [0, 0];
+    for (let reader = 0; reader < 1_000; reader++) {
+      a.call((runtime) =>
+        runtime.leaderships(parseElectionName(nameOf(reader))).then(() => answers++),
+      );
+      await world.run(50);
+    }
+    return requests;
+  }
+  // The renewals of these 50 s are 200 requests, and each read of a history is three.
+  assert.ok((await requestsOf(() => election)) < 900, `${requests} requests`);
+  assert.ok(answers > 990);
+  assert.ok((await requestsOf((reader) => `e${reader}`)) < 1_600, `${requests} requests`);
+  await world.run(200_000);
+  assert.equal(answers, 1_000);
 });
 
 test('P16.3: a record that a standby has vouched for is no sign of life of the leader', async () => {

@@ -1,0 +1,60 @@
+/** P6.1: limits what the readers of histories cost etcd, however many clients ask this elector. */
+import { limits, TokenBucket } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import type { History } from '@herald/wire';
+import { ElectorError } from '../errors.ts';
+import type { Clock } from '../time/clock.ts';
+import { Turns } from '../time/wait.ts';
+
+/** How long an answer is reused. A change is written only after a longer delay (P16.4). */
+const reuseMs = 250;
+/** Each read is three requests to etcd. */
+const reads = { burst: 200, perSecond: 5 };
+
+export class HistoryReaders {
+  readonly #clock: Clock;
+  readonly #read: (election: ElectionName) => Promise<History>;
+  readonly #budget: TokenBucket;
+  readonly #turns = new Turns();
+  readonly #closing = new AbortController();
+  /** The reads that wait, run, or have just ended. */
+  readonly #shared = new Map<ElectionName, { answer: Promise<History>; untilMs: number }>();
+
+  constructor(clock: Clock, read: (election: ElectionName) => Promise<History>) {
+    this.#clock = clock;
+    this.#read = read;
+    this.#budget = new TokenBucket(reads, clock.nowMs());
+  }
+
+  /** @throws ElectorError as `readHistory` does, or if too many reads are waiting */
+  async read(election: ElectionName): Promise<History> {
+    const nowMs = this.#clock.nowMs();
+    for (const [each, { untilMs }] of this.#shared) if (untilMs <= nowMs) this.#shared.delete(each);
+    const known = this.#shared.get(election);
+    if (known !== undefined) return known.answer;
+    if (this.#shared.size >= limits.electionsMax) {
+      throw new ElectorError('ETCD_UNREACHABLE', 'too many histories are being read; try again');
+    }
+    const answer = this.#turns.take(() => this.#admit()).then(() => this.#read(election));
+    const shared = { answer, untilMs: Infinity };
+    this.#shared.set(election, shared);
+    try {
+      return await answer;
+    } finally {
+      shared.untilMs = this.#clock.nowMs() + reuseMs;
+    }
+  }
+
+  /** Fails the reads that still wait. */
+  close(): void {
+    this.#closing.abort();
+  }
+
+  async #admit(): Promise<void> {
+    const closing = this.#closing.signal;
+    while (!this.#budget.take(this.#clock.nowMs())) {
+      if (closing.aborted) throw new ElectorError('CLOSED', 'the elector is closed');
+      await this.#clock.sleep(1_000 / reads.perSecond, closing);
+    }
+  }
+}
