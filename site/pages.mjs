@@ -9,7 +9,7 @@ export const sections = {
     'What it is': 'README.md',
     Install: 'docs/INSTALL.md',
     Compose: 'docs/COMPOSE.md',
-    'Concepts and walkthrough': 'docs/START.md',
+    Concepts: 'docs/START.md',
     'Failover example': 'examples/three-replicas/README.md',
     Alternatives: 'docs/CHOOSE.md',
     FAQ: 'docs/FAQ.md',
