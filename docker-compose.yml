@@ -17,6 +17,10 @@
 #   HERALD_PORT          where the published node answers gRPC on this machine (7410)
 #   HERALD_HTTP_PORT     where it serves the page, /readyz and /metrics on this machine (9410)
 #   HERALD_PORT_PREFIX   all but the last two digits of the other ports on this machine (174)
+#
+# The service runs beside `herald elector`, so the electors keep their variables and HTTP routes. HAProxy is installed
+# on Node's image, so two base images are enough. Containers advertise `own-address`, because looking up the name of a
+# container that is gone blocks a thread for seconds.
 
 # Each container gets minimal privileges and limited resources. It is restarted when it fails, but not after it was
 # stopped by hand.

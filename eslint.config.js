@@ -205,6 +205,7 @@ export default defineConfig([
     'dist-packages/',
     '**/generated/',
     '**/coverage/',
+    'examples/testing/',
     'scripts/pages/',
     'scripts/projects/',
   ]),

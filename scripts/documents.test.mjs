@@ -131,7 +131,7 @@ describe('samples that start etcd', () => {
       .flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
       .filter((entry) => entry.isFile())
       .map((entry) => join(entry.parentPath, entry.name))
-      .filter((path) => !/node_modules|\.test\./.test(path));
+      .filter((path) => !/node_modules|\.test\.ts$/.test(path));
     const found = [...pages, ...named, ...below].flatMap((path) =>
       (readFileSync(path, 'utf8').match(pattern) ?? []).map((version) => ({ path, version })),
     );

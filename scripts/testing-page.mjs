@@ -1,9 +1,10 @@
 /**
- * Follows docs/TESTING.md as a reader does. A block `js save NAME` is saved, and each `$` line of a block `console` is run
- * once. The lines below it must appear in its output, in their order. Durations may differ, and `…` ends a line early.
+ * Follows docs/TESTING.md as a reader does. A block `js save NAME` is saved, a linked file of examples/testing is copied,
+ * and each `$` line of a block `console` is run once. The lines below it must appear in its output, in their order.
+ * Durations may differ, and `…` ends a line early.
  */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { runProgram } from '@herald/testbed';
@@ -31,6 +32,9 @@ export async function followSection(heading, cwd, variables) {
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   for (const [, name, code] of section.matchAll(/^```js save (\S+)\n(.*?)^```$/gms)) {
     writeFileSync(join(cwd, name), code);
+  }
+  for (const [, path, name] of section.matchAll(/\]\(\.\.\/(examples\/testing\/(\S+?))\)/g)) {
+    cpSync(path, join(cwd, name));
   }
   let output;
   for (const [, command, shown] of section.matchAll(/^\$ (.*)\n((?:[^$`].*\n)*)/gm)) {

@@ -1,6 +1,8 @@
 /**
  * Measures the start-up cost of this checkout's published program and client, and optionally of
  * another checkout.
+ *
+ * Leave `NODE_EXTRA_CA_CERTS` unset, because Node reads those certificates at each start.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';

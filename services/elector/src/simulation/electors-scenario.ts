@@ -18,6 +18,9 @@
  *
  * The gossip between these electors is simplified. The guardian's process is left out, and so is the first read of
  * `herald once`, a shortcut by which most of its processes skip the election.
+ *
+ * The real elector runs in the simulator because tests with short real leases fail on busy machines. A broken safety
+ * rule seldom leads to two leaders, so each step is checked.
  */
 import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
