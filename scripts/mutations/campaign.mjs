@@ -112,9 +112,16 @@ export const campaign = [
       [
         'P15.5',
         'a sign-in without an answer holds up the others',
-        'lateMs = 1_000',
+        'lateMs = 2_000',
         'lateMs = 5_000',
       ],
+      [
+        'P15.5',
+        'a sign-in that waits for an election in etcd is sent again',
+        'lateMs = 2_000',
+        'lateMs = 1_000',
+      ],
+      ['P15.5', 'the first sign-in holds up the others', 'former === undefined ? nowMs : ', ''],
       [
         'P15.6',
         'the other members forget the token',

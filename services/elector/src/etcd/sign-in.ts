@@ -51,10 +51,10 @@ export interface Token {
 type Authenticate = (user: EtcdUser) => Promise<string>;
 
 /**
- * After this time a sign-in no longer holds up others, because its member may have fallen silent. A
- * shorter time would add work just when many electors wait for the check of their password.
+ * After this time a sign-in no longer holds up others, because its member may have fallen silent. It
+ * outlasts an election in etcd, because the passwords of many electors are checked just after one.
  */
-const lateMs = 1_000;
+const lateMs = 2_000;
 /** With etcd's default, a token outlasts one call that is lost. */
 const keepAliveMs = 120_000;
 /** Bounds the sign-ins at an etcd that forgets tokens sooner than they are kept alive. */
@@ -149,7 +149,9 @@ export class SignIn {
     const user = { ...this.#options.user() };
     if (!isDeepStrictEqual(user, this.#lastAttempt?.user)) this.#backoff.reset();
     else if (this.#refused && nowMs < this.#refused.untilMs) throw this.#refused.error;
-    const [former, attempt] = [this.#token, { user, awaitedUntilMs: nowMs + lateMs }];
+    const former = this.#token;
+    // A member that has refused a token is alive, but the one of the first sign-in may be silent.
+    const attempt = { user, awaitedUntilMs: former === undefined ? nowMs : nowMs + lateMs };
     this.#lastAttempt = attempt;
     this.#refused = undefined;
     try {

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { endpoints } from './machine.ts';
 import { lost } from './network.ts';
 import { survive } from './ordinary-events.ts';
-import { candidacyOf, join } from './scene.ts';
+import { candidacyOf, join, untilLeads } from './scene.ts';
 import { World } from './world.ts';
 
 const minuteMs = 60_000;
@@ -60,15 +60,35 @@ describe('P15.5: if members have forgotten the token', () => {
     assert.notEqual(signIns.length, 0);
   });
 
-  test('a sign-in that gets no answer does not hold up the next one', async () => {
+  test('a sign-in that waits for an election in etcd is not sent again', async () => {
+    const world = await leaders(1, 5 * minuteMs);
+    const signIns = recordSignIns(world);
+    const { network } = world.machines[0]!;
+    network.disturb(({ method }) => (method === 'authenticate' ? { requestMs: 1_500 } : undefined));
+    world.etcd.model.setPassword('secret');
+    await world.run(6_000);
+    assert.equal(signIns.length, 1);
+  });
+
+  test('a first sign-in at a silent member does not delay the start', async () => {
     const world = worldWith(5 * minuteMs);
+    const a = world.add('a');
+    const signIns = recordSignIns(world);
+    a.network.disturb(({ endpoint }) => (endpoint === signIns[0] ? lost : undefined));
+    await world.until('a second sign-in', () => signIns.length === 2, 1_000);
+    await assert.doesNotReject(untilLeads(world, a));
+  });
+
+  test('a sign-in that gets no answer holds up the next one for 2 s', async () => {
+    const world = worldWith(5 * minuteMs, ['payments'], 10);
     const a = await join(world, 'a');
     const { isLeader } = candidacyOf(a).currentLeadership()!;
     const signIns = recordSignIns(world);
     a.network.disturb(({ endpoint }) => (endpoint === signIns[0] ? lost : undefined));
     world.etcd.model.setPassword('secret');
-    await world.until('a second sign-in', () => signIns.length === 2, 1_700);
-    await world.run(6_000);
+    await world.until('a sign-in', () => signIns.length === 1);
+    await world.until('a second sign-in', () => signIns.length === 2, 2_100);
+    await world.run(12_000);
     assert.ok(isLeader());
     assert.equal(signIns.length, 2);
   });
