@@ -121,7 +121,7 @@ export class EtcdConnection {
     if (this.#signIn === undefined) return undefined;
     this.#signingIn ??= this.#signIn
       .fetch(this.#spentToken, (user) =>
-        this.#authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)),
+        this.authenticate(user, Math.max(timeoutMs, defaults.etcdCallTimeoutMs)),
       )
       .finally(() => {
         this.#signingIn = undefined;
@@ -213,7 +213,7 @@ export class EtcdConnection {
     this.#channel.close();
   }
 
-  async #authenticate({ username: name, password }: EtcdUser, timeoutMs: number): Promise<string> {
+  async authenticate({ username: name, password }: EtcdUser, timeoutMs: number): Promise<string> {
     return (await this.#channel.call('authenticate', { name, password }, timeoutMs)).token;
   }
 }

@@ -190,7 +190,7 @@ export class EtcdSession implements Disposable {
     this.#latencyMs = clock.nowMs() - sentAtMs;
     this.#connections.prefer(connection, startMs);
     if (this.#options.endpoints.length > 1 && this.isOpen(connection)) {
-      this.#signIn?.keepAlive(() => this.#connections.all());
+      this.#signIn?.keepAlive(connection, () => this.#connections.all());
     }
     return response;
   }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { startEtcd } from '@herald/testbed';
+import { eventually, startEtcd } from '@herald/testbed';
 import { Clock, processClock } from '../time/clock.ts';
 import { Etcd } from './etcd.ts';
 
@@ -54,3 +54,25 @@ for (const isKeptAlive of [true, false]) {
     assert.equal(client.leaseRoute.token === token, isKeptAlive);
   });
 }
+
+test('P15.6: an endpoint of another etcd does not replace the token that works', async () => {
+  await using right = await startEtcd();
+  await using wrong = await startEtcd();
+  const options = { access: { user: () => user }, callTimeoutMs: 30_000, random: () => 0 };
+  for (const etcd of [right, wrong]) await etcd.admitOnly(user, 'herald/');
+  // A token names an index of the Raft log, and a member refuses it only once it has reached that.
+  using other = new Etcd({ ...options, endpoints: wrong.endpoints });
+  for (let count = 0; count < 10; count++) await other.grant(60);
+  const clock = new SkippingClock();
+  using client = new Etcd({
+    ...options,
+    endpoints: [...right.endpoints, ...wrong.endpoints],
+    clock,
+  });
+  const { clusterId } = await client.readHistory('herald/mark');
+  const { token } = client.leaseRoute;
+  clock.skippedMs += 120_000;
+  await client.readHistory('herald/mark');
+  await eventually('a new token', () => client.leaseRoute.token !== token);
+  assert.equal((await client.readHistory('herald/mark')).clusterId, clusterId);
+});

@@ -63,8 +63,7 @@ const repairMs = 900_000;
 /** The part of a connection that keeping a token alive needs. */
 interface Member {
   call(method: 'txn', request: object, untilMs: number): Promise<unknown>;
-  dropIfSpent(token: Token, error: unknown): boolean;
-  signIn(timeoutMs: number): Promise<unknown>;
+  authenticate(user: EtcdUser, timeoutMs: number): Promise<string>;
 }
 
 export class SignIn {
@@ -105,8 +104,13 @@ export class SignIn {
     return this.#token;
   }
 
-  /** P15.6: sends the token to all members, if that is due. */
-  keepAlive(members: () => readonly Member[]): void {
+  /**
+   * P15.6: sends the token to all members, if that is due.
+   *
+   * @param inUse Where a forgotten token is replaced. The endpoint that refused it may belong to
+   *   another etcd, whose token would work nowhere else.
+   */
+  keepAlive(inUse: Member, members: () => readonly Member[]): void {
     const [token, nowMs] = [this.#token, this.#options.clock.nowMs()];
     if (!token?.text || nowMs - this.#keptAliveAtMs < keepAliveMs) return;
     this.#keptAliveAtMs = nowMs;
@@ -116,9 +120,9 @@ export class SignIn {
       member
         .call('txn', {}, nowMs + timeoutMs)
         .catch(async (error: unknown) => {
-          if (nowMs - this.#repairedAtMs < repairMs || !member.dropIfSpent(token, error)) return;
+          if (nowMs - this.#repairedAtMs < repairMs || !this.isSpent(token, error)) return;
           this.#repairedAtMs = nowMs;
-          await member.signIn(timeoutMs);
+          await this.fetch(token, (user) => inUse.authenticate(user, timeoutMs));
         })
         // No call depends on this. If a member is needed later, that call reports its trouble.
         .catch(() => undefined);

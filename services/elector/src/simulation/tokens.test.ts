@@ -113,7 +113,9 @@ describe('P15.6: at rest', () => {
       const signIns = recordSignIns(world);
       world.etcd.model.forgetTokensOf(restarted);
       await world.run(2.2 * minuteMs);
-      assert.deepEqual(signIns, [restarted]);
+      assert.equal(signIns.length, 1);
+      await survive(world, 'raftElection', 1);
+      assert.equal(signIns.length, 1);
     });
   }
 
