@@ -95,7 +95,8 @@ describe('herald dev', { skip }, () => {
     await using secure = startDev('--lose-nodes', 'off');
     await using plain = startDev('--lose-nodes', 'off', '--insecure');
     for (const dev of [secure, plain]) await untilPrinted(dev, 'Or kill a process');
-    // Each terminal was pointed at the other cluster before.
+    // Each terminal was pointed at the other cluster before, and at targets that override HERALD_JOIN.
+    const targets = 'export HERALD_ELECTOR=127.0.0.1:1 HERALD_ETCD=http://127.0.0.1:1';
     for (const [dev, other] of [
       [secure, plain],
       [plain, secure],
@@ -107,7 +108,7 @@ describe('herald dev', { skip }, () => {
       for (const command of commands) {
         // `watch` runs until Ctrl-C, and all others end by themselves.
         const pasted = command === 'herald watch' ? `timeout 10 ${command} || true` : command;
-        const script = [commandsOf(other)[0], pointing, pasted].join('\n');
+        const script = [targets, commandsOf(other)[0], pointing, pasted].join('\n');
         const { exit, stdout, stderr } = await runProgram(['sh', '-ec', script], { cwd: '/' });
         assert.equal(exit, 0, `${command}\n${stdout}${stderr}`);
         assert.match(stdout, /demo|elector-\d/, command);

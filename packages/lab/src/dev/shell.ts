@@ -8,6 +8,9 @@ import { labNames } from '../names.ts';
 /** Settings of another cluster, which would contradict those of the script. */
 const otherSettings = [
   'ADDRESS_MAP',
+  'CLUSTER',
+  'ELECTOR',
+  'ETCD',
   'INSECURE',
   'KEYS',
   'TLS_CA',
