@@ -37,7 +37,13 @@ export const historyCommand = (asking: Asking) =>
       const election = parseElectionName(name);
       const { answer, route } = await askStored(asking, context, async (stored) => {
         const { leaderships } = await stored.history(election);
-        return { leaderships, hint: leaderships.length > 0 ? '' : await hintFor(election, stored) };
+        if (leaderships.length > 0) return { leaderships, hint: '' };
+        // `herald once` leaves no history, so the name of its job is no typo.
+        const [hint, job] = await Promise.all([
+          hintFor(election, stored),
+          stored.job(election).catch(() => undefined),
+        ]);
+        return { leaderships, hint: job?.schedule ? '' : hint };
       });
       const { hint, leaderships } = answer;
       if (options.json) print(toLine({ election, leaderships, ...route }));

@@ -147,13 +147,8 @@ async function askElectors<Answer>(
         throw new HeraldClientError('UNREACHABLE', messageOf(error), { cause: error });
       });
       const answer = await question({
-        elections: async () => {
-          const [running, { jobs }] = await Promise.all([
-            runningElections({ client, connection, ...call }),
-            operator.jobs(call).catch(() => ({ jobs: [] })),
-          ]);
-          return [...running, ...jobs.map(({ election }) => election)];
-        },
+        // Without the names of jobs, because an elector reads every job's record to list them.
+        elections: () => runningElections({ client, connection, ...call }),
         history: (election) => historyAt(reached, election, call),
         jobs: async () => (await operator.jobs(call)).jobs,
         job: (election) => operator.job({ election, ...call }),

@@ -135,3 +135,18 @@ test('each command names the elections that exist, if it is given an unknown one
     { pollMs: 500 },
   );
 });
+
+test('the hint for an unknown election does not make an elector read all jobs', async () => {
+  await using one = await start('one', { cluster: 'hinted' });
+  const since = '2020-01-01T00:00:00.000Z';
+  const job = { herald: 1, schedule: '0 3 * * *', timezone: 'UTC', lineage: 0, since, runs: [] };
+  await etcd.ctl('put', 'herald/hinted/.jobs/nightly', JSON.stringify(job));
+  const hintFor = async (name: string): Promise<string> =>
+    (await runHere(createProgram(), ['history', name, '--insecure', '--join', one.address])).stderr;
+  const hint = await eventually(
+    'a hint',
+    async () => /are: .*payments/.exec(await hintFor('x'))?.[0],
+  );
+  assert.equal(hint, 'are: payments');
+  assert.equal(await hintFor('nightly'), '');
+});
