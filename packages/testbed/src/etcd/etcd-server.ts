@@ -123,6 +123,8 @@ interface Layout {
 }
 
 export class EtcdServer extends EtcdCluster {
+  /** The user with all permissions, who exists once `admitOnly` was called. */
+  readonly root = root;
   readonly #layout: Layout;
   /**
    * Snapshot files, each with the credentials that were valid when it was taken, because users are

@@ -13,7 +13,7 @@ import { ElectorError } from '../errors.ts';
 import type { ElectorErrorCode } from '../errors.ts';
 
 /**
- * The refusals that can reach an elector, in the words of etcd 3.4 to 3.6: `api/v3rpc/rpctypes/error.go`, and for those
+ * The refusals that can reach an elector, in the words of etcd 3.4 to 3.7: `api/v3rpc/rpctypes/error.go`, and for those
  * that `server/etcdserver/api/v3rpc/util.go` does not translate, `etcdserver/errors/errors.go`, `auth/store.go` and
  * `lease/lessor.go` below `server/`.
  */

@@ -106,7 +106,7 @@ describe('the model and a real etcd', { concurrency: 2 }, () => {
     for (const text of refusals) assert.ok(outcomes.includes(text), text);
   });
 
-  test('a watch from the compacted revision gets its puts and misses its deletions', async () => {
+  test('a watch from the compacted revision gets its puts, and its deletions only in newer versions', async () => {
     await using twins = await Twins.start();
     const erase = { request_delete_range: { key: Buffer.from('a') } };
     await twins.call(put('a'));
@@ -191,8 +191,9 @@ describe('the model and a real etcd', { concurrency: 2 }, () => {
     const signIn = (password: string) =>
       twins.call(['authenticate', { name: user.username, password }]);
     const forged = { real: 'forged.1', model: 'forged.1' };
+    const needless = twins.traits.ignoresNeedlessToken ? /^ok$/ : /invalid auth token/;
     assert.match(await signIn('first'), /not enabled/);
-    assert.match(await compareAllCalls(twins, forged), /invalid auth token/);
+    assert.match(await compareAllCalls(twins, forged), needless);
     await twins.call(['leaseGrant', { ID: '22', TTL: 900 }]);
     await twins.call(put('held', '22'));
 
@@ -220,28 +221,33 @@ describe('the model and a real etcd', { concurrency: 2 }, () => {
     await server.ctl('auth', 'disable');
     model.setPassword(undefined);
     await twins.alignLogs();
-    assert.match(await compareAllCalls(twins, third), /invalid auth token/);
+    assert.match(await compareAllCalls(twins, third), needless);
     assert.equal(await compareAllCalls(twins, noToken), 'ok');
     assert.match(await signIn('second'), /not enabled/);
   });
 
-  test('reads keep a token alive, and renewals do not', async () => {
+  test('reads keep a token alive, and renewals do only if etcd checks their token', async () => {
     const tokenTtlSeconds = 3;
     const ttlMs = tokenTtlSeconds * 1_000;
     await withTwins({ tokenTtlSeconds }, async (twins) => {
-      const renewing = await switchAuthenticationOn(twins);
+      await switchAuthenticationOn(twins);
       let usedAtMs = performance.now();
+      const renewing = await twins.signIn(user.username, user.password);
       const reading = await twins.signIn(user.username, user.password);
       // Asking whether a token has expired would prolong it, so time has to show it.
       await eventually('twice the TTL to pass', async () => {
         const sentAtMs = performance.now();
         twins.nowMs += sentAtMs - usedAtMs;
-        assert.equal(await before(usedAtMs + ttlMs, () => twins.call(readAll, reading)), 'ok');
+        await before(usedAtMs + ttlMs, async () => {
+          assert.equal(await twins.call(readAll, reading), 'ok');
+          await twins.call(['leaseKeepAlive', { ID: '1' }], renewing);
+        });
         usedAtMs = sentAtMs;
-        await twins.call(['leaseKeepAlive', { ID: '1' }], renewing);
         return twins.nowMs > 2 * ttlMs;
       });
-      assert.match(await compareAllCalls(twins, renewing), /invalid auth token/);
+      const outcome = twins.traits.checksTokenOnRenewal ? /^ok$/ : /invalid auth token/;
+      assert.match(await before(usedAtMs + ttlMs, () => twins.call(readAll, renewing)), outcome);
+      await compareAllCalls(twins, renewing);
     });
   });
 });

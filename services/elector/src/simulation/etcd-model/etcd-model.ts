@@ -1,7 +1,8 @@
 /**
- * etcd 3.4.23 as an elector sees it: one linearizable store with leases, watches, tokens, and the index and term of a
+ * etcd as an elector sees it: one linearizable store with leases, watches, tokens, and the index and term of a
  * Raft log. It is synchronous and has no timers, so its caller decides when things happen. The tests beside it send the
- * same requests to a real etcd and compare the answers.
+ * same requests to a real etcd and compare the answers. It answers like 3.4.23, unless an option or a comment names a
+ * later version.
  *
  * Answers share their keys and values with the store, so callers must not change them.
  *
@@ -56,6 +57,14 @@ export interface EtcdModelOptions {
   readonly tokenTtlMs?: number;
   /** Whether calls about leases need a valid token, as in newer versions. Default: false. */
   readonly checksTokenOnRenewal?: boolean;
+  /** Whether `status` and `memberList` need a valid token, as in newer versions. Default: false. */
+  readonly checksTokenOnStatus?: boolean;
+  /** Whether tokens are ignored while authentication is off, as in newer versions. Default: they are refused. */
+  readonly ignoresNeedlessToken?: boolean;
+  /** Whether a transaction is refused for its first wrong operation, as in newer versions. Default: puts come first. */
+  readonly checksTxnInOrder?: boolean;
+  /** Whether a watch from the compacted revision gets its deletions, as in newer versions. Default: false. */
+  readonly keepsCompactedDeletions?: boolean;
   /** Whether the user is refused `status` while authentication is on, as in some versions. Default: false. */
   readonly isStatusForRoot?: boolean;
 }
@@ -83,7 +92,7 @@ export interface KeyChange {
 
 const memberId = '10276657743932975437';
 
-/** The raft log of a new or restored cluster of one member, at the time of its first answer. */
+/** The raft log of a new cluster of one member, at the time of its first answer. */
 const newLog = { index: 4, term: 2 } as const;
 
 export class EtcdModel {
@@ -98,6 +107,7 @@ export class EtcdModel {
   #store = new Store();
   #log: { index: number; term: number } = { ...newLog };
   #clusterId: string;
+  #hasPassword = false;
 
   constructor(options: EtcdModelOptions) {
     this.#options = options;
@@ -114,7 +124,10 @@ export class EtcdModel {
     }
     checkTxn(request);
     if (this.#propose(token) === 'anonymous') throw refusal('noUser');
-    const result = new Transaction(this.#store, this.#leases).run(request);
+    const result = new Transaction(this.#store, this.#leases).run(
+      request,
+      this.#options.checksTxnInOrder,
+    );
     return { header: this.#commit(), ...result };
   }
 
@@ -122,7 +135,7 @@ export class EtcdModel {
   staleTxn(request: ITxnRequest, revisionsBack: number, token = ''): ITxnResponse {
     assert(isReadOnly(request), 'only a read-only transaction can be stale');
     checkTxn(request);
-    this.#auth.requireUser(token);
+    this.#auth.requireUser(this.#heeded(token));
     const { revision: present, compactedRevision } = this.#store;
     const revision = Math.max(1, compactedRevision, present - revisionsBack);
     const result = new Transaction(this.#store, this.#leases, revision).run(request);
@@ -164,7 +177,8 @@ export class EtcdModel {
   }
 
   status(_request: IStatusRequest = {}, token = ''): IStatusResponse {
-    if (this.#options.isStatusForRoot && this.#auth.requireUser(token) !== 'root') {
+    if (this.#options.checksTokenOnStatus) this.#auth.requireUser(this.#heeded(token));
+    if (this.#options.isStatusForRoot && this.#auth.requireUser(this.#heeded(token)) !== 'root') {
       throw refusal('permissionDenied');
     }
     return {
@@ -181,7 +195,8 @@ export class EtcdModel {
     };
   }
 
-  memberList(_request: IMemberListRequest = {}, _token = ''): IMemberListResponse {
+  memberList(_request: IMemberListRequest = {}, token = ''): IMemberListResponse {
+    if (this.#options.checksTokenOnStatus) this.#auth.requireUser(this.#heeded(token));
     const member = { ID: memberId, name: 'model', peerURLs: [], clientURLs: [], isLearner: false };
     return { header: this.#header(0), members: [member] };
   }
@@ -197,7 +212,7 @@ export class EtcdModel {
    * change keys. Returns a function that cancels the watch.
    */
   watch(request: IWatchCreateRequest, send: Send, token = ''): () => void {
-    const caller = this.#auth.identify(token);
+    const caller = this.#auth.identify(this.#heeded(token));
     if (caller === 'root' || caller === 'user')
       return this.#watchers.open(request, this.#store, send);
     this.#watchers.refuse(caller === 'invalid' ? 'invalidToken' : 'noUser', send);
@@ -242,7 +257,7 @@ export class EtcdModel {
   /** Compacts up to the current revision. */
   compact(): void {
     this.addLogEntries(1);
-    this.#store.compact();
+    this.#store.compact(this.#options.keepsCompactedDeletions);
   }
 
   /** The log grows and the revision does not, as with `etcdctl alarm list`. */
@@ -259,7 +274,8 @@ export class EtcdModel {
     this.#store = store.copy();
     this.#leases.replaceAll(leases);
     this.restart();
-    this.#log = { ...newLog };
+    // Newer versions take the cluster's version from the snapshot, which saves one entry.
+    this.#log = { ...newLog, index: newLog.index - 1 };
     this.#clusterId = options.clusterId ?? this.#clusterId;
   }
 
@@ -267,6 +283,7 @@ export class EtcdModel {
   setPassword(password: string | undefined): void {
     this.addLogEntries(1);
     this.#auth.setPassword(password);
+    this.#hasPassword = password !== undefined;
   }
 
   // The members below are for checks and faults, and need no authentication.
@@ -314,13 +331,17 @@ export class EtcdModel {
     };
   }
 
+  #heeded(token: string): string {
+    return this.#options.ignoresNeedlessToken && !this.#hasPassword ? '' : token;
+  }
+
   #checkLeaseCaller(token: string): void {
-    if (this.#options.checksTokenOnRenewal) this.#auth.requireUser(token);
+    if (this.#options.checksTokenOnRenewal) this.#auth.requireUser(this.#heeded(token));
   }
 
   /** Only an invalid token keeps a write out of the log. All other refusals happen when the entry is applied. */
   #propose(token: string): Caller {
-    const caller = this.#auth.identify(token);
+    const caller = this.#auth.identify(this.#heeded(token));
     if (caller === 'invalid') throw refusal('invalidToken');
     this.addLogEntries(1);
     return caller;

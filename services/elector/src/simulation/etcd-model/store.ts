@@ -101,13 +101,12 @@ export class Store {
     return changes;
   }
 
-  /**
-   * A watch may still start at the compacted revision, but it misses the deletions of that revision, because etcd 3.4.23
-   * has removed their tombstones.
-   */
-  compact(): void {
+  /** A watch may still start at the compacted revision. In older versions it misses the deletions of that revision. */
+  compact(keepsDeletions = false): void {
     this.#compactedRevision = this.#revision;
-    this.#history = this.changesFrom(this.#revision).filter(({ after }) => after !== undefined);
+    this.#history = this.changesFrom(this.#revision).filter(
+      ({ after }) => keepsDeletions || after !== undefined,
+    );
   }
 
   copy(): Store {

@@ -43,10 +43,13 @@ export class Transaction {
     return this.#pastRevision ?? this.#store.revision;
   }
 
-  /** Leaves the changes uncommitted. */
-  run(request: ITxnRequest): Omit<ITxnResponse, 'header'> {
+  /** Leaves the changes uncommitted. Unless `checksInOrder` is set, puts are checked before reads. */
+  run(request: ITxnRequest, checksInOrder = false): Omit<ITxnResponse, 'header'> {
     const branch = this.#select(request);
-    forEachOperation(branch, ({ request_put: put }) => put && this.#checkPut(put));
+    forEachOperation(branch, ({ request_put: put, request_range: range }) => {
+      if (put) this.#checkPut(put);
+      if (range && checksInOrder) this.#checkRange(range);
+    });
     forEachOperation(branch, ({ request_range: range }) => range && this.#checkRange(range));
     return this.#apply(branch);
   }

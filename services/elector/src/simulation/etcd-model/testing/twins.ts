@@ -45,6 +45,24 @@ export interface TwinOptions {
   readonly tokenTtlSeconds?: number;
 }
 
+type Traits = ReturnType<typeof traitsOf>;
+
+/** The options that make the model answer like this version, from etcd's changelogs. */
+function traitsOf(version: string) {
+  const isFrom = (first: string) => version.localeCompare(first, 'en', { numeric: true }) >= 0;
+  /** Each argument is the first release of a minor version that has the change. */
+  const has = (...firsts: string[]) =>
+    firsts.every((first) => isFrom(first) || !isFrom(first.replace(/\d+$/, '0')));
+  const checksAllCalls = has('3.4.42', '3.5.28', '3.6.9');
+  return {
+    checksTokenOnRenewal: checksAllCalls,
+    checksTokenOnStatus: checksAllCalls,
+    checksTxnInOrder: isFrom('3.6.0'),
+    keepsCompactedDeletions: has('3.4.36', '3.5.18'),
+    ignoresNeedlessToken: has('3.4.28', '3.5.10'),
+  };
+}
+
 export class Twins implements AsyncDisposable {
   /** The model's clock stands still unless a test moves it. */
   nowMs = 0;
@@ -55,12 +73,16 @@ export class Twins implements AsyncDisposable {
   readonly outcomes = new Set<string>();
   readonly server: EtcdServer;
   readonly model: EtcdModel;
+  readonly traits: Traits;
   #real: RealEtcd;
+  /** Stays empty unless etcd requires a token for its status. */
+  #rootToken = '';
 
   private constructor(server: EtcdServer, real: RealEtcd, clusterId: string, tokenTtlMs: number) {
     this.server = server;
     this.#real = real;
-    this.model = new EtcdModel({ nowMs: () => this.nowMs, clusterId, tokenTtlMs });
+    this.traits = traitsOf(server.version);
+    this.model = new EtcdModel({ nowMs: () => this.nowMs, clusterId, tokenTtlMs, ...this.traits });
   }
 
   static async start({ tokenTtlSeconds = 300 }: TwinOptions = {}): Promise<Twins> {
@@ -149,20 +171,30 @@ export class Twins implements AsyncDisposable {
     const ignored =
       method === 'leaseTimeToLive' ? hideTimeLeft : (answer: object | string) => answer;
     const call = `${method} ${JSON.stringify(comparable(request))}`;
+    const logIndex = await this.#realLogIndex();
     assert.deepEqual(
       { call, answer: comparable(ignored(model)), logIndex: this.#modelLogIndex() },
-      { call, answer: comparable(ignored(real)), logIndex: await this.#realLogIndex() },
+      { call, answer: comparable(ignored(real)), logIndex },
     );
     this.outcomes.add(typeof model === 'string' ? model : method);
     return { real, model };
   }
 
   async #realLogIndex(): Promise<number> {
-    return Number(((await this.#real.call('status', {})) as IStatusResponse).raftIndex);
+    const ask = () => this.#real.call('status', {}, this.#rootToken) as Promise<IStatusResponse>;
+    const { raftIndex } = await ask().catch(async (error: unknown) => {
+      assert.match(messageOf(error), /user name is empty|invalid auth token/);
+      const { username: name, password } = this.server.root;
+      const answer = await this.#real.call('authenticate', { name, password });
+      this.#rootToken = (answer as { token: string }).token;
+      this.model.addLogEntries(1);
+      return ask();
+    });
+    return Number(raftIndex);
   }
 
   #modelLogIndex(): number {
-    return Number(this.model.status().raftIndex);
+    return Number(this.model.asRoot(() => this.model.status()).raftIndex);
   }
 }
 
