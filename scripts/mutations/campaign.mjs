@@ -12,6 +12,12 @@ export const campaign = [
       'this.#apply(clock.nowMs(), ttlMs',
     ],
     [
+      'P1.2',
+      'a renewal ignores the TTL that etcd returns',
+      'this.#apply(sentAtMs, ttlMs',
+      'this.#apply(sentAtMs, lease.ttlMs',
+    ],
+    [
       'P1.10',
       'the last will is given a later deadline',
       'this.#lease.untilMs, ',
@@ -381,6 +387,7 @@ export const campaign = [
         'TTL: Number(TTL) }',
         'TTL: Number(TTL) > 0 ? Number(TTL) + 1 : 0 }',
       ],
+      ['P1.2', "a proxy's answer to a renewal is trusted", 'TTL } = isProxy', 'TTL } = false'],
     ],
   ),
   editsOf('campaign/lease-keeper.ts', simulation, [

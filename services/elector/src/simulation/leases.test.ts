@@ -44,6 +44,33 @@ describe('a lease', () => {
     });
   }
 
+  test('P1.2: behind a proxy, a renewal counts only for the time that etcd says is left', async (t) => {
+    const world = new World();
+    const { model } = world.etcd;
+    t.mock.method(model, 'memberList', () => ({ header: null, members: [] }));
+    const a = world.add('a');
+    await untilLeads(world, a);
+    const { signal } = candidacyOf(a).currentLeadership()!;
+    const [leaseId] = model.leaseIds();
+    const b = world.add('b');
+    await world.until('b is on standby', () => b.candidacy(election)?.state === 'waiting');
+
+    // The proxy confirms renewals of a's lease that etcd has not seen, and then falls silent.
+    const renew = model.leaseKeepAlive.bind(model);
+    t.mock.method(model, 'leaseKeepAlive', (request: { ID: string }) => {
+      if (request.ID !== String(leaseId)) return renew(request);
+      const { grantedTTL: TTL, header, ID } = model.leaseTimeToLive(request);
+      return { header, ID, TTL };
+    });
+    const endMs = model.leaseEndsAtMs(leaseId!)!;
+    await world.run(endMs - 1_100 - world.time.nowMs);
+    assert.equal(signal.aborted, false);
+    a.network.disturb(() => lost);
+    await world.run(1_100);
+    assert.match((signal.reason as Error).message, /own deadline passed/);
+    await untilLeads(world, b, 1_000);
+  });
+
   test('P1.1: a leader that was paused past its deadline does not lead when it wakes up', async () => {
     const { world, a, b } = await threeInLine();
     const { isLeader } = candidacyOf(a).currentLeadership()!;
