@@ -6,7 +6,14 @@ import { installProject, runDay } from './project.ts';
 
 /** The lease is long, because other tests can stall etcd or the leader for seconds. */
 const shortDay: DayPlan = {
-  setting: { hasNodes: false, seeds: 'balanced', reach: 'all', turnMs: 0, ttlSeconds: 15 },
+  setting: {
+    hasNodes: false,
+    seeds: 'balanced',
+    reach: 'all',
+    turnMs: 0,
+    hasPassword: false,
+    ttlSeconds: 15,
+  },
   events: [
     { kind: 'blue/green deployment', oldAddress: 'is silent' },
     { kind: 'certificates renewed' },

@@ -20,6 +20,10 @@ const balancerAwayMs = 2_000;
 /** Longer than the default lease, so that calls cannot get through on a record from before the event. */
 const restMs = 4_000;
 
+const etcdUser = { username: 'herald', password: 'not-a-secret' };
+/** An unused token ends within the rest between two events. A sign-in costs as much as by etcd's default. */
+const passwordFlags = ['--auth-token-ttl=3', '--bcrypt-cost=10'];
+
 const clients: readonly Habit[] = [
   { name: 'busy-1', pauseMs: 20, workMs: 30 },
   { name: 'busy-2', pauseMs: 100, workMs: 30 },
@@ -92,7 +96,9 @@ export class Fleet implements AsyncDisposable {
       members: 3,
       host: this.#network.address,
       tls: this.#keys.etcdTls,
+      flags: this.#setting.hasPassword ? passwordFlags : [],
     });
+    if (this.#setting.hasPassword) await this.#etcd.admitOnly(etcdUser, 'herald/');
     await this.#copies.start();
     if (this.#setting.hasNodes) await this.#nodes.start();
     await this.#balancer.start();
@@ -183,6 +189,7 @@ export class Fleet implements AsyncDisposable {
       host: machine.address,
       electorPort: ports.elector,
       etcd: this.#etcd!.endpoints,
+      etcdUser: this.#setting.hasPassword ? etcdUser : undefined,
       keys: this.#keys.of('elector'),
       turnMs: this.#setting.turnMs,
       ttlSeconds: this.#setting.ttlSeconds,

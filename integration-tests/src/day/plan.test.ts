@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeEvent, describeSetting, drawDay } from './plan.ts';
 
-const days = Array.from({ length: 100 }, (_, seed) => drawDay(seed));
+const days = Array.from({ length: 300 }, (_, seed) => drawDay(seed));
 
 test('a seed always draws the same day', () => {
   assert.deepEqual(drawDay(7), days[7]);
 });
 
 test('the days have every setting and every event', () => {
-  assert.equal(new Set(days.map(({ setting }) => describeSetting(setting))).size, 16);
+  assert.equal(new Set(days.map(({ setting }) => describeSetting(setting))).size, 32);
   assert.equal(new Set(days.flatMap(({ events }) => events.map(describeEvent))).size, 10);
 });
 

@@ -10,6 +10,8 @@ export interface Setting {
   readonly reach: 'all' | 'seeds';
   /** How long each turn of the service's event loop blocks. 0 for an idle service. */
   readonly turnMs: number;
+  /** etcd always has TLS. With a password, each of its members also forgets a token that is not used there. */
+  readonly hasPassword: boolean;
   /** Default: that of Herald. */
   readonly ttlSeconds?: number;
 }
@@ -38,7 +40,7 @@ const repeatedEvents = 2;
 export function drawDay(seed: number): DayPlan {
   const random = seededRandom(seed);
   const either = <const T>(one: T, other: T): T => (random() < 0.5 ? one : other);
-  const setting: Setting = {
+  const setting = {
     hasNodes: either(true, false),
     seeds: either('balanced', 'list'),
     reach: either('all', 'seeds'),
@@ -55,15 +57,18 @@ export function drawDay(seed: number): DayPlan {
     { kind: 'step-down' },
   ];
   const events = [...possible(), ...pickSome(possible(), repeatedEvents, random)];
-  return { setting, events: pickSome(events, events.length, random) };
+  const ordered = pickSome(events, events.length, random);
+  // A new setting is drawn last, so that a seed keeps its other settings and its events.
+  return { setting: { ...setting, hasPassword: either(true, false) }, events: ordered };
 }
 
-export function describeSetting({ hasNodes, seeds, reach, turnMs }: Setting): string {
+export function describeSetting({ hasNodes, seeds, reach, turnMs, hasPassword }: Setting): string {
   return [
     hasNodes ? 'with nodes' : 'without nodes',
     seeds === 'balanced' ? 'one balanced seed' : 'a list of seeds',
     reach === 'all' ? 'callers reach every member' : 'callers reach only seeds and service',
     turnMs === 0 ? 'an idle service' : `turns of ${turnMs} ms`,
+    hasPassword ? 'etcd with TLS and a password' : 'etcd with TLS',
   ].join(', ');
 }
 

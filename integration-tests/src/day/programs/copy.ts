@@ -13,6 +13,7 @@ export interface CopyOptions {
   readonly host: string;
   readonly electorPort: number;
   readonly etcd: readonly string[];
+  readonly etcdUser?: { readonly username: string; readonly password: string } | undefined;
   readonly keys: string;
   readonly turnMs: number;
   readonly ttlSeconds?: number | undefined;
@@ -27,7 +28,7 @@ export interface Order {
 const servicePort = 8080;
 const loopWorkMs = 200;
 
-const { id, host, electorPort, etcd, keys, turnMs, ttlSeconds } = JSON.parse(
+const { id, host, electorPort, etcd, etcdUser, keys, turnMs, ttlSeconds } = JSON.parse(
   process.argv[2]!,
 ) as CopyOptions;
 
@@ -39,7 +40,7 @@ const elector = await createElector({
   id,
   elections: { [election]: `${host}:${servicePort}` },
   listen: `${host}:${electorPort}`,
-  etcd: [...etcd],
+  etcd: { endpoints: [...etcd], ...(etcdUser && { user: etcdUser }) },
   keys,
   ...(ttlSeconds !== undefined && { ttlSeconds }),
 });
