@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Shared by `run` and `release`: runs steps, and prints their times when the script ends, also after a failure.
+# Shared by the scripts of CI: runs steps, and prints their times when the script ends, also after a failure.
 exec </dev/null
 work=$(mktemp -d)
 times=()

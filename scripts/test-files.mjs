@@ -8,6 +8,7 @@ import { join } from 'node:path';
  */
 const SLOW_TESTS = {
   kubernetes: ['/deploy/kubernetes/'],
+  'other-etcd': ['/behind-proxy.'],
   release: [
     '/deploy/systemd/',
     '/compose-1.',

@@ -15,11 +15,12 @@ import { monotonicNowMs } from '@herald/program/clock';
 import {
   eventually,
   startEtcd,
+  startEtcdProxy,
   Switchboard,
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
-import type { EtcdServer, EtcdUser, TemporaryFolder } from '@herald/testbed';
+import type { EtcdProxy, EtcdServer, EtcdUser, TemporaryFolder } from '@herald/testbed';
 import type { ElectionStatus, StepDownResponse } from '@herald/wire';
 import { connectEtcdPersistently } from '../fixtures/etcd-client.ts';
 import type { EtcdClient } from '../fixtures/etcd-client.ts';
@@ -51,6 +52,8 @@ export interface ClusterOptions {
   readonly nodes?: number;
   /** Default: usual. */
   readonly kind?: ClusterKind;
+  /** Whether electors and their services reach etcd only through two `etcd grpc-proxy`. Needs IPv4. */
+  readonly isBehindProxy?: boolean;
 }
 
 /**
@@ -97,6 +100,7 @@ export class Cluster implements AsyncDisposable {
   readonly network: Switchboard;
   readonly witness: Witness;
   readonly #askEtcd: EtcdClient;
+  readonly #proxies = new Map<string, EtcdProxy>();
   readonly #keys: TemporaryFolder;
   readonly #kind: ClusterKind;
   readonly #etcdUser: EtcdUser | undefined;
@@ -136,6 +140,7 @@ export class Cluster implements AsyncDisposable {
     const name = `faults-${randomBytes(4).toString('hex')}`;
     const cluster = new Cluster(etcd, await temporaryFolder('herald-faults'), name, kind);
     try {
+      if (options.isBehindProxy) await cluster.#startProxies();
       if (kind === 'etcd-users') await etcd.admitOnly(etcdUser);
       await cluster.#layOut(electors, nodes);
       await cluster.#writeKeys();
@@ -186,7 +191,7 @@ export class Cluster implements AsyncDisposable {
   }
 
   isEtcd(name: string): boolean {
-    return this.etcd.members.some((member) => member.name === name);
+    return this.#proxies.has(name) || this.etcd.members.some((member) => member.name === name);
   }
 
   /** The calls to etcd that came from processes other than electors. */
@@ -210,7 +215,7 @@ export class Cluster implements AsyncDisposable {
       prefix: this.#prefix,
       ...known(this.#electorPlaces, id),
       elections: [election, otherElection],
-      etcdEndpoints: this.etcd.endpoints,
+      etcdEndpoints: this.#etcdEndpoints,
       ...(this.#etcdUser !== undefined && { etcdUser: this.#etcdUser }),
       ...this.#joining,
     };
@@ -369,8 +374,22 @@ export class Cluster implements AsyncDisposable {
     this.network.clear();
     await Promise.all(this.processes.map((fixture) => fixture[Symbol.asyncDispose]()));
     await this.network[Symbol.asyncDispose]();
+    for (const proxy of this.#proxies.values()) await proxy[Symbol.asyncDispose]();
     await this.etcd[Symbol.asyncDispose]();
     await this.#keys[Symbol.asyncDispose]();
+  }
+
+  async #startProxies(): Promise<void> {
+    for (const name of ['etcd-proxy-1', 'etcd-proxy-2']) {
+      const proxy = await startEtcdProxy(this.etcd);
+      this.#proxies.set(name, proxy);
+      this.network.assign(Number(new URL(proxy.endpoint).port), name, this.#host);
+    }
+  }
+
+  get #etcdEndpoints(): readonly string[] {
+    const proxied = [...this.#proxies.values()].map(({ endpoint }) => endpoint);
+    return proxied.length > 0 ? proxied : this.etcd.endpoints;
   }
 
   /** Ports are taken from below the ephemeral range, so that a restarted process can bind them again. */

@@ -1,0 +1,40 @@
+/** A real `etcd grpc-proxy` in front of all members of an etcd that has no TLS. */
+import { eventually } from '../eventually.ts';
+import { takeFreePorts } from '../network/free-ports.ts';
+import { startProgram } from '../program/program.ts';
+import { TestbedError } from '../testbed-error.ts';
+import type { EtcdServer } from './etcd-server.ts';
+import { etcdctl, etcdEnvironment } from './etcdctl.ts';
+
+export interface EtcdProxy extends AsyncDisposable {
+  /** The URL for its clients. */
+  readonly endpoint: string;
+}
+
+/** Resolves when a read passes through the proxy. */
+export async function startEtcdProxy({ endpoints, source }: EtcdServer): Promise<EtcdProxy> {
+  const [port] = await takeFreePorts(1);
+  const endpoint = `http://127.0.0.1:${port}`;
+  const { host } = new URL(endpoint);
+  const program = startProgram(
+    [
+      ...[source.kind === 'binary' ? source.path : 'etcd', 'grpc-proxy', 'start'],
+      ...[`--listen-addr=${host}`, `--advertise-client-url=${host}`],
+      `--endpoints=${endpoints.join(',')}`,
+    ],
+    { name: 'grpc-proxy', env: etcdEnvironment(), keptLinesMax: 100 },
+  );
+  const end = async (): Promise<void> => {
+    await program.stop({ signal: 'SIGKILL' });
+  };
+  try {
+    await eventually('the proxy to answer', async () => {
+      if (program.exit !== undefined) throw new TestbedError('failed', program.describeEnd());
+      return (await etcdctl(endpoint, 'get', 'x').catch(() => undefined)) !== undefined;
+    });
+  } catch (error) {
+    await end();
+    throw error;
+  }
+  return { endpoint, [Symbol.asyncDispose]: end };
+}
