@@ -156,7 +156,7 @@ export class EtcdServer extends EtcdCluster {
     }));
     const state = { token: firstToken, access: { tls: tls?.client } };
     const joined = new Set<string>();
-    const common = [`--bcrypt-cost=${bcryptCost}`, ...flags, ...(tls ? tlsFlags(tls.server) : [])];
+    const common = [`--bcrypt-cost=${bcryptCost}`, ...(tls ? tlsFlags(tls.server) : []), ...flags];
     const members = places.map(
       (place) =>
         new EtcdMember({
