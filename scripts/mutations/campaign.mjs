@@ -151,6 +151,11 @@ export const campaign = [
     [['P6.1', 'leases wait behind other calls on one connection', "open('lease')", 'this.#data']],
   ),
   editsOf(
+    'campaign/control-loop.ts',
+    ['simulation/planned-change'],
+    [['P5.8', 'every change retracts at once', 'if (campaign.hasFailedCheck) ', '']],
+  ),
+  editsOf(
     'etcd/edits.ts',
     ['etcd/edits', 'etcd/etcd'],
     [
@@ -452,8 +457,8 @@ export const campaign = [
       [
         'P4.3',
         'a step-down is not published if etcd does not answer',
-        'if (this.#ticket !== undefined) this.publisher.retract(this.#ticket.version);',
-        '',
+        'this.publisher.retract(this.#ticket.version, this.hasFailedCheck);',
+        'return;',
       ],
       [
         'P2.4',

@@ -87,8 +87,8 @@ export const client = [
     [
       'P12.4',
       "a client's own pause aborts a call that has its answer",
-      'startPatientTimer(parts.clock, lastAnswerMs, abort)',
-      'parts.clock.startTimer(lastAnswerMs, abort)',
+      'startPatientTimer(this.#followed.parts.clock, stepMs, next)',
+      'this.#followed.parts.clock.startTimer(stepMs, next)',
     ],
   ]),
   editsOf('packages/client/src/discovery/second-opinions.ts', cost, [
@@ -168,12 +168,20 @@ export const client = [
     ['P5.2', 'a wait outlasts its call', 'resolve(undefined);', ''],
   ]),
   editsOf(
-    'packages/client/src/work/work.ts',
-    ['packages/client/src/http/last-answer'],
+    'packages/client/src/leader/signs-of-life.ts',
+    ['packages/client/src/http/last-answer', 'packages/client/src/grpc-native/hand-over'],
     [
-      ['P5.8', 'a hand-over aborts a POST', 'if (mayBeValid && ', 'if (false && '],
-      ['P5.8', 'missed renewals abort a POST', ' || !monitor.seesRenewals', ''],
-      ['P5.8', 'a POST waits for a silent leader', 'if (mayBeValid && ', 'if ('],
+      ['P5.8', 'a hand-over aborts a POST', ' || atMs < signs.validUntilMs', ''],
+      ['P5.8', 'missed renewals abort a POST', ' || !seesRenewals', ''],
+      ['P5.8', 'a POST waits for a silent leader', ' && isAlive ?', ' ?'],
+      ['P5.8', 'a late retraction is a sign of life', ' && issuedMs < before.validUntilMs', ''],
+      ['P5.8', 'a POST waits for a hung service', 'signs.hasFailedCheck === true || ', ''],
+      [
+        'P5.11',
+        'a stub waits for ever',
+        'retractedAtMs + defaults.timeoutMs',
+        'retractedAtMs + 1e9',
+      ],
     ],
   ),
   editsOf(
@@ -413,7 +421,7 @@ export const client = [
       [
         'P12.3',
         'the news of a successor aborts a call that is being answered',
-        'if (idempotent) this.#abort',
+        'if (rules.idempotent) this.#abort',
         'if (true) this.#abort',
       ],
     ],

@@ -35,15 +35,18 @@ export const withLeader: OpenFront = (copies) => {
   const client = clientOf(copies);
   return {
     pay: (id) =>
-      client.withLeader(async ({ address }, { headers, signal }) => {
-        const response = await fetch(`http://${address}/${id}`, {
-          method: 'POST',
-          headers,
-          signal,
-        });
-        NotLeaderError.throwIfRefused(response);
-        await paid(response);
-      }),
+      client.withLeader(
+        async ({ address }, { headers, signal }) => {
+          const response = await fetch(`http://${address}/${id}`, {
+            method: 'POST',
+            headers,
+            signal,
+          });
+          NotLeaderError.throwIfRefused(response);
+          await paid(response);
+        },
+        { lastAnswerMs: 5_000 },
+      ),
     close: () => client.close(),
   };
 };

@@ -9,7 +9,12 @@ import type { KnownRecord, Requirement } from './leader/belief.ts';
 import { PendingCall } from './call/call.ts';
 import { askInTurn } from './discovery/ask-in-turn.ts';
 import type { Election } from './election.ts';
-import { parseCall, parseRequirement, parseYesNo } from './options/client-options.ts';
+import {
+  parseCall,
+  parseLastAnswerMs,
+  parseRequirement,
+  parseYesNo,
+} from './options/client-options.ts';
 import type {
   CallOptions,
   ConvergenceOptions,
@@ -24,6 +29,7 @@ import { createFetch } from './http/fetch.ts';
 import type { LeaderFetch } from './http/request.ts';
 import { harmless } from './hooks.ts';
 import { LeaderWatch } from './leader/leader-watch.ts';
+import { successorDueInMs } from './leader/signs-of-life.ts';
 import { Monitor } from './discovery/monitor.ts';
 import { onAbort } from './base/on-abort.ts';
 import type { ClientParts, Followed } from './work/followed.ts';
@@ -42,9 +48,16 @@ const noOptions: GetLeaderOptions = {};
 /** Whether the user has set `timeoutMs` for the client of an election. */
 export let setsTimeout: (election: Election) => boolean;
 
+/** For how much longer a successor of a leader that has retracted its record is expected (P5.11). */
+export let awaitsSuccessorMs: (election: Election) => number;
+
 export class FollowedElection implements Election {
   static {
     setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
+    awaitsSuccessorMs = (election) =>
+      #parts in election
+        ? successorDueInMs(election.#followed.belief.signs, election.#parts.clock.nowMs())
+        : 0;
   }
 
   readonly fetch: LeaderFetch;
@@ -217,11 +230,14 @@ export class FollowedElection implements Election {
 
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
   #work<T>(work: OwnWork<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
-    const idempotent = parseYesNo(options.idempotent, 'idempotent');
+    const rules = {
+      idempotent: parseYesNo(options.idempotent, 'idempotent'),
+      lastAnswerMs: parseLastAnswerMs(options.lastAnswerMs ?? this.#parts.delays.lastAnswerMs),
+    };
     return this.#lead(
       'withLeader',
       options,
-      (call, leader, known) => runAt(this.#followed, call, work, idempotent, leader, known),
+      (call, leader, known) => runAt(this.#followed, call, work, rules, leader, known),
       limit,
     );
   }

@@ -59,6 +59,7 @@ const leaderRecord = converted(
     leader: optional(leader),
     vacancy: optional(message({ unknownHolder: bool })),
     validityMs: validity,
+    failedCheck: optional(bool),
   }),
   (record: LeaderRecord) => {
     const { election, version, issuer } = record;
@@ -69,16 +70,25 @@ const leaderRecord = converted(
       leader: undefined,
       vacancy: undefined,
       validityMs: 0,
+      failedCheck: undefined,
     };
     return record.kind === 'leader'
-      ? { ...base, leader: record.leader, validityMs: record.validityMs }
+      ? {
+          ...base,
+          leader: record.leader,
+          validityMs: record.validityMs,
+          failedCheck: record.hasFailedCheck,
+        }
       : { ...base, vacancy: { unknownHolder: record.unknownHolder ?? false } };
   },
-  ({ election, version, issuer, leader, vacancy, validityMs }): LeaderRecord => {
+  ({ election, version, issuer, leader, vacancy, validityMs, failedCheck }): LeaderRecord => {
     // A record with both a leader and a vacancy is rejected. Decoders would disagree about which of
     // the two wins, but a record must mean the same to every reader.
     if (leader && vacancy) throw new WireError('MALFORMED', 'claim', 'is made twice');
-    if (leader) return { kind: 'leader', election, version, issuer, leader, validityMs };
+    if (leader) {
+      const claim = { kind: 'leader', election, version, issuer, leader, validityMs } as const;
+      return failedCheck === true ? { ...claim, hasFailedCheck: true } : claim;
+    }
     if (!vacancy) throw missing('leader');
     const vacant = { kind: 'vacancy', election, version, issuer } as const;
     return vacancy.unknownHolder ? { ...vacant, unknownHolder: true } : vacant;

@@ -8,6 +8,7 @@ export interface Delays {
   readonly hedgeDelayMs: number;
   readonly backoffBaseMs: number;
   readonly backoffCapMs: number;
+  readonly lastAnswerMs: number;
 }
 
 /** The values of the client's options that a program leaves out. */
@@ -37,6 +38,12 @@ export const defaults: Delays = {
   backoffBaseMs: 20,
   /** Longest back-off. On average a client waits half of it, so it sends 4 requests a second while no node answers. */
   backoffCapMs: 500,
+  /**
+   * How long work that is not idempotent may continue after its leader was replaced. News of a successor can overtake
+   * the former leader's last answer or its refusal. The time covers one lost packet. It is not longer, because some
+   * work ends only by its signal.
+   */
+  lastAnswerMs: 500,
 };
 
 /** The bounds on a client's options, and on what it keeps in memory. */
@@ -73,13 +80,6 @@ export const clientLimits = {
   /** Connections that a shared transport keeps open. A client's own transport keeps two to members. */
   channelsMax: 64,
 } as const;
-
-/**
- * How long work that is not idempotent may continue after its leader was replaced. News of a successor can overtake the
- * former leader's last answer or its refusal, and aborting would fail a call that is about to succeed. The time covers
- * one lost packet.
- */
-export const lastAnswerMs = 500;
 
 export const handOverTuning = {
   /**

@@ -1,5 +1,5 @@
 /**
- * Tracks who needs the leader of one election: pending calls, and followers such as `watchLeader`.
+ * Tracks who needs the leader of one election: pending calls, running work, and followers such as `watchLeader`.
  * It also keeps the time of the last call. From these it decides how long a node is watched, and
  * which version the next search must find.
  *
@@ -17,6 +17,7 @@ export class Demand {
   /** Each pending call, with the function that ends its wait. */
   readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
   #followers = 0;
+  #runningWork = 0;
   #askedSinceMs = 0;
   #askedAtMs = -Infinity;
 
@@ -31,8 +32,10 @@ export class Demand {
    * most `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does
    * not open a new watch for each call.
    */
-  get endsAtMs(): number {
+  endsAtMs(nowMs: number): number {
     if (this.#followers + this.#waiting.size > 0) return Infinity;
+    // The end of work sets no timer, because that would cost each call more than the rest of it.
+    if (this.#runningWork > 0) return nowMs + tuning.keepMinMs;
     const askedForMs = this.#askedAtMs - this.#askedSinceMs;
     return this.#askedAtMs + Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, askedForMs));
   }
@@ -40,6 +43,14 @@ export class Demand {
   addQuestion(nowMs: number): void {
     if (nowMs - this.#askedAtMs > tuning.keepMaxMs) this.#askedSinceMs = nowMs;
     this.#askedAtMs = nowMs;
+  }
+
+  /** @returns A function to be called once, when the work has ended. */
+  addWork(): () => void {
+    this.#runningWork++;
+    return () => {
+      this.#runningWork--;
+    };
   }
 
   /** @returns A function, to be called once, that removes the follower and returns whether it was the last one. */

@@ -103,6 +103,16 @@ export class Monitor {
   }
 
   /**
+   * Keeps the record up to date while work runs, whose signal depends on it.
+   *
+   * @returns A function to be called once, when the work has ended.
+   */
+  keepFreshForWork(nowMs: number): () => void {
+    this.keepFresh(nowMs);
+    return this.#demand.addWork();
+  }
+
+  /**
    * Keeps the record up to date for a follower.
    *
    * @returns A function, to be called once, that removes the follower.
@@ -208,7 +218,7 @@ export class Monitor {
   #advance(): void {
     const { clock, closing } = this.#parts;
     const nowMs = clock.nowMs();
-    const { endsAtMs } = this.#demand;
+    const endsAtMs = this.#demand.endsAtMs(nowMs);
     if (closing.aborted || nowMs >= endsAtMs) {
       this.stop();
       return;

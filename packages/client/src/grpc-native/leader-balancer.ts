@@ -3,7 +3,7 @@
  * using the old connection until the new one is ready, and for ever if there is no new address. But a former leader
  * must get no call that began after its replacement was known. So this policy releases the old connection at once.
  * Calls in progress may finish on it, and new calls wait for the new connection. While there is no leader, they fail
- * with the resolver's reason.
+ * with the resolver's reason, unless the resolver expects a successor.
  *
  *   nobody ──address──► following ──other address──► following
  *      ▲                    │
@@ -26,6 +26,9 @@ export const loadBalancingConfig = [{ [policyName]: {} }];
 
 /** The attribute of an address that holds the version of the leader's record, as text. */
 export const versionAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_version`;
+
+/** Set together with an error while a successor is expected. Calls then wait instead of failing. */
+export const waitAttribute = `${experimental.SUBCHANNEL_ARGS_EXCLUDE_KEY_PREFIX}.herald_wait`;
 
 /** The policy has nothing to configure. */
 export class LeaderPolicyConfig implements experimental.TypedLoadBalancingConfig {
@@ -73,6 +76,14 @@ export class LeaderBalancer implements experimental.LoadBalancer {
     }
     const error = endpoints.ok ? { details: `no address: ${resolutionNote}` } : endpoints.error;
     this.#disconnect();
+    if (options[waitAttribute] === true) {
+      this.#helper.updateState(
+        connectivityState.CONNECTING,
+        new experimental.QueuePicker(this),
+        null,
+      );
+      return true;
+    }
     const picker = new experimental.UnavailablePicker(error);
     this.#helper.updateState(connectivityState.TRANSIENT_FAILURE, picker, error.details);
     return true;

@@ -8,9 +8,12 @@ import type { ChannelOptions } from '@grpc/grpc-js';
 import { formatVersion } from '@herald/core';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
+import { awaitsSuccessorMs } from '../followed-election.ts';
+import { systemClock } from '../base/clock.ts';
+import type { CancelTimer } from '../base/clock.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
 import type { LeaderFacts } from '../leader/results.ts';
-import { loadBalancingConfig, versionAttribute } from './leader-balancer.ts';
+import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';
 import { sharedElection } from './sources.ts';
 import type { ElectionSource, SharedClientOptions } from './sources.ts';
 import { fromUri } from './target.ts';
@@ -63,6 +66,7 @@ class LeaderResolver implements experimental.Resolver {
   #following: { readonly election: Election; readonly stopping: AbortController } | undefined;
   /** Why the client has no record. */
   #trouble: HeraldClientError | undefined;
+  #cancelWait: CancelTimer = () => undefined;
 
   /** @throws HeraldClientError `INVALID_ARGUMENT`, out of the constructor of the user's stub. */
   constructor(
@@ -111,6 +115,7 @@ class LeaderResolver implements experimental.Resolver {
       this.#report(election);
     });
     onAbort(stopping.signal, () => {
+      this.#cancelWait();
       unfollow();
       giveBack();
     });
@@ -131,7 +136,9 @@ class LeaderResolver implements experimental.Resolver {
     }
   }
 
-  #report({ isClosed, leader }: Election): void {
+  #report(followed: Election): void {
+    const { isClosed, leader } = followed;
+    this.#cancelWait();
     const { election } = this.#target;
     if (isClosed) {
       const message = `the Herald client that follows ${election} was closed; close it after the channels that follow it`;
@@ -144,7 +151,10 @@ class LeaderResolver implements experimental.Resolver {
       this.#reportNobody(new HeraldClientError('NO_LEADER', message));
     } else if (leader.status === 'expired' && !this.#settings.allowExpired) {
       const message = `the leader of ${election} that is known (epoch ${String(leader.epoch)}) has not been renewed for ${String(Math.round(leader.ageMs))} ms: check that electors run, reach etcd, and are linked to the nodes; allowExpired calls it all the same`;
-      this.#reportNobody(new HeraldClientError('EXPIRED', message));
+      const waitMs = awaitsSuccessorMs(followed);
+      if (waitMs > 0)
+        this.#cancelWait = systemClock.startTimer(waitMs, () => this.#report(followed));
+      this.#reportNobody(new HeraldClientError('EXPIRED', message), waitMs > 0);
     } else {
       this.#reportLeader(leader);
     }
@@ -166,10 +176,11 @@ class LeaderResolver implements experimental.Resolver {
     this.#notifyListener({ ok: true, value: [{ addresses: [{ host, port }] }] }, attributes);
   }
 
-  #reportNobody({ code: reason, message: details }: HeraldClientError): void {
+  #reportNobody({ code: reason, message: details }: HeraldClientError, isWaiting = false): void {
     const metadata = new Metadata();
     metadata.set(reasonKey, reason);
-    this.#notifyListener({ ok: false, error: { code: status.UNAVAILABLE, details, metadata } }, {});
+    const error = { code: status.UNAVAILABLE, details, metadata };
+    this.#notifyListener({ ok: false, error }, { [waitAttribute]: isWaiting });
   }
 
   #notifyListener(

@@ -1,28 +1,40 @@
 /** How long a POST waits for a leader that was replaced. The sockets are real, and the client's time is virtual. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
+import { parseNodeId } from '@herald/core';
+import type { LeaderClaim } from '@herald/core';
 import { eventually } from '@herald/testbed';
+import type { Client } from '../client.ts';
 import type { HeraldClientError } from '../errors.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
 import { serve } from '../test-support/http-service.ts';
 
-async function postThatWaits(t: TestContext) {
+type Post = (client: Client) => Promise<Response>;
+
+const post = { method: 'POST', body: 'order' };
+
+async function postThatWaits(t: TestContext, send: Post = (client) => client.fetch('/', post)) {
   let response: ServerResponse | undefined;
   const { address, kill } = await serve((_request, each) => (response = each));
   const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 10_000 });
   t.after(kill);
   t.after(() => client.close());
-  client.follow(() => undefined);
   const node = network.at('a:1');
   let renewal = 0;
-  const renew = (validityMs = 3_000): void => {
+  const renew = (validityMs = 3_000, more: Partial<LeaderClaim> = {}): void => {
     const record = claim(7, { renewal: renewal++, validityMs });
-    node.hold({ ...record, leader: { ...record.leader, address } });
+    node.hold({
+      ...record,
+      issuer: record.leader.id,
+      leader: { ...record.leader, address },
+      ...more,
+    });
   };
   renew();
-  const outcome = client.fetch('/', { method: 'POST', body: 'order' }).then(
+  const outcome = send(client).then(
     (answer) => answer.text(),
     (error: unknown) => (error as HeraldClientError).code,
   );
@@ -66,4 +78,75 @@ test('P5.8: a POST waits if the client has missed the renewals, because its memb
   renew();
   node.behaviour = behaviour;
   assert.equal(await answerAfterChange(5_000), 'booked');
+});
+
+test('P5.8: a POST waits for a leader that retracted its record in time, however late its successor is', async (t) => {
+  const { clock, renew, answerAfterChange } = await postThatWaits(t);
+  await clock.advance(1_000);
+  renew(0);
+  await clock.advance(4_000);
+  assert.equal(await answerAfterChange(3_000), 'booked');
+});
+
+test('P5.8: a retraction is no sign of life after the record has expired, or others have vouched', async (t) => {
+  for (const isVouchedFor of [false, true]) {
+    const { clock, renew, answerAfterChange } = await postThatWaits(t);
+    if (isVouchedFor) renew(3_000, { issuer: parseNodeId('standby') });
+    await clock.advance(isVouchedFor ? 2_000 : 3_100);
+    renew(0);
+    await clock.advance(2_000);
+    assert.equal(await answerAfterChange(510), 'ABORTED');
+  }
+});
+
+const withLeader =
+  (options: { lastAnswerMs?: number }): Post =>
+  (client) =>
+    client.withLeader(
+      ({ address }, { signal }) => fetch(`http://${address}/`, { ...post, signal }),
+      options,
+    );
+
+test('P5.8: nothing waits for more than 500 ms after a failed health check', async (t) => {
+  for (const send of [undefined, withLeader({ lastAnswerMs: 8_000 })]) {
+    const { clock, renew, answerAfterChange } = await postThatWaits(t, send);
+    renew(0, { hasFailedCheck: true });
+    await clock.advance(400);
+    assert.equal(await answerAfterChange(110), 'ABORTED');
+  }
+});
+
+test('P5.8: the work of withLeader waits for lastAnswerMs, which is 500 by default', async (t) => {
+  for (const [options, delayMs, expected] of [
+    [{}, 490, 'booked'],
+    [{}, 510, 'ABORTED'],
+    [{ lastAnswerMs: 1_700 }, 1_690, 'booked'],
+    [{ lastAnswerMs: 1_700 }, 1_710, 'ABORTED'],
+  ] as const) {
+    const { answerAfterChange } = await postThatWaits(t, withLeader(options));
+    assert.equal(await answerAfterChange(delayMs), expected, `${delayMs} ms`);
+  }
+});
+
+test('running work keeps the watch open, which ends soon after the work', async (t) => {
+  const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
+  t.after(() => client.close());
+  const node = network.at('a:1');
+  node.hold(claim(7));
+  const streaming = client.withLeader(
+    async ({ epoch }, { signal }) => {
+      if (epoch === 7n) await once(signal, 'abort');
+      signal.throwIfAborted();
+      return epoch;
+    },
+    { idempotent: true },
+  );
+  let epoch: bigint | undefined;
+  void streaming.then((each) => (epoch = each));
+  await clock.advance(100_000);
+  node.hold(claim(8));
+  await clock.advance(100);
+  assert.equal(epoch, 8n);
+  await clock.advance(5_000);
+  assert.equal(clock.pendingTimers, 0);
 });

@@ -17,6 +17,8 @@
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
+import { noSigns, withRecord } from './signs-of-life.ts';
+import type { SignsOfLife } from './signs-of-life.ts';
 import type { Targets } from './targets.ts';
 
 /** Where a record came from. */
@@ -72,6 +74,7 @@ export class Belief {
   readonly #parts: BeliefParts;
   readonly #listeners = new Set<() => void>();
   #known: KnownRecord | undefined;
+  #signs = noSigns;
   #confirmedAtMs = -Infinity;
   /** The last version that was known before the lineage was raised. */
   #beforeRaise: Version | undefined;
@@ -83,6 +86,11 @@ export class Belief {
 
   get known(): KnownRecord | undefined {
     return this.#known;
+  }
+
+  /** What the records have shown of the leader that `known` names. */
+  get signs(): SignsOfLife {
+    return this.#signs;
   }
 
   /** When a node last confirmed that there is nothing newer. */
@@ -161,6 +169,11 @@ export class Belief {
     const address =
       record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
     this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
+    const isSame = known?.epoch === version.epoch && known.lineage === version.lineage;
+    this.#signs =
+      record.kind === 'leader'
+        ? withRecord(isSame ? this.#signs : noSigns, record, this.#known)
+        : noSigns;
     this.#confirmedAtMs = receivedAtMs;
     this.#notifyListeners();
     return 'newer';
@@ -173,6 +186,7 @@ export class Belief {
   recheckTrust(): void {
     if (this.#known === undefined || this.objectionTo(this.#known.sealed) === undefined) return;
     this.#known = undefined;
+    this.#signs = noSigns;
     this.#confirmedAtMs = -Infinity;
     this.#notifyListeners();
   }

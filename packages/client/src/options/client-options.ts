@@ -56,6 +56,8 @@ export interface ClientOptions extends SecurityOptions {
   readonly backoffBaseMs?: number;
   /** Longest back-off, in milliseconds. Default: 500. */
   readonly backoffCapMs?: number;
+  /** The default of `lastAnswerMs` for `withLeader`. It also applies to a request of `fetch` to a leader that fell silent. Default: 500. */
+  readonly lastAnswerMs?: number;
   /**
    * The addresses that a leader may have: patterns of `host:port`, with `*` for any characters but a colon, or a
    * function that is given the address. Records of leaders elsewhere are ignored. Default: any address, as long as the
@@ -126,6 +128,12 @@ export interface WithLeaderOptions extends GetLeaderOptions {
    * the connection was lost or the leader was replaced. Default: false.
    */
   readonly idempotent?: boolean;
+  /**
+   * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
+   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. After a
+   * failed health check the wait is 500 at most. Default: the client's `lastAnswerMs`.
+   */
+  readonly lastAnswerMs?: number;
 }
 
 export interface WatchLeaderOptions {
@@ -163,11 +171,17 @@ export function parseDelays(options: Partial<Delays>): Delays {
     hedgeDelayMs: delay('hedgeDelayMs', 1),
     backoffBaseMs: delay('backoffBaseMs', clientLimits.backoffMinMs),
     backoffCapMs: delay('backoffCapMs', clientLimits.backoffMinMs),
+    lastAnswerMs: parseLastAnswerMs(options.lastAnswerMs ?? defaults.lastAnswerMs),
   };
   if (delays.backoffCapMs < delays.backoffBaseMs) {
     throw invalid('backoffCapMs', 'must not be less than backoffBaseMs');
   }
   return delays;
+}
+
+/** @throws HeraldClientError `INVALID_ARGUMENT` */
+export function parseLastAnswerMs(value: unknown): number {
+  return checked(() => takeDuration(value, 'lastAnswerMs', 1));
 }
 
 /**

@@ -35,6 +35,7 @@ export const checkNames = {
     hedgeDelayMs: true,
     backoffBaseMs: true,
     backoffCapMs: true,
+    lastAnswerMs: true,
     allowTargets: true,
     addressMap: true,
     http: true,
@@ -50,7 +51,11 @@ export const checkNames = {
     pinnedTo: true,
   }),
   getLeader: optionCheck<GetLeaderOptions>('getLeader', leaderNames),
-  withLeader: optionCheck<WithLeaderOptions>('withLeader', { ...leaderNames, idempotent: true }),
+  withLeader: optionCheck<WithLeaderOptions>('withLeader', {
+    ...leaderNames,
+    idempotent: true,
+    lastAnswerMs: true,
+  }),
   watchLeader: optionCheck<WatchLeaderOptions>('watchLeader', {
     signal: true,
     includeRenewals: true,

@@ -8,8 +8,10 @@ import { NotLeaderError } from '../call/work-failure.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import { claim, electorOf, failureOf, fixture, vacancy } from '../test-support/fixture.ts';
 import type { Fixture } from '../test-support/fixture.ts';
-import { clientLimits, lastAnswerMs } from '../base/tuning.ts';
+import { clientLimits, defaults } from '../base/tuning.ts';
 import type { WorkContext } from './work.ts';
+
+const { lastAnswerMs } = defaults;
 
 const seeds = ['a:1', 'b:1', 'c:1'];
 

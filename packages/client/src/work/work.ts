@@ -9,15 +9,10 @@
  *    └───follow, or───┴──refused by this leader, or idempotent
  *        back off
  *
- * Rule P5.8: If a leader is replaced while its record is valid, as in a planned change, `client.fetch` waits for the
- * answer to a request that it has sent and cannot repeat, up to the call's limit. If the record had expired, it waits
- * 500 ms. A client without a working watch may have missed renewals, so it takes the record for valid. The signal of
- * `withLeader` aborts after 500 ms in both cases.
- *
  * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
  * idempotent work, until its record is renewed, replaced or expired.
  */
-import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
+import { messageOf, parseEpoch, tryRead } from '@herald/core';
 import type { Address, Version } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from '../call/retry-policy.ts';
@@ -34,14 +29,16 @@ import type { LeaderResult } from '../leader/results.ts';
 import { causesOf } from '../base/thrown.ts';
 import type { Fields } from '../base/thrown.ts';
 import { announcesHandOver } from '../call/time-limit.ts';
-import { lastAnswerMs } from '../base/tuning.ts';
+import { defaults } from '../base/tuning.ts';
+import { patienceMs } from '../leader/signs-of-life.ts';
+import type { Replacement } from '../leader/signs-of-life.ts';
 import type { Reading, WorkFailure } from '../call/work-failure.ts';
 
 /** The second argument of the work. */
 export interface WorkContext {
   /**
    * Aborts when the leader is replaced or resigns, and when the call ends. If the leader is gone
-   * and the work is not idempotent, the abort waits 500 ms, because an answer may be on its way.
+   * and the work is not idempotent, the abort waits for `lastAnswerMs`, because an answer may be on its way.
    * Pass the signal on to the work's requests: the work is not retried until it has ended, and its
    * result is discarded after the deadline. The signal never aborts once the work has returned. So
    * if a stream should end when the leader changes, read it inside the work.
@@ -67,6 +64,12 @@ export interface OwnWorkContext extends WorkContext {
   awaitsAnswer?: () => boolean;
 }
 
+/** The options of `withLeader` that decide what happens to work whose leader is replaced. */
+export interface WorkRules {
+  readonly idempotent: boolean;
+  readonly lastAnswerMs: number;
+}
+
 type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
   | { readonly kind: 'threw'; readonly error: unknown }
@@ -78,17 +81,18 @@ export async function runAt<T>(
   followed: Followed,
   call: PendingCall,
   work: OwnWork<T>,
-  idempotent: boolean,
+  rules: WorkRules,
   leader: LeaderResult,
   known: KnownRecord,
 ): Promise<TryEnd<T>> {
+  const { idempotent } = rules;
   const { clock, counters } = followed.parts;
   const unlisted = unlistedElector(followed, leader);
   if (unlisted !== undefined) return awaitListing(followed, call, unlisted, leader);
   if (!idempotent && isLeaving(followed, call, leader)) return retry;
   counters.runs++;
   const startedAtMs = clock.nowMs();
-  using term = new Term(followed, call, known, idempotent);
+  using term = new Term(followed, call, known, rules);
   const end = await run(call, work, leader, term);
   const durationMs = clock.nowMs() - startedAtMs;
   const log = (outcome: AttemptOutcome, detail?: string): void => {
@@ -331,32 +335,34 @@ class Term implements OwnWorkContext, Disposable {
   #controller: AbortController | undefined;
   #reason: unknown;
 
-  constructor(followed: Followed, call: PendingCall, known: KnownRecord, idempotent: boolean) {
+  constructor(followed: Followed, call: PendingCall, known: KnownRecord, rules: WorkRules) {
     const { belief, monitor, name, parts } = followed;
     const { version } = known.sealed.record;
-    let renewed = known;
+    let { signs } = belief;
     this.attempt = ++call.work.runs;
     this.#followed = followed;
     this.#known = known;
     this.#cleanups = [
+      monitor.keepFreshForWork(parts.clock.nowMs()),
       belief.onChange(() => {
         if (belief.known === undefined || this.isOver) return;
-        const nowMs = parts.clock.nowMs();
         // If only the leader's address has changed, work at the old address continues.
         if (isSameLeadership(belief.known, version)) {
-          // A leader that steps down withdraws its record, which does not show that it fell silent.
-          if (validForMs(belief.known, nowMs) > 0) renewed = belief.known;
-          return;
+          ({ signs } = belief);
+          if (signs.hasFailedCheck !== true) return;
         }
         this.isOver = true;
         const { epoch, lineage } = belief.known.sealed.record.version;
         const hasResigned = epoch === version.epoch && lineage === version.lineage;
         const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
         const reason = new HeraldClientError('ABORTED', `the leader of ${name} ${what}`);
-        // A deployment stops the watched member too, so the client's copy can expire although it was renewed.
-        const mayBeValid = validForMs(renewed, nowMs) > 0 || !monitor.seesRenewals;
-        if (idempotent) this.#abort(reason);
-        else this.#abortSoon(reason, mayBeValid);
+        const replacement = {
+          signs,
+          atMs: parts.clock.nowMs(),
+          seesRenewals: monitor.seesRenewals,
+        };
+        if (rules.idempotent) this.#abort(reason);
+        else this.#abortLater(reason, replacement, rules.lastAnswerMs);
       }),
       call.onEnd(() => {
         const { callerSignal, endReason } = call;
@@ -397,17 +403,18 @@ class Term implements OwnWorkContext, Disposable {
     for (const cleanUp of this.#cleanups) cleanUp();
   }
 
-  /**
-   * P5.8: a leader that was replaced while its record was valid has handed over, or its last will has. It will
-   * answer or close the connection, so a request that it has received is left to the call's limit.
-   */
-  #abortSoon(reason: unknown, mayBeValid: boolean): void {
-    const { parts } = this.#followed;
-    const abort = (): void => {
-      if (mayBeValid && this.awaitsAnswer?.() === true) this.#abortSoon(reason, mayBeValid);
-      else this.#abort(reason);
+  /** P5.8. The patience is asked for in steps, because a request may be sent meanwhile. */
+  #abortLater(reason: unknown, replacement: Replacement, lastAnswerMs: number, waitedMs = 0): void {
+    const leftMs = patienceMs(replacement, this.awaitsAnswer?.(), lastAnswerMs) - waitedMs;
+    if (leftMs <= 0) {
+      this.#abort(reason);
+      return;
+    }
+    const stepMs = Math.min(leftMs, defaults.lastAnswerMs);
+    const next = (): void => {
+      this.#abortLater(reason, replacement, lastAnswerMs, waitedMs + stepMs);
     };
-    this.#cleanups.push(startPatientTimer(parts.clock, lastAnswerMs, abort));
+    this.#cleanups.push(startPatientTimer(this.#followed.parts.clock, stepMs, next));
   }
 
   #abort(reason: unknown): void {

@@ -39,6 +39,8 @@ export interface LeaderClaim extends RecordBase {
   readonly leader: Leader;
   /** The time that remained of the lease when the record was issued, in milliseconds, ≥ 0. */
   readonly validityMs: number;
+  /** The leader has retracted its record because its service failed a health check. */
+  readonly hasFailedCheck?: true;
 }
 
 /** No leader can be named: the leader resigned, or its key vanished from etcd. */

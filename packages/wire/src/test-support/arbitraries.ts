@@ -121,12 +121,19 @@ const leader: fc.Arbitrary<Leader> = fc.record(
 );
 
 const recordBase = { election: electionName, version, issuer: nodeId };
-const leaderClaim = plain({
-  kind: fc.constant('leader' as const),
-  ...recordBase,
-  leader,
-  validityMs: fc.integer({ min: 0, max: limits.validityMsMax }),
-});
+const leaderClaim = fc.record(
+  {
+    kind: fc.constant('leader' as const),
+    ...recordBase,
+    leader,
+    validityMs: fc.integer({ min: 0, max: limits.validityMsMax }),
+    hasFailedCheck: fc.constant(true as const),
+  },
+  {
+    requiredKeys: ['kind', 'election', 'version', 'issuer', 'leader', 'validityMs'],
+    noNullPrototype: true,
+  },
+);
 const vacancy = fc.record(
   {
     kind: fc.constant('vacancy' as const),

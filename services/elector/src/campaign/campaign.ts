@@ -365,9 +365,14 @@ export class Campaign {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
+  get hasFailedCheck(): boolean {
+    return this.#ticket?.ending === 'unhealthy';
+  }
+
   /** Publishes that the ended ticket does not lead, although its key is still in etcd. */
   retract(): void {
-    if (this.#ticket !== undefined) this.publisher.retract(this.#ticket.version);
+    if (this.#ticket !== undefined)
+      this.publisher.retract(this.#ticket.version, this.hasFailedCheck);
   }
 
   /**

@@ -42,10 +42,13 @@ export class Publisher {
   }
 
   /** Publishes an expired record for a former leader whose key is still in etcd. */
-  retract(version: Version): void {
-    const record = this.#options.gossip.leader(this.#election)?.sealed.record;
+  retract(version: Version, hasFailedCheck = false): void {
+    const held = this.#options.gossip.leader(this.#election);
+    const record = held?.sealed.record;
     if (record?.kind !== 'leader' || !isSameChange(record.version, version)) return;
-    if (record.validityMs > 0) this.renew(version, record.leader, 0);
+    if (record.validityMs === 0) return;
+    const retraction = { ...record, version: renewalOf(version, held), issuer: this.#issuer.id };
+    this.publish({ ...retraction, validityMs: 0, ...(hasFailedCheck && { hasFailedCheck }) });
   }
 
   publish(record: LeaderRecord): void {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
+import { ElectorError } from '../errors.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import type { DueRun, ScheduleOptions } from '../jobs/index.ts';
 import { jobKey, readJob } from '../jobs/index.ts';
@@ -382,4 +383,17 @@ describe('a program that leaves its loop', () => {
     assert.ok(!(await leave((a) => candidacyOf(a).stepDown())).isWarned);
     assert.ok(!(await leave((a) => loop(a, () => undefined))).isWarned);
   });
+});
+
+test('P5.8: only a failed check makes a leader retract its record before it releases its key', async () => {
+  for (const hasFailed of [true, false]) {
+    const { a, b, world } = await pair();
+    if (hasFailed) candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'it hangs'));
+    else a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b);
+    const marks = a.life.gossip.published.flatMap((record) =>
+      record.kind === 'leader' && record.validityMs === 0 ? [record.hasFailedCheck] : [],
+    );
+    assert.deepEqual(marks, hasFailed ? [true] : []);
+  }
 });
