@@ -10,6 +10,8 @@ import { Turns } from '../time/wait.ts';
 const reuseMs = 250;
 /** Each read is three requests to etcd. */
 const reads = { burst: 200, perSecond: 5 };
+/** By then a reader has given up, and its read would only delay those of others. */
+const waitMsMax = 10_000;
 
 export class HistoryReaders {
   readonly #clock: Clock;
@@ -32,10 +34,10 @@ export class HistoryReaders {
     for (const [each, { untilMs }] of this.#shared) if (untilMs <= nowMs) this.#shared.delete(each);
     const known = this.#shared.get(election);
     if (known !== undefined) return known.answer;
-    if (this.#shared.size >= limits.electionsMax) {
-      throw new ElectorError('ETCD_UNREACHABLE', 'too many histories are being read; try again');
-    }
-    const answer = this.#turns.take(() => this.#admit()).then(() => this.#read(election));
+    if (this.#shared.size >= limits.electionsMax) throw tooMany();
+    const answer = this.#turns
+      .take(() => this.#admit(nowMs + waitMsMax))
+      .then(() => this.#read(election));
     const shared = { answer, untilMs: Infinity };
     this.#shared.set(election, shared);
     try {
@@ -50,11 +52,16 @@ export class HistoryReaders {
     this.#closing.abort();
   }
 
-  async #admit(): Promise<void> {
+  async #admit(untilMs: number): Promise<void> {
     const closing = this.#closing.signal;
     while (!this.#budget.take(this.#clock.nowMs())) {
       if (closing.aborted) throw new ElectorError('CLOSED', 'the elector is closed');
+      if (this.#clock.nowMs() >= untilMs) throw tooMany();
       await this.#clock.sleep(1_000 / reads.perSecond, closing);
     }
   }
+}
+
+function tooMany(): ElectorError {
+  return new ElectorError('ETCD_UNREACHABLE', 'too many histories are being read; try again');
 }
