@@ -1,7 +1,15 @@
 /** Turns many edits into transactions that etcd accepts, and that do not hold up its other users. Pure. */
 import type { ICompare, IRequestOp, IResponseOp } from 'etcd3';
 import { toBytes } from './bytes.ts';
-import type { EtcdKey } from './etcd.ts';
+
+export interface EtcdKey {
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: bigint;
+  readonly modRevision: bigint;
+  /** 0 if the key has no lease. */
+  readonly leaseId: bigint;
+}
 
 /** A key to be written or deleted together with others. */
 export type KeyEdit =

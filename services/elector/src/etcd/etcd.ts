@@ -16,7 +16,7 @@ import { fromBytes, readable, toBytes } from './bytes.ts';
 import { toRaftLog } from './connection.ts';
 import type { RaftLog } from './connection.ts';
 import { isAt, splitEdits, toOperations, whichSucceeded } from './edits.ts';
-import type { KeyEdit } from './edits.ts';
+import type { EtcdKey, KeyEdit } from './edits.ts';
 import { isCompacted } from './etcd-errors.ts';
 import { grantLease, renewLease } from './lease-calls.ts';
 import { EtcdSession, signInOf } from './session.ts';
@@ -24,16 +24,7 @@ import type { CallLimits, EtcdSessionOptions } from './session.ts';
 import { prefixRange, watchPrefixes } from './watch.ts';
 import type { KeyChange, KeyRange } from './watch.ts';
 
-export type { KeyEdit };
-
-export interface EtcdKey {
-  readonly key: string;
-  readonly value: string;
-  readonly createRevision: bigint;
-  readonly modRevision: bigint;
-  /** 0 if the key has no lease. */
-  readonly leaseId: bigint;
-}
+export type { EtcdKey, KeyEdit };
 
 /** A key without its value and lease. */
 export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
