@@ -13,6 +13,7 @@ const SLOW_TESTS = {
     '/deploy/systemd/',
     '/compose-1.',
     '/compose-upgrade.',
+    '/first-screen.',
     '/upgrade-older.',
     '/earlier-elector.',
     'scripts/from-git.',

@@ -1,0 +1,121 @@
+/** The README's first screen in a fresh clone of the last commit: each command as printed, in the order in which it is printed. */
+import assert from 'node:assert/strict';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { it } from 'node:test';
+import { howToGetBrowser, launchBrowser } from '@herald/lab/testing';
+import { eventually, runProgram, startProgram, temporaryFolder } from '@herald/testbed';
+import type { Program } from '@herald/testbed';
+import { ownBuild } from '../deploy/earlier-build.ts';
+import { findCompose } from './compose-cluster.ts';
+
+/** With room for an installation and a build on a busy machine. */
+const startLimits = { timeoutMs: 10 * 60_000 };
+
+/** What the reader is told to do besides pasting commands. */
+const instructions = {
+  wait: 'Wait until it prints `The cluster stays up`, and open a second terminal',
+  kill: 'click **Kill** beside the leader',
+  end: 'End both programs with Ctrl-C. Then, in the first terminal',
+  down: 'docker compose down --volumes',
+};
+/** These run until Ctrl-C. */
+const endless = /^(npm start|node )/;
+
+/** A shell in the clone. The variables of a line remain for the next. */
+function openTerminal(home: string, name: string): (line: string) => Program {
+  const isOfTheTests = /^(HERALD_|NODE_TEST|npm_)/;
+  const inherited = Object.entries(process.env).filter(([each]) => !isOfTheTests.test(each));
+  const env = {
+    ...Object.fromEntries(inherited),
+    PATH: process.env['PATH']?.replaceAll(/[^:]*node_modules\/\.bin:/g, ''),
+    COMPOSE_PROJECT_NAME: `herald-first-screen-${process.pid}`,
+    TMPDIR: join(home, 'tmp'),
+    XDG_CONFIG_HOME: join(home, 'tmp'),
+  };
+  const { program } = findCompose();
+  return (line) => {
+    const script = `
+      docker() { if [[ $1 == compose ]]; then command ${program} "\${@:2}"; else command docker "$@"; fi; }
+      set -o errexit
+      [[ ! -e ../${name} ]] || . ../${name}
+      ${line}
+      export -p >../${name}`;
+    return startProgram(['bash', '-c', script], { name: line, cwd: join(home, 'herald'), env });
+  };
+}
+
+async function succeed(program: Program): Promise<void> {
+  await using ending = program;
+  const output = (): string => (ending.stdout + ending.stderr).slice(-8_000);
+  assert.equal(await ending.ended(), 0, `${ending.name}\n${output()}`);
+}
+
+function untilPrinted(program: Program, pattern: RegExp): Promise<RegExpExecArray> {
+  const printed = (): RegExpExecArray | undefined => {
+    assert.ok(program.isRunning, `${program.name}\n${program.stdout}${program.stderr}`);
+    return pattern.exec(program.stdout) ?? undefined;
+  };
+  return eventually(`${program.name} to print ${pattern}`, printed, startLimits);
+}
+
+it("the README's first screen leads from a clone to a failover", async (t) => {
+  await using browser = await launchBrowser();
+  assert.ok(browser, howToGetBrowser);
+  await using home = await temporaryFolder('herald-readme');
+  await mkdir(join(home.path, 'tmp'));
+  const cloned = await runProgram(['git', 'clone', ownBuild.folder, join(home.path, 'herald')]);
+  assert.equal(cloned.exit, 0, cloned.stderr);
+  const readme = await readFile(join(home.path, 'herald/README.md'), 'utf8');
+  const screen = readme.slice(0, readme.indexOf('<picture>'));
+  for (const each of Object.values(instructions)) assert.ok(screen.includes(each), each);
+
+  const first = openTerminal(home.path, 'first');
+  const running: Program[] = [];
+  let terminal = first;
+  try {
+    for (const [part, language, text = ''] of screen.matchAll(
+      /^```(\w+).*?\n(.*?)^```$|^[^\n]+/gms,
+    )) {
+      const [cluster, caller] = running;
+      if (language === 'sh') {
+        for (const line of text.trim().split('\n')) {
+          t.diagnostic(line);
+          if (endless.test(line)) running.push(terminal(line));
+          else await succeed(terminal(line));
+        }
+      } else if (language === 'text') {
+        assert.ok(caller);
+        // Whether the refusal or the news comes first is a matter of milliseconds.
+        const shown = text.trim().replaceAll(/\d+/g, '\\d+').replace('overtaken', '\\S+');
+        const [lines] = await untilPrinted(caller, new RegExp(shown.replaceAll('\n', '\n[^]*?')));
+        assert.equal(new Set(lines.match(/^elector-\d/gm)).size, 2, lines);
+      } else if (part.includes(instructions.wait)) {
+        assert.ok(cluster);
+        await untilPrinted(cluster, /The cluster stays up/);
+        terminal = openTerminal(home.path, 'second');
+      } else if (part.includes(instructions.kill)) {
+        assert.ok(cluster && caller);
+        const [url] = await untilPrinted(cluster, /http:\S+#token=\S+/);
+        const [leader] = await untilPrinted(caller, /^elector-\d/m);
+        const page = await browser.newPage();
+        await page.goto(url);
+        await page.getByRole('button', { name: `Kill ${leader}` }).click();
+      } else if (part.includes(instructions.end)) {
+        assert.ok(cluster && caller?.isRunning, 'no call has failed');
+        for (const program of [caller, cluster]) await program.stop({ signal: 'SIGINT' });
+        assert.doesNotMatch(cluster.stderr, /warn/i);
+        const left = (await readdir(join(home.path, 'tmp'))).filter((name) =>
+          name.includes('herald'),
+        );
+        assert.deepEqual(left, [], 'nothing stays behind');
+        terminal = first;
+      }
+    }
+    const [page = ''] = /http:\/\/127\.0\.0\.1:\d+/.exec(screen) ?? [];
+    assert.match(await (await fetch(page)).text(), /Herald/);
+  } finally {
+    for (const program of running) await program.kill();
+    await succeed(first(instructions.down));
+  }
+});
