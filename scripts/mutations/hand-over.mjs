@@ -244,8 +244,8 @@ export const handOver = [
       [
         'P8.2',
         'a refused HTTP request reaches its handler',
-        'refuse(request, response, status, refusal);\n      return;',
-        'refuse(request, response, status, refusal);',
+        '{ status, isDirect });\n      return;',
+        '{ status, isDirect });',
       ],
     ],
   ),

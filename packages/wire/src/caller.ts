@@ -65,6 +65,22 @@ export function readCaller(from: Metadata | HttpHeaders): Caller | undefined {
   }
 }
 
+const dialledKey = 'herald-dialled';
+/** The headers by which HTTP proxies make themselves known. */
+const proxyKeys = ['via', 'forwarded', 'x-forwarded-for', 'x-forwarded-proto', 'x-real-ip'];
+
+/** The header in which `client.fetch` names the address that it connects to. */
+export function dialledHeader(address: string): Record<string, string> {
+  // An address may have characters that a header cannot carry.
+  return { [dialledKey]: Buffer.from(address).toString('latin1') };
+}
+
+/** Whether `client.fetch` sent the request to `address`, and no proxy has marked it on the way. */
+export function hasDialled(headers: HttpHeaders, address: string): boolean {
+  const isProxied = proxyKeys.some((key) => headers[key] !== undefined);
+  return !isProxied && headers[dialledKey] === dialledHeader(address)[dialledKey];
+}
+
 /** Also recognises the metadata of another copy of grpc-js. */
 function isMetadata(from: Metadata | HttpHeaders): from is Metadata {
   return typeof from['get'] === 'function';

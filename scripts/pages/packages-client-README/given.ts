@@ -17,7 +17,7 @@ const next = await serve((request, response) => {
 });
 let epoch: bigint | undefined;
 const former = await serve((_request, response) => {
-  // Only once, because `fetch` sends a request again after a 421.
+  // Only once, because the standard `fetch` sends a request again after a 421.
   epoch ??= tier.elect({ address: next, id: 'next' });
   response.writeHead(421).end();
 });

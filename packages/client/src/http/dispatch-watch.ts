@@ -6,7 +6,8 @@
  *
  * This file also hides redirects from `fetch` while a stream is uploaded. `fetch` keeps all of a
  * body in memory unless `redirect` is `error` (Fetch Standard, "HTTP-network-or-cache fetch"), and
- * in that mode it would drop a redirect.
+ * in that mode it would drop a redirect. And it hides a leader's 421, after which `fetch` would send
+ * the request to the same server again, on a new connection.
  *
  * `client.fetch` observes its dispatcher to learn whether a request left, and follows each redirect as a new call. An
  * error does not show how far the request came. Refused: a dependency on undici; redirects inside `fetch`.
@@ -14,10 +15,8 @@
 import type { FetchDispatcher } from '../options/http-options.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
-/**
- * The status that replaces a redirect's status to hide it: 300 Multiple Choices, which `fetch`
- * returns without following it.
- */
+const misdirectedRequest = 421;
+/** The status that replaces a hidden one: 300 Multiple Choices, which `fetch` returns as it is. */
 const inertStatus = 300;
 
 /** What a handler gets before the first write, to abort the request with. */
@@ -63,7 +62,9 @@ export class DispatchWatch {
    * Create the request's `Headers` before calling this, because Node creates its default dispatcher
    * only when one of the classes of `fetch` is first used.
    */
-  constructor(given: FetchDispatcher | undefined, isStreamed: boolean) {
+  constructor(given: FetchDispatcher | undefined, isStreamed: boolean, isForLeader: boolean) {
+    const isHidden = (status: unknown): boolean =>
+      status === misdirectedRequest ? isForLeader : isStreamed && redirectStatuses.has(status);
     const fallback = given ?? shared[generations[0].key] ?? shared[generations[1].key];
     const dispatch = (options: never, handler: Handler): boolean => {
       const known = generations.filter(({ beforeWrite }) => handler[beforeWrite] !== undefined);
@@ -74,9 +75,8 @@ export class DispatchWatch {
           this.progress = 'sent';
           if (isStreamed && exchange) this.#exchange = new WeakRef(exchange as Exchange);
         });
-        if (!isStreamed) continue;
         intercept(handler, onHead, (args) => {
-          if (!redirectStatuses.has(args[statusAt])) return;
+          if (!isHidden(args[statusAt])) return;
           this.#hiddenStatus = Number(args[statusAt]);
           args[statusAt] = inertStatus;
         });

@@ -93,10 +93,19 @@ for (const [name, send] of Object.entries(bodies)) {
         refuse(response, status);
       });
       assert.match(await (await send(fetch)).text(), /^order$/m);
-      assert.equal(seen.filter((line) => line.startsWith('second')).length, 1);
+      assert.deepEqual(seen, ['first POST /', 'second POST /']);
     }
   });
 }
+
+test('a refusal costs no connection if the server leaves it open', async (t) => {
+  const { fetch, first, requests } = await setUp(t, (_request, response) => {
+    response.writeHead(requests.length <= 3 ? 421 : 200).end('a body');
+  });
+  assert.equal((await fetch('/', post)).status, 200);
+  assert.equal(requests[0]?.headers['herald-dialled'], first.address);
+  assert.equal(new Set(requests.map(({ socket }) => socket)).size, 1);
+});
 
 test('P5.6: each leader gets the same bytes, as they were at the call', async (t) => {
   const form = new FormData();
@@ -219,7 +228,7 @@ test('P5.5: a stream that was read before, or that fails, is not sent as complet
   assert.deepEqual(seen, []);
 });
 
-test('P5.5: a POST continues if the leader exits between its 421 and Node’s own resend', async (t) => {
+test('P5.5: a POST continues if the leader exits right after its 421', async (t) => {
   const { failOver, fetch, first } = await setUp(t, (_request, response) => {
     response.on('finish', first.kill);
     failOver();

@@ -6,6 +6,7 @@
  * A redirect never causes such a repeat. A body is sent in full, or the request fails.
  */
 import { messageOf } from '@herald/core';
+import { dialledHeader } from '@herald/wire';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
@@ -119,9 +120,10 @@ async function tryAt(
   }
   const watch = watchOf(request);
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
+  const headers = { ...context.headers, ...dialledHeader(address) };
   let response: Response;
   try {
-    response = await send(request, url, context, watch);
+    response = await send(request, url, { headers, signal: context.signal }, watch);
   } catch (error) {
     const progress = watch.progress === 'unknown' ? progressOf(request, error) : watch.progress;
     if (progress === 'unknown' || isMistake(error)) throw error;
@@ -189,8 +191,8 @@ const heldBodies = new FinalizationRegistry<() => void>((stopListening) => {
   stopListening();
 });
 
-function watchOf({ body, dispatcher }: LeaderRequest): DispatchWatch {
-  return new DispatchWatch(dispatcher, body instanceof ReplayBody);
+function watchOf({ body, dispatcher, isForLeader }: LeaderRequest): DispatchWatch {
+  return new DispatchWatch(dispatcher, body instanceof ReplayBody, isForLeader);
 }
 
 async function send(

@@ -19,6 +19,8 @@ import type { Work } from '../term/work.ts';
 export interface CallGuard {
   readonly election: string;
   check(caller?: Caller): NotLeader | undefined;
+  /** The published address, if the caller names this elector's own latest leadership. */
+  addressMeantBy(caller: Caller): string | undefined;
   /** The leadership under which a call may begin now. */
   open(): Leadership | undefined;
   /**

@@ -12,6 +12,7 @@ import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/gr
 import { parseNodeId } from '@herald/core';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
+import { dialledHeader } from '@herald/wire';
 import Fastify from 'fastify';
 import { Clock, processClock } from '../time/clock.ts';
 import { abandonedMs } from '../term/term.ts';
@@ -66,7 +67,7 @@ async function newLeader(limits: Partial<ContestantOptions> = {}) {
   const guard = leaderGuard({ id, member, election: () => candidacy }, election);
   const handOver = () => candidacy.stepDown('test', { graceful: true });
   const untilHandedOver = () => eventually('it has handed over', () => term.held.signal.aborted);
-  return { guard, term, handOver, untilHandedOver };
+  return { address: candidacy.profile.address, guard, term, handOver, untilHandedOver };
 }
 
 async function listen(server: HttpServer): Promise<number> {
@@ -250,6 +251,32 @@ describe('P12: behind the middleware', () => {
     assert.equal((await call(term.held.epoch)).status, 421);
     assert.ok(term.calledAtMs > -Infinity);
   });
+
+  for (const status of [421, 425]) {
+    it(`a ${status} leaves the connection open only if client.fetch has dialled this leader itself`, async () => {
+      const { address, handOver, port, term } = await newHttpLeader({ status });
+      await handOver();
+      const connectionAfter = async (headers: Record<string, string>) => {
+        const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+        const socket = send(port, `GET / HTTP/1.1\r\nhost: a\r\n${lines.join('')}\r\n`);
+        const head = String(await once(socket, 'data'));
+        assert.ok(head.startsWith(`HTTP/1.1 ${status} `), head);
+        return /^connection: (\S+)/im.exec(head)?.[1];
+      };
+      const { epoch } = term.held;
+      const token = { 'herald-election': election, 'herald-lineage': '0', 'herald-epoch': `${epoch}` };
+      const direct = { ...token, ...dialledHeader(address) };
+      assert.equal(await connectionAfter(direct), 'keep-alive');
+      const others = {
+        'an earlier client, or withLeader': token,
+        'a proxy at another address': { ...direct, ...dialledHeader('proxy:8080') },
+        'a proxy that adds a header': { ...direct, 'x-forwarded-for': '10.0.0.9' },
+        'a balancer at the address of all replicas': { ...direct, 'herald-epoch': `${epoch + 1n}` },
+      };
+      for (const [name, headers] of Object.entries(others))
+        assert.equal(await connectionAfter(headers), 'close', name);
+    });
+  }
 
   it('a status that is not an error status is rejected', async () => {
     const { guard } = await newLeader();

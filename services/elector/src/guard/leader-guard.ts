@@ -74,6 +74,11 @@ export class LeaderGuard {
     this.#callGuard = {
       election: candidacy.election,
       check: (caller) => this.check(caller),
+      addressMeantBy: (caller) => {
+        const own = lastTermOf(candidacy)?.held.token;
+        const isOwn = own !== undefined && compareTokens(caller, own) === 0;
+        return isOwn ? candidacy.profile.address : undefined;
+      },
       open: () => candidacy.currentLeadership(),
       term: () => termOf(candidacy),
     };

@@ -5,7 +5,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { takeObject, takeWholeNumber, takeYesNo } from '@herald/core';
-import { notLeaderHeaders, readCaller } from '@herald/wire';
+import { hasDialled, notLeaderHeaders, readCaller } from '@herald/wire';
 import type { NotLeader } from '@herald/wire';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
@@ -56,9 +56,12 @@ export function guardMiddleware(
   });
   return (request, response, next) => {
     const call = new GuardedCall(guard);
-    const refusal = call.begin(readCaller(request.headers));
+    const caller = readCaller(request.headers);
+    const refusal = call.begin(caller);
     if (refusal !== undefined) {
-      refuse(request, response, status, refusal);
+      const address = caller && guard.addressMeantBy(caller);
+      const isDirect = address !== undefined && hasDialled(request.headers, address);
+      refuse(request, response, refusal, { status, isDirect });
       return;
     }
     // Destroy the stream instead of ending it. After `end()` the handler's next write would be an
@@ -79,12 +82,17 @@ export function guardMiddleware(
  * Closes the connection after the refusal, because a proxy or a load balancer would otherwise keep
  * using this server. The request is read to its end first. Closing earlier would reset the
  * connection, and the caller could not tell that nothing was done.
+ *
+ * A direct caller keeps its connection, because it moves to the successor by itself. Its retries
+ * would otherwise queue at the listener, from which a busy Node process accepts one connection in a
+ * turn. If a balancer hides behind the published address, the caller's next request names the
+ * successor's leadership, and that refusal closes the connection.
  */
 function refuse(
   request: IncomingMessage,
   response: ServerResponse,
-  status: number,
   refusal: NotLeader,
+  { status, isDirect }: { readonly status: number; readonly isDirect: boolean },
 ): void {
   const body = `this server does not lead ${refusal.election}\n`;
   response.writeHead(status, {
@@ -92,7 +100,7 @@ function refuse(
     'cache-control': 'no-store',
     'content-type': 'text/plain; charset=utf-8',
     'content-length': Buffer.byteLength(body),
-    ...(request.httpVersionMajor === 1 && { connection: 'close' }),
+    ...(request.httpVersionMajor === 1 && !isDirect && { connection: 'close' }),
   });
   if (!isArriving(request)) {
     endConnection(request, response, body);
