@@ -2,8 +2,9 @@
  * `npm run day`: installs the packed packages, and runs ordinary days with them. Exits with 1 if a day fails.
  *
  * Three replicas of a service run with keys, the default lease and an etcd of three members, each in a network
- * namespace of its own. Six long-lived clients POST to the leader with `client.fetch`. The seed draws a setting and the
- * events (`plan.ts`), but does not fix the timing. `--build COMMIT` tests a released build.
+ * namespace of its own. Long-lived clients POST to the leader with `client.fetch`, `withLeader` and a gRPC stub, some
+ * rarely or in bursts. The seed draws a setting, the events and, for half of the days, one slow party (`plan.ts`). It
+ * does not fix the timing. `--build COMMIT` tests a released build.
  *
  * A day fails if a POST fails, runs twice or outlasts 10 s, if work is cut or overlaps that of another leadership, or
  * if a leadership ends although its replica is neither stopped nor asked to step down. Days with a busy service need
@@ -12,7 +13,7 @@
 import { spawnSync } from 'node:child_process';
 import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
 import { hasCommit } from '../deploy/earlier-build.ts';
-import { describeSetting, drawDay } from './plan.ts';
+import { describeSetting, describeSlowParty, drawDay } from './plan.ts';
 import { installProject, runDay } from './project.ts';
 
 const usage = `npm run day -- [--seed N] [--seeds COUNT] [--parallel COUNT] [--build COMMIT]
@@ -41,7 +42,7 @@ const [firstSeed, count] = [wholeNumber('seed', 0), wholeNumber('seeds', 1)];
 const parallel = Math.min(count, wholeNumber('parallel', 1));
 const { build } = values;
 if (build !== undefined && !(await hasCommit(build))) refuse(`this clone has no commit "${build}"`);
-for (const tool of ['unshare', 'ip', 'nft']) {
+for (const tool of ['unshare', 'ip', 'nft', 'python3']) {
   if (spawnSync(tool, ['-V']).error)
     refuse(`a day needs Linux with "${tool}" on the PATH; see .ci/install-tools`);
 }
@@ -61,7 +62,9 @@ async function runRemainingDays(): Promise<void> {
     // Days that run side by side are printed when they end, so that their lines do not mix.
     const held: string[] = [];
     const say = parallel === 1 ? console.log : (line: string) => held.push(line);
-    say(`\nSeed ${seed}: ${describeSetting(plan.setting)}`);
+    say(
+      `\nSeed ${seed}: ${describeSetting(plan.setting)}; ${describeSlowParty(plan.setting.slowParty)}`,
+    );
     if (!(await runDay(project.path, plan, say))) failed.push(seed);
     for (const line of held) console.log(line);
   }

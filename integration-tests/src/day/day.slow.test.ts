@@ -13,6 +13,7 @@ const shortDay: DayPlan = {
     turnMs: 0,
     hasPassword: false,
     ttlSeconds: 15,
+    slowParty: { kind: 'pause', party: 'leader', afterMs: 0, ms: 1_000 },
   },
   events: [
     { kind: 'blue/green deployment', oldAddress: 'is silent' },

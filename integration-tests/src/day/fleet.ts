@@ -6,12 +6,14 @@ import type { EtcdServer, Machine, OwnNetwork, Program } from '@herald/testbed';
 import { isOk } from '../deploy/service.ts';
 import { toSpans } from './checks.ts';
 import type { Span, StopRequest } from './checks.ts';
+import { addRoundTrip } from './distance.ts';
 import { Keys } from './keys.ts';
 import type { DayEvent, Setting } from './plan.ts';
 import type { CallersOptions, Habit } from './programs/callers.ts';
 import type { CopyOptions } from './programs/copy.ts';
 import { election, nowMs } from './programs/journal.ts';
 import type { Entry } from './programs/journal.ts';
+import { servicePorts } from './programs/service.ts';
 import { Replicas } from './replicas.ts';
 
 const ports = { elector: 7400, node: 7410, http: 9400 } as const;
@@ -25,13 +27,25 @@ const etcdUser = { username: 'herald', password: 'not-a-secret' };
 const passwordFlags = ['--auth-token-ttl=3', '--bcrypt-cost=10'];
 
 const clients: readonly Habit[] = [
-  { name: 'busy-1', pauseMs: 20, workMs: 30 },
-  { name: 'busy-2', pauseMs: 100, workMs: 30 },
-  { name: 'steady-1', pauseMs: 300, workMs: 30 },
-  { name: 'steady-2', pauseMs: 500, workMs: 30 },
-  { name: 'slow', pauseMs: 300, workMs: 700 },
-  { name: 'rare', pauseMs: 3_000, workMs: 30 },
+  { name: 'busy-1', way: 'fetch', pauseMs: 20, workMs: 30 },
+  { name: 'busy-2', way: 'fetch', pauseMs: 100, workMs: 30 },
+  { name: 'steady-1', way: 'fetch', pauseMs: 300, workMs: 30 },
+  { name: 'steady-2', way: 'fetch', pauseMs: 500, workMs: 30 },
+  { name: 'slow', way: 'fetch', pauseMs: 300, workMs: 700 },
+  { name: 'rare', way: 'fetch', pauseMs: 3_000, workMs: 30 },
+  { name: 'bursts', way: 'fetch', pauseMs: 1_500, workMs: 30, burst: 6 },
+  { name: 'work-slow', way: 'withLeader', pauseMs: 100, workMs: 700 },
+  { name: 'work-rare', way: 'withLeader', pauseMs: 3_000, workMs: 30, burst: 2 },
+  { name: 'stub-steady', way: 'stub', pauseMs: 200, workMs: 30 },
+  { name: 'stub-rare', way: 'stub', pauseMs: 3_000, workMs: 30, burst: 10 },
 ];
+
+/** The stubs share the election with the HTTP callers, so they map each machine's HTTP port to its gRPC port. */
+function grpcAddresses({ address }: OwnNetwork): Record<string, string> {
+  const hosts = Array.from({ length: 254 }, (_, at) => address.replace(/\d+$/, String(at + 1)));
+  const { http, grpc } = servicePorts;
+  return Object.fromEntries(hosts.map((host) => [`${host}:${http}`, `${host}:${grpc}`]));
+}
 
 export class Fleet implements AsyncDisposable {
   readonly #network: OwnNetwork;
@@ -45,6 +59,10 @@ export class Fleet implements AsyncDisposable {
   readonly #stepDowns: StopRequest[] = [];
   #etcd: EtcdServer | undefined;
   #callers: Program | undefined;
+  #relay: Program | undefined;
+  /** Whether the present event has not had its pause yet. */
+  #isPauseDue = false;
+  #pausing: Promise<void> | undefined;
 
   /** @param folder An empty folder for the keys. */
   constructor(network: OwnNetwork, project: string, folder: string, setting: Setting) {
@@ -105,7 +123,17 @@ export class Fleet implements AsyncDisposable {
     this.#callers = await this.#startCallers();
   }
 
-  cause(event: DayEvent): Promise<void> {
+  async cause(event: DayEvent): Promise<void> {
+    this.#isPauseDue = true;
+    try {
+      await this.#act(event);
+    } finally {
+      this.#isPauseDue = false;
+      await this.#pausing;
+    }
+  }
+
+  #act(event: DayEvent): Promise<void> {
     switch (event.kind) {
       case 'rolling deployment':
         return this.#copies.replaceInTurn(event.oldAddress);
@@ -149,8 +177,30 @@ export class Fleet implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const parts = [this.#callers, this.#balancer, this.#nodes, this.#copies, this.#etcd];
+    const parts = [
+      this.#callers,
+      this.#relay,
+      this.#balancer,
+      this.#nodes,
+      this.#copies,
+      this.#etcd,
+    ];
     for (const part of parts) await part?.[Symbol.asyncDispose]();
+  }
+
+  async #pauseSlowParty(leader: Program): Promise<void> {
+    const slow = this.#setting.slowParty;
+    if (slow?.kind !== 'pause') return;
+    await pause(slow.afterMs);
+    const paused = {
+      callers: [this.#callers!],
+      leader: [leader],
+      standbys: this.#copies.programs.filter((each) => each !== leader),
+      etcd: this.#etcd!.members,
+    }[slow.party];
+    for (const each of paused) each.pause();
+    await pause(slow.ms);
+    for (const each of paused) each.resume();
   }
 
   async #restartBalancer(): Promise<void> {
@@ -216,7 +266,15 @@ export class Fleet implements AsyncDisposable {
         `tcp dport { ${ports.elector}, ${ports.node} } ip daddr != { ${hosts} }`,
       );
     }
-    const options: CallersOptions = { seeds, keys: this.#keys.of('client'), clients };
+    const slow = this.#setting.slowParty;
+    if (slow?.kind === 'round trip') this.#relay = await addRoundTrip(machine, slow.ms);
+    const options: CallersOptions = {
+      seeds,
+      keys: this.#keys.of('client'),
+      clients,
+      grpcAddresses: grpcAddresses(this.#network),
+      turnMs: slow?.kind === 'turns' ? slow.ms : 0,
+    };
     return this.#startScript('callers.js', [JSON.stringify(options)], machine);
   }
 
@@ -226,16 +284,24 @@ export class Fleet implements AsyncDisposable {
   }
 
   #startScript(script: string, words: readonly string[], on?: Machine): Program {
-    return startProgram([process.execPath, join(this.#project, script), ...words], {
-      name: on?.name ?? `herald ${words[0]}`,
-      on,
-      cwd: this.#project,
-      // The developer's own settings for Herald and Node must not reach the fleet.
-      env: { PATH: process.env['PATH'], XDG_CONFIG_HOME: this.#project },
-      onLog: (line) => {
-        if (line.msg === 'began' || line.msg === 'ended')
-          this.#entries.push(line as unknown as Entry);
+    const program: Program = startProgram(
+      [process.execPath, join(this.#project, script), ...words],
+      {
+        name: on?.name ?? `herald ${words[0]}`,
+        on,
+        cwd: this.#project,
+        // The developer's own settings for Herald and Node must not reach the fleet.
+        env: { PATH: process.env['PATH'], XDG_CONFIG_HOME: this.#project },
+        onLog: (line) => {
+          if (line.msg !== 'began' && line.msg !== 'ended') return;
+          const entry = line as unknown as Entry;
+          this.#entries.push(entry);
+          if (!this.#isPauseDue || entry.kind !== 'leadership' || entry.msg !== 'ended') return;
+          this.#isPauseDue = false;
+          this.#pausing = this.#pauseSlowParty(program);
+        },
       },
-    });
+    );
+    return program;
   }
 }

@@ -13,6 +13,22 @@ test('the days have every setting and every event', () => {
   assert.equal(new Set(days.flatMap(({ events }) => events.map(describeEvent))).size, 10);
 });
 
+test('half of the days have a slow party, of every kind', () => {
+  const slow = days.flatMap(({ setting }) => setting.slowParty ?? []);
+  assert.ok(Math.abs(slow.length / days.length - 0.5) < 0.1, `${slow.length} days`);
+  assert.equal(new Set(slow.map(({ kind, party }) => `${kind} ${party}`)).size, 6);
+});
+
+test('a pause lasts up to a third of the lease, and less only for callers on Node 20', () => {
+  const longestMs = (party: string, nodeMajor: number): number => {
+    const slow = days.flatMap((_, seed) => drawDay(seed, nodeMajor).setting.slowParty ?? []);
+    return Math.max(...slow.filter((each) => each.party === party).map(({ ms }) => ms));
+  };
+  assert.equal(longestMs('callers', 20), 200);
+  for (const ms of [longestMs('callers', 22), longestMs('leader', 20)])
+    assert.ok(ms > 900 && ms <= 1_000, `${ms} ms`);
+});
+
 test('a day replaces nodes and stops the balancer exactly if it has them', () => {
   for (const { setting, events } of days) {
     const kinds = events.map(({ kind }) => kind);

@@ -14,7 +14,26 @@ export interface Setting {
   readonly hasPassword: boolean;
   /** Default: that of Herald. */
   readonly ttlSeconds?: number;
+  readonly slowParty?: SlowParty | undefined;
 }
+
+export type SlowParty =
+  | {
+      /** One pause in each event that changes the leader, `afterMs` after its first hand-over has begun. */
+      readonly kind: 'pause';
+      readonly party: (typeof pausedParties)[number];
+      readonly afterMs: number;
+      readonly ms: number;
+    }
+  /** The service's turns are a setting of their own. */
+  | { readonly kind: 'turns' | 'round trip'; readonly party: 'callers'; readonly ms: number };
+
+const pausedParties = ['callers', 'leader', 'standbys', 'etcd'] as const;
+/** Up to a third of the default lease. */
+const pauseMs = { min: 300, max: 1_000 } as const;
+const pauseAfterMsMax = 300;
+/** The condition of docs/HANDOVER.md for HTTP callers on Node 20. */
+const callerPauseMsMaxOnNode20 = 200;
 
 /** What a connection to the address of a replaced process meets. */
 export type OldAddress = 'refuses' | 'is silent';
@@ -37,7 +56,7 @@ export interface DayPlan {
 /** A day has each event that its setting allows, and this many of them twice. */
 const repeatedEvents = 2;
 
-export function drawDay(seed: number): DayPlan {
+export function drawDay(seed: number, nodeMajor = parseInt(process.versions.node)): DayPlan {
   const random = seededRandom(seed);
   const either = <const T>(one: T, other: T): T => (random() < 0.5 ? one : other);
   const setting = {
@@ -59,7 +78,28 @@ export function drawDay(seed: number): DayPlan {
   const events = [...possible(), ...pickSome(possible(), repeatedEvents, random)];
   const ordered = pickSome(events, events.length, random);
   // A new setting is drawn last, so that a seed keeps its other settings and its events.
-  return { setting: { ...setting, hasPassword: either(true, false) }, events: ordered };
+  const hasPassword = either(true, false);
+  const slowParty = either(true, false) ? drawSlowParty(random, nodeMajor) : undefined;
+  return { setting: { ...setting, hasPassword, slowParty }, events: ordered };
+}
+
+function drawSlowParty(random: () => number, nodeMajor: number): SlowParty {
+  const upTo = (max: number): number => Math.floor(random() * (max + 1));
+  const afterMs = upTo(pauseAfterMsMax);
+  const drawnMs = pauseMs.min + upTo(pauseMs.max - pauseMs.min);
+  const possible: SlowParty[] = [
+    ...pausedParties.map((party) => {
+      const ms = party === 'callers' && nodeMajor < 22 ? callerPauseMsMaxOnNode20 : drawnMs;
+      return { kind: 'pause', party, afterMs, ms } as const;
+    }),
+    { kind: 'turns', party: 'callers', ms: 100 },
+    { kind: 'round trip', party: 'callers', ms: 80 },
+  ];
+  return possible[upTo(possible.length - 1)]!;
+}
+
+export function describeSlowParty(slow: SlowParty | undefined): string {
+  return slow === undefined ? 'no slow party' : `slow ${slow.party}: ${slow.kind} of ${slow.ms} ms`;
 }
 
 export function describeSetting({ hasNodes, seeds, reach, turnMs, hasPassword }: Setting): string {

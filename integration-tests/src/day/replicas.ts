@@ -43,6 +43,11 @@ export class Replicas implements AsyncDisposable {
     return this.#ready.map(({ machine }) => ({ host: machine.address, port: this.#spec.port }));
   }
 
+  /** The running processes, also those that are being started or stopped. */
+  get programs(): readonly Program[] {
+    return this.#programs.filter(({ isRunning }) => isRunning);
+  }
+
   async start(): Promise<void> {
     for (let count = 0; count < replicaCount; count++) await this.#add();
     if (this.#spec.keepsFirstAddress) this.#keptMachine = this.#ready[0]?.machine;

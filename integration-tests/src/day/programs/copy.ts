@@ -5,8 +5,13 @@ import { createServer } from 'node:http';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import type { handleUnaryCall } from '@grpc/grpc-js';
 import { createElector, leaderGuard } from 'herald';
 import { begin, election } from './journal.ts';
+import { blockTurns, orders, servicePorts } from './service.ts';
+import type { Order } from './service.ts';
 
 export interface CopyOptions {
   readonly id: string;
@@ -19,13 +24,6 @@ export interface CopyOptions {
   readonly ttlSeconds?: number | undefined;
 }
 
-/** The body of a POST. */
-export interface Order {
-  readonly id: string;
-  readonly workMs: number;
-}
-
-const servicePort = 8080;
 const loopWorkMs = 200;
 
 const { id, host, electorPort, etcd, etcdUser, keys, turnMs, ttlSeconds } = JSON.parse(
@@ -34,11 +32,11 @@ const { id, host, electorPort, etcd, etcdUser, keys, turnMs, ttlSeconds } = JSON
 
 let route: RequestListener = (_request, response) => response.writeHead(421).end();
 const server = createServer((request, response) => route(request, response));
-await once(server.listen(servicePort, host), 'listening');
+await once(server.listen(servicePorts.http, host), 'listening');
 
 const elector = await createElector({
   id,
-  elections: { [election]: `${host}:${servicePort}` },
+  elections: { [election]: `${host}:${servicePorts.http}` },
   listen: `${host}:${electorPort}`,
   etcd: { endpoints: [...etcd], ...(etcdUser && { user: etcdUser }) },
   keys,
@@ -47,6 +45,16 @@ const elector = await createElector({
 const guard = leaderGuard(elector, election);
 const guarded = guard.middleware();
 route = (request, response) => guarded(request, response, () => void serve(request, response));
+
+const place: handleUnaryCall<Order, string> = ({ request }, answer) => {
+  void work(request).then(() => answer(null, request.id));
+};
+const grpcServer = new Server({ interceptors: [guard.interceptor()] });
+grpcServer.addService(orders, { place });
+await promisify(grpcServer.bindAsync.bind(grpcServer))(
+  `${host}:${servicePorts.grpc}`,
+  ServerCredentials.createInsecure(),
+);
 
 async function work(order: Order): Promise<void> {
   const held = guard.leadership();
@@ -71,18 +79,18 @@ async function lead(): Promise<void> {
   }
 }
 
-/** Blocks each turn of the event loop as computing would, but leaves the CPU to other processes. */
-function blockTurns(): void {
-  const cell = new Int32Array(new SharedArrayBuffer(4));
-  setInterval(() => Atomics.wait(cell, 0, 0, turnMs), 1).unref();
-}
-
 const leading = lead();
 const stopped = once(process, 'SIGTERM');
-if (turnMs > 0) blockTurns();
+blockTurns(turnMs);
 console.log('ready');
 
 await stopped;
 await elector.close({ graceful: true });
 setTimeout(() => server.closeAllConnections(), 2_000).unref();
-await Promise.all([leading, once(server.close(), 'close')]);
+await Promise.all([
+  leading,
+  once(server.close(), 'close'),
+  Promise.race([new Promise((resolve) => grpcServer.tryShutdown(resolve)), pause(2_000)]),
+]);
+// The journal is written to a pipe, which may still hold its last lines.
+process.stdout.write('', () => process.exit());
