@@ -7,7 +7,10 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { Client, credentials } from '@grpc/grpc-js';
 import { createClient } from '@herald/client';
+import type { Election } from '@herald/client';
+import { leaderChannel } from '@herald/client/grpc';
 import {
   eventually,
   patienceMs,
@@ -20,6 +23,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const callers = 8;
+const payPath = '/shop.Payments/Pay';
 
 /** The code that the samples leave out. A payment fails if the database is closed while it runs. */
 const files = {
@@ -37,6 +41,8 @@ const files = {
       if (!isOpen) throw new Error('the database is closed');
       return servicePort;
     }
+    const [toBytes, toText] = [(text) => Buffer.from(text), String];
+    export const payments = { pay: { path: '${payPath}', requestDeserialize: toText, responseSerialize: toBytes } };
     const elections = { payments: '127.0.0.1:' + port };
     export const elector = await createElector({ etcd, cluster, listen, elections, ttlSeconds: 60, insecure: true });
     export const guarded = leaderGuard(elector, 'payments').middleware();`,
@@ -55,6 +61,7 @@ const imports = {
   Express: `import express from 'express';`,
   Fastify: `import Fastify from 'fastify';`,
   'node:http': `import { createServer } from 'node:http';`,
+  gRPC: `import { Server, ServerCredentials } from '@grpc/grpc-js'; import { leaderGuard } from 'herald';`,
 };
 
 const page = await readFile(join(root, 'docs/HANDOVER.md'), 'utf8');
@@ -71,9 +78,42 @@ function samplesOf(heading: string, framework: string): Record<string, string> {
     // As the page advises, because a hook of AppModule closes the database.
     'shutdown.js': heading === 'NestJS' ? shutdown.replace('await database.end();', '') : shutdown,
     'main.js': `${framework}
-      import { guarded, pay, port } from './service.js';
+      import { database, elector, guarded, pay, payments, port } from './service.js';
       import { shutDownOnSignal } from './shutdown.js';
       ${sampleAfter(`### ${heading}\n`)}`,
+  };
+}
+
+interface Payer extends Disposable {
+  /** Resolves with the port of the copy that answered. */
+  pay(): Promise<string>;
+}
+
+function httpPayer(election: Election): Payer {
+  return {
+    async pay() {
+      const answer = await election.fetch('/payments', { method: 'POST', body: 'order' });
+      const text = await answer.text();
+      assert.ok(answer.ok, `${answer.status} ${text}`);
+      return text;
+    },
+    [Symbol.dispose]: () => undefined,
+  };
+}
+
+function grpcPayer(election: Election): Payer {
+  const { target, options } = leaderChannel(election, { waitForReady: true });
+  const stub = new Client(target, credentials.createInsecure(), options);
+  const toBytes = (text: string): Buffer => Buffer.from(text);
+  return {
+    pay: () =>
+      new Promise((resolve, reject) => {
+        const limit = { deadline: Date.now() + patienceMs };
+        stub.makeUnaryRequest(payPath, toBytes, String, 'order', limit, (error, port = '') =>
+          error ? reject(error) : resolve(port),
+        );
+      }),
+    [Symbol.dispose]: () => stub.close(),
   };
 }
 
@@ -102,8 +142,9 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
         copies[at] = copy;
         await eventually('the copy listens', () => {
           assert.ok(copy.isRunning, copy.describeEnd());
-          return fetch(`http://127.0.0.1:${ports[at]}`).then(
-            (answer) => answer.text(),
+          const probe = connect(Number(ports[at]), '127.0.0.1');
+          return once(probe, 'connect').then(
+            () => probe.destroy(),
             () => false,
           );
         });
@@ -120,15 +161,13 @@ describe('P12: the samples of a shutdown', { concurrency: 2 }, () => {
       const answers: string[] = [];
       const failures: string[] = [];
       const done = new AbortController();
-      const call = async (): Promise<void> => {
-        const answer = await client.fetch('/payments', { method: 'POST', body: 'order' });
-        const text = await answer.text();
-        assert.ok(answer.ok, `${answer.status} ${text}`);
-        answers.push(text);
-      };
+      using payer = heading === 'gRPC' ? grpcPayer(client) : httpPayer(client);
       const calling = Array.from({ length: callers }, async (_, caller) => {
         while (!done.signal.aborted) {
-          await call().catch((error: unknown) => failures.push(String(error)));
+          await payer.pay().then(
+            (port) => answers.push(port),
+            (error: unknown) => failures.push(String(error)),
+          );
           await delay(caller);
         }
       });

@@ -264,7 +264,11 @@ describe('P12: behind the middleware', () => {
         return /^connection: (\S+)/im.exec(head)?.[1];
       };
       const { epoch } = term.held;
-      const token = { 'herald-election': election, 'herald-lineage': '0', 'herald-epoch': `${epoch}` };
+      const token = {
+        'herald-election': election,
+        'herald-lineage': '0',
+        'herald-epoch': `${epoch}`,
+      };
       const direct = { ...token, ...dialledHeader(address) };
       assert.equal(await connectionAfter(direct), 'keep-alive');
       const others = {
