@@ -10,8 +10,10 @@ it('the runner finds every test file of the repository', () => {
     /^.*\.test\.[cm]?[jt]sx?$/gm,
   );
   const found = new Set(testFiles());
+  // The tests of docs/TESTING.md run these samples in a project of their own.
+  const isSample = (path) => path.startsWith('examples/testing/');
   assert.deepEqual(
-    tracked.filter((path) => !found.has(path)),
+    tracked.filter((path) => !found.has(path) && !isSample(path)),
     [],
   );
 });
