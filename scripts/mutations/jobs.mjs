@@ -4,6 +4,21 @@ import { editsOf, simulation, handOvers } from './edits-of.mjs';
 const orders = ['simulation/orders', 'simulation/electors-scenario'];
 
 export const jobs = [
+  editsOf('jobs/job.ts', orders, [
+    ['P11.8', 'a leader sleeps on after its clock was set back', 'fromMs <= nowMs && ', ''],
+  ]),
+  editsOf(
+    'jobs/decide-run.ts',
+    ['jobs/decide-run'],
+    [
+      [
+        'P11.8',
+        'a start that was asked for is moved',
+        'held?.hasBegun === true && ',
+        'held !== undefined && ',
+      ],
+    ],
+  ),
   editsOf(
     'jobs/decide-run.ts',
     ['jobs/decide-run', ...simulation],

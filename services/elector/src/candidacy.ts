@@ -214,6 +214,11 @@ export class Candidacy {
     this.#job.schedule(when, work, options);
   }
 
+  /** @internal Before each claim, `obstacle` returns why this machine should leave the run to a standby. */
+  checkBeforeRuns(obstacle: () => string | undefined): void {
+    this.#job.obstacle = obstacle;
+  }
+
   /** The job's last and next run, as far as this elector knows; undefined without a schedule. */
   get job(): JobInfo | undefined {
     return this.#job.current?.info;

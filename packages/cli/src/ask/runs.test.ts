@@ -24,11 +24,11 @@ const record = JSON.stringify({
   schedule: '0 3 * * *',
   timezone: 'UTC',
   lineage: 0,
-  since: '2027-01-01T12:00:00Z',
+  since: '2025-01-01T12:00:00Z',
   runs: [
-    run('2027-01-02T03:00:00Z', { ended: '2027-01-02T03:02:00.000Z' }),
-    run('2027-01-03T03:00:00Z', { result: 'failed', detail: 'exit code 3' }),
-    run('2027-01-04T03:00:00Z', { begun: '2027-01-04T03:00:04.000Z', result: undefined }),
+    run('2025-01-02T03:00:00Z', { ended: '2025-01-02T03:02:00.000Z' }),
+    run('2025-01-03T03:00:00Z', { result: 'failed', detail: 'exit code 3' }),
+    run('2025-01-04T03:00:00Z', { begun: '2025-01-04T03:00:04.000Z', result: undefined }),
   ],
 });
 
@@ -52,13 +52,18 @@ describe('herald runs', () => {
     const fromEtcd = await ask('nightly', '--etcd', etcd.endpoint);
     assert.equal(fromEtcd.exit, 0, fromEtcd.stderr);
     assert.deepEqual(
-      fromEtcd.stdout.split('\n').map((line) => line.trim().replaceAll(/ {2,}/g, ' | ')),
+      fromEtcd.stdout.split('\n').map((line) =>
+        line
+          .trim()
+          .replaceAll(/ {2,}/g, ' | ')
+          .replace(/(?<=overdue).*/, ''),
+      ),
       [
         'DUE | RAN ON | LATE BY | TOOK | RESULT',
-        '2027-01-02T03:00:00Z | db-1 | 0.0 ms | 2 min | ok',
-        '2027-01-03T03:00:00Z | db-1 | 0.0 ms | 0.0 ms | failed: exit code 3',
-        '2027-01-04T03:00:00Z | db-1 | 4.0 s | 0.0 ms | cut off',
-        'nightly is due at 0 3 * * * UTC, next: 2027-01-05T03:00:00Z',
+        '2025-01-02T03:00:00Z | db-1 | 0.0 ms | 2 min | ok',
+        '2025-01-03T03:00:00Z | db-1 | 0.0 ms | 0.0 ms | failed: exit code 3',
+        '2025-01-04T03:00:00Z | db-1 | 4.0 s | 0.0 ms | cut off',
+        'nightly is due at 0 3 * * * UTC, next: 2025-01-05T03:00:00Z, overdue',
       ],
     );
     await using elector = startHerald([
@@ -70,6 +75,16 @@ describe('herald runs', () => {
     assert.equal(fromElector.stdout, fromEtcd.stdout, fromElector.stderr);
     const unknown = await ask('weekly', '--join', address);
     assert.deepEqual([unknown.exit, unknown.stdout], [4, 'nobody has run a job in weekly yet']);
+  });
+
+  test('reports a last run that is dated in the future, and ends with 5', async () => {
+    const ahead = { ...(JSON.parse(record) as object), runs: [run('2999-01-02T03:00:00Z')] };
+    await etcd.ctl('put', 'herald/ahead/.jobs/nightly', JSON.stringify(ahead));
+    const there = ['--etcd', etcd.endpoint, '--cluster', 'ahead'];
+    const [all, one] = await Promise.all([ask(...there), ask('nightly', ...there)]);
+    assert.deepEqual([all.exit, one.exit], [5, 0]);
+    for (const { stdout } of [all, one])
+      assert.match(stdout, /nightly does not run, because the clock of db-1 .* --forget$/m);
   });
 
   test('--forget removes the runs, and counts due times from now on', async () => {

@@ -2,7 +2,7 @@
 import { HeraldClientError } from '@herald/client';
 import { parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { etcdProblems } from '@herald/elector/command';
+import { etcdProblems, futureRunOf } from '@herald/elector/command';
 import type { StoredInEtcd } from '@herald/elector/command';
 import { exitCodes, onOff, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
@@ -120,7 +120,8 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
 function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
-  return trouble !== '' || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
+  const isBlocked = trouble !== '' || futureRunOf(job, nowMs) !== undefined;
+  return isBlocked || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
 }
 
 async function act(jobs: StoredInEtcd, election: ElectionName, change?: Change): Promise<JobInfo> {

@@ -223,9 +223,9 @@ export const runCommand = defineCommand({
     if (schedule === undefined) return runner.run(elector, signal);
     const work = (run: DueRun): Promise<unknown> => runner.runDue(elector, run);
     const { finishTimeoutMs } = options;
-    elector
-      .election(election)
-      .schedule(schedule, work, { finishTimeoutMs, retry, since, timezone });
+    const candidacy = elector.election(election);
+    candidacy.checkBeforeRuns(() => programProblem(command[0] ?? '', process.env)?.message);
+    candidacy.schedule(schedule, work, { finishTimeoutMs, retry, since, timezone });
     await left;
     return exitCodes.ok;
   },

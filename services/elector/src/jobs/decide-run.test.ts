@@ -46,6 +46,20 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(wait, { do: 'wait', untilMs: 2 * day + three });
   });
 
+  test('P11.8: a start or a release that a wrong clock has dated ahead is moved to the present', () => {
+    const ahead = { ...record(), sinceMs: 9 * day };
+    const moved = { do: 'write', record: { ...ahead, sinceMs: day, hasBegun: true } };
+    assert.deepEqual(decideRun({ ...ahead, hasBegun: true }, me, day), moved);
+    assert.equal(decideRun(ahead, me, day).do, 'wait', 'a start that the program has asked for');
+    const orders = { lineage: 1, runs: [], release: { by: 'alice', atMs: 9 * day } };
+    assert.deepEqual(decideRun(record(), me, day, orders), {
+      do: 'write',
+      orders: { ...orders, release: { by: 'alice', atMs: day } },
+    });
+    const nearly = { ...record(), sinceMs: three + 1_000, hasBegun: true } as const;
+    assert.notEqual(decideRun(nearly, me, three - 1_000).do, 'write');
+  });
+
   test('a due time that passed during the last run is not lost', () => {
     const long = run(day + three, { ...ok, endedMs: 2 * day + three + 5_000 });
     assert.ok(decide(record(long), 2 * day + three + 5_000).isClaimed);

@@ -13,6 +13,9 @@
  * |                                             | none has                       | wait for the next one           |
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
  *
+ * Rule P11.8: A run that a wrong clock has dated in the future blocks the job, and is reported. A start or a release
+ * that is dated more than five minutes ahead is moved to the present, unless the program has asked for that start.
+ *
  * Nothing is claimed while the job is held, and no due time from before its release. A manual run is never claimed again.
  *
  * The decision uses the last run's due time rather than its end, or a due time that passed during
@@ -39,6 +42,8 @@ import type { JobRecord, Run, RunResult } from './record.ts';
 import type { DueTimes } from './schedule.ts';
 
 export const attemptsMax = 3;
+/** A start or a release is taken for misdated only if clocks differ by more than this. */
+const clockErrorMsMax = 5 * 60_000;
 
 /** The outcome of a run in this process. */
 export interface RunEnd {
@@ -111,13 +116,15 @@ export function decideRun(
     order !== undefined && order.atMs > (manual?.dueMs ?? 0) && order.atMs !== self.begun?.dueMs;
   if (isNew && !isOnHold) {
     // Write a record first, because `herald runs` lists only jobs that have one.
-    if (held === undefined) return { do: 'write', record: recordFor(held, self) };
+    if (held === undefined) return { do: 'write', record: recordFor(held, self, nowMs) };
     const run = { dueMs: order.atMs, attempt: 1, orderedBy: order.by };
     return { do: 'claim', orders: withRun({ ...orders, run: undefined }, self, run, nowMs) };
   }
   const [dueMs, nextMs] = [schedule.latest(nowMs), schedule.next(nowMs)];
   if (typeof duty === 'object') return { do: 'wait', untilMs: nextMs };
-  const record = recordFor(held, self);
+  if (orders.release !== undefined && isMisdated(orders.release.atMs, schedule, nowMs))
+    return { do: 'write', orders: { ...orders, release: { ...orders.release, atMs: nowMs } } };
+  const record = recordFor(held, self, nowMs);
   const standing = last === undefined ? 'past' : standingOf(last, schedule, nowMs);
   if (last !== undefined && standing === 'future') return { do: 'refuse', last };
   const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
@@ -132,7 +139,7 @@ export function decideRun(
  * covers that due time, or is dated after the next one.
  */
 export function standingOf(
-  { dueMs }: Run,
+  { dueMs }: Pick<Run, 'dueMs'>,
   schedule: DueTimes,
   nowMs: number,
 ): 'past' | 'current' | 'future' {
@@ -180,21 +187,27 @@ function endOrBegin(
   return undefined;
 }
 
-/** Returns the stored record if it has this schedule, or else a new record that keeps its runs. */
-function recordFor(
-  held: JobRecord | undefined,
-  { schedule, sinceMs, token }: JobLeader,
-): JobRecord {
+/** Returns the stored record if it has this schedule and a sound start, or else a new record that keeps its runs. */
+function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number): JobRecord {
+  const { schedule, token } = self;
   const { text, timezone } = schedule;
-  if (held?.schedule === text && held.timezone === timezone) return held;
+  const isWrong = held?.hasBegun === true && isMisdated(held.sinceMs, schedule, nowMs);
+  if (held?.schedule === text && held.timezone === timezone && !isWrong) return held;
+  const sinceMs = Math.max(self.sinceMs, isWrong ? nowMs : (held?.sinceMs ?? 0));
   return {
     ...held,
     schedule: text,
     timezone,
     lineage: token.lineage,
     runs: held?.runs ?? [],
-    sinceMs: Math.max(sinceMs, held?.sinceMs ?? 0),
+    sinceMs,
+    hasBegun: sinceMs <= nowMs || undefined,
   };
+}
+
+/** Whether a time that was the present for its writer lies so far ahead that it suppresses a run. */
+function isMisdated(atMs: number, schedule: DueTimes, nowMs: number): boolean {
+  return atMs > nowMs + clockErrorMsMax && atMs > schedule.next(nowMs);
 }
 
 function withRun<Kept extends JobRecord | Orders>(

@@ -53,6 +53,8 @@ const checkNames = optionCheck<ScheduleOptions>('schedule', {
 });
 
 export class ElectionJob {
+  /** See `JobPlan`. */
+  obstacle: () => string | undefined = () => undefined;
   readonly #context: JobContext;
   readonly #state: JobState;
   #ended: AbortSignal | undefined;
@@ -107,6 +109,7 @@ export class ElectionJob {
     const job = new Job(this.#context, this.#state, {
       finishMs,
       logger,
+      obstacle: () => this.obstacle(),
       onEnd,
       retry,
       schedule,

@@ -84,7 +84,14 @@ export async function forgetRuns(asked: AskedJob, nowMs: number): Promise<JobInf
   if (held !== undefined) {
     // If the record is unreadable, its schedule is unknown. The next leader fills in its own.
     const { schedule = '', timezone = '' } = readJob(held.value) ?? {};
-    const record = { schedule, timezone, lineage, sinceMs: nowMs, runs: [] };
+    const record = {
+      schedule,
+      timezone,
+      lineage,
+      sinceMs: nowMs,
+      hasBegun: true,
+      runs: [],
+    } as const;
     await replace(asked, held, formatJob(record), mark);
   }
   if (given !== undefined) {

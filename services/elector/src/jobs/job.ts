@@ -29,7 +29,7 @@ import { findOlder } from './candidates.ts';
 import { RunRemark } from './command-outcome.ts';
 import { decideRun, futureRunError } from './decide-run.ts';
 import type { RunEnd, JobLeader } from './decide-run.ts';
-import type { HeldJob } from './etcd-job-store.ts';
+import type { HeldJob, JobChange } from './etcd-job-store.ts';
 import type { JobContext } from './job-context.ts';
 import { toJobInfo } from './job-info.ts';
 import type { EndedRun, JobSnapshot } from './job-snapshot.ts';
@@ -82,6 +82,8 @@ export interface JobPlan extends Pick<JobLeader, 'duty' | 'retry' | 'schedule' |
   readonly work: (run: DueRun) => unknown;
   /** Called once for each run that has ended, also for those of earlier leaders. */
   readonly onEnd: (run: EndedRun) => void;
+  /** Why the work cannot begin on this machine now; undefined if it can. */
+  readonly obstacle?: () => string | undefined;
   /** How often a standby reads the record. Default: shortly after each due time. */
   readonly lookMs?: number;
   /** Called after each round, when no run is being claimed or in progress here. */
@@ -120,6 +122,10 @@ export class Job {
   #work: Work | undefined;
   /** Due times before `ms` are skipped if etcd has no record of the job for this lineage. */
   #since: { readonly ms: number; readonly lineage: number };
+  /** Whether the program has asked for a start in the future. */
+  readonly #startsLater: boolean;
+  /** The due time of the last run that this elector has left to a standby. */
+  #leftDueMs: number | undefined;
 
   constructor(context: JobContext, state: JobState, plan: JobPlan) {
     this.#context = context;
@@ -127,6 +133,7 @@ export class Job {
     this.#plan = plan;
     this.#trouble = new TroubleLog('running a job', plan.logger, context.clock);
     this.#since = { ms: plan.sinceMs, lineage: context.history.lineage };
+    this.#startsLater = plan.sinceMs > context.clock.dayMs();
   }
 
   /** Describes what keeps runs from beginning; empty if nothing does. */
@@ -183,7 +190,8 @@ export class Job {
       const round = isStandby() ? await this.#look() : undefined;
       if (round !== undefined && isStandby()) onRound?.(round);
       const nowMs = clock.dayMs();
-      const dueMs = Math.max(this.#nextDueMs ?? schedule.next(nowMs), nowMs);
+      // The record may change before a next run that it dates far ahead.
+      const dueMs = Math.max(Math.min(this.#nextDueMs ?? Infinity, schedule.next(nowMs)), nowMs);
       if (lookMs === undefined) await this.#untilDue(dueMs + pace.jobGraceMs, over);
       else await clock.sleep(lookMs, over);
     }
@@ -257,8 +265,9 @@ export class Job {
     this.#report(await snapshot.read(leadership));
     while (leadership.isLeader()) {
       const held = this.#held;
+      const self = this.#self(leadership);
       const nowMs = clock.dayMs();
-      const step = decideRun(held.record, this.#self(leadership), nowMs, held.orders);
+      const step = decideRun(held.record, self, nowMs, held.orders);
       switch (step.do) {
         case 'begin':
           // A stale read can show a claim that a successor has closed. Writing the claim again
@@ -273,7 +282,7 @@ export class Job {
           break;
         case 'claim':
           // The run stays due for the next leader, or for this one if the hand-over is withdrawn.
-          if (term.isHandingOver || signal.aborted) {
+          if (term.isHandingOver || signal.aborted || this.#leaveToStandby(step, term)) {
             this.rest();
             return undefined;
           }
@@ -301,6 +310,21 @@ export class Job {
     return undefined;
   }
 
+  /**
+   * Steps down if this machine cannot do the work. If the run is still due when it leads again, no
+   * standby could do it either, so the run begins and its failure is recorded.
+   */
+  #leaveToStandby(claim: JobChange, term: Term): boolean {
+    const dueMs = ('record' in claim ? claim.record : claim.orders).runs.at(-1)?.dueMs;
+    if (dueMs === this.#leftDueMs || this.#context.line().length < 2) return false;
+    const reason = this.#plan.obstacle?.();
+    if (reason === undefined) return false;
+    this.#leftDueMs = dueMs;
+    this.#plan.logger.warn({ reason }, 'the run is left to a standby');
+    void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'none' });
+    return true;
+  }
+
   async #begin(run: Run, term: Term): Promise<void> {
     const { logger, work } = this.#plan;
     const { attempt, dueMs } = run;
@@ -326,10 +350,15 @@ export class Job {
     return this.#work;
   }
 
-  /** Sleeps in short steps, because the clock may be set, or the machine suspended. */
+  /**
+   * Sleeps in short steps, because the clock may be set, or the machine suspended. If the clock is
+   * set back, `dueMs` no longer follows from it, so the sleep ends.
+   */
   async #untilDue(dueMs: number, signal: AbortSignal, isWoken = () => false): Promise<void> {
     const { clock } = this.#context;
-    while (!signal.aborted && !isWoken() && clock.dayMs() < dueMs) {
+    const fromMs = clock.dayMs();
+    const isBefore = (nowMs: number): boolean => fromMs <= nowMs && nowMs < dueMs;
+    while (!signal.aborted && !isWoken() && isBefore(clock.dayMs())) {
       const stepMs = Math.min(dueMs - clock.dayMs(), pace.dayClockStepMs);
       await clock.sleep(stepMs, signal, this.#ordered);
     }
@@ -378,7 +407,9 @@ export class Job {
   #self({ token }: Leadership): JobLeader {
     const { duty, retry, schedule } = this.#plan;
     const { begun, end } = this.#state;
-    const { id } = this.#context;
-    return { begun, duty, end, id, retry, schedule, token, sinceMs: this.#since.ms };
+    const { clock, id } = this.#context;
+    // The clock may have been set back since.
+    const sinceMs = Math.min(this.#since.ms, this.#startsLater ? Infinity : clock.dayMs());
+    return { begun, duty, end, id, retry, schedule, token, sinceMs };
   }
 }

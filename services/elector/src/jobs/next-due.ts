@@ -4,6 +4,8 @@
  * The next run is planned from the last run's due time, not from its end. Otherwise a run that became due during a long
  * run would be lost. Refused: making up for every missed time.
  */
+import type { JobInfo, JobRun } from '@herald/wire';
+import { standingOf } from './decide-run.ts';
 import { noOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
@@ -26,11 +28,26 @@ export function nextDueMs(
   const { runs, schedule, sinceMs, timezone } = record;
   const doneMs = Math.max(sinceMs - 1, (release?.atMs ?? 0) - 1, runs.at(-1)?.dueMs ?? -Infinity);
   const isKnown = known?.text === schedule && known.timezone === timezone;
+  const dueMs = (isKnown ? known : scheduleOf(record))?.next(doneMs);
+  return dueMs === Infinity ? undefined : dueMs;
+}
+
+/** The last run that was due by the schedule, if it is dated so far in the future that it blocks the job (P11.8). */
+export function futureRunOf(job: JobInfo, nowMs: number): JobRun | undefined {
+  const last = job.runs.findLast(({ orderedBy }) => orderedBy === undefined);
+  if (job.hold !== undefined || last === undefined || last.dueMs <= nowMs) return undefined;
+  const schedule = scheduleOf(job);
+  return schedule && standingOf(last, schedule, nowMs) === 'future' ? last : undefined;
+}
+
+function scheduleOf({
+  schedule,
+  timezone,
+}: Pick<JobRecord, 'schedule' | 'timezone'>): DueTimes | undefined {
   // Earlier builds accepted BST, and ran the job on Bangladesh time.
   const zone = timezone.toUpperCase() === 'BST' ? 'Asia/Dhaka' : timezone;
   try {
-    const dueMs = (isKnown ? known : new Schedule(schedule, zone)).next(doneMs);
-    return dueMs === Infinity ? undefined : dueMs;
+    return new Schedule(schedule, zone);
   } catch {
     return undefined; // written by a build that accepts other schedules
   }

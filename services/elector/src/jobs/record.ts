@@ -42,6 +42,8 @@ export interface JobRecord extends Extensible {
   readonly lineage: number;
   /** Due times before this are skipped. */
   readonly sinceMs: number;
+  /** Set if `sinceMs` had passed by its writer's clock, so that it is not meant to lie in the future. */
+  readonly hasBegun?: true | undefined;
   /** The runs, from the oldest to the newest. */
   readonly runs: readonly Run[];
 }
@@ -95,7 +97,8 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
 export function readJob(value: string): JobRecord | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
-    const { herald, lineage, runs, schedule, since, timezone, ...others } = readFields(value);
+    const { herald, hasBegun, lineage, runs, schedule, since, timezone, ...others } =
+      readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
     return {
       // Every user of this etcd can write these texts, and they are printed to terminals.
@@ -103,6 +106,7 @@ export function readJob(value: string): JobRecord | undefined {
       timezone: printableText(textIn(timezone), valueBytesMax),
       lineage: wholeNumberIn(lineage, 0, lineageMax),
       sinceMs: timeIn(since),
+      ...(hasBegun === true && { hasBegun }),
       runs: runs.map(readRun),
       ...asLaterFields(others),
     };

@@ -59,6 +59,11 @@ export class Application {
     };
   }
 
+  /** The election that has the job. */
+  get election(): ElectionName {
+    return this.#options.election;
+  }
+
   proclaim(election: ElectionName, load: string, delayMs = 0): void {
     this.machine.call(({ candidacies }) => {
       this.loads.set(election, load);

@@ -29,6 +29,7 @@ import { pace } from '../config.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';
+import { checkClockSteps } from './clock-steps.ts';
 import { Crontab } from './crontab.ts';
 import { crontabFaults, faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
 import type { FaultName, Strike } from './faults.ts';
@@ -189,6 +190,7 @@ class Run {
     cron.abort();
     await world.run(calmAtMs + lateMsMax - time.nowMs);
     await this.#recover();
+    await checkClockSteps(world, this.#applications);
   }
 
   #strike(name: FaultName, forMs: number): void {

@@ -101,6 +101,12 @@ export class JobChecks {
     if ((this.#read().record?.lineage ?? -1) < lineage) this.#raisedAtMs.set(lineage, -Infinity);
   }
 
+  /** The operator has deleted the record of the runs, so their due times may come again. */
+  forgotten(): void {
+    this.#runs.clear();
+    this.#claims.clear();
+  }
+
   began({ id, life: { process } }: Machine, run: DueRun, attemptsMax: number): CheckedRun {
     const { attempt, due, token } = run;
     const name = nameOf({ attempt, dueMs: due.getTime() }, token.lineage);
@@ -110,7 +116,7 @@ export class JobChecks {
     if (isManual) this.#manualCount++;
     if (attempt > attemptsMax) this.#break(`${id} began ${name}`);
     if (!run.isLeader()) this.#break(`${id} began ${name}, and does not lead`);
-    if (attempt === 1 && !isManual && due.getTime() > process.dayMs())
+    if (attempt === 1 && !isManual && due.getTime() > process.latestDayMs)
       this.#break(`${id} began ${name} before its time`);
     if (!isManual && due.getTime() < (this.#raisedAtMs.get(token.lineage) ?? -Infinity))
       this.#break(`${id} began ${name}, which was due before the raise and may have run then`);

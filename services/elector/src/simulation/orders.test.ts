@@ -110,3 +110,17 @@ test('an elector reports no due time until it has read the job, which may be ove
   assert.equal(progress()?.nextDueMs, undefined);
   await world.until('c knows the due time', () => progress()?.nextDueMs !== undefined);
 });
+
+test('a leader that cannot do the work leaves the run to a standby, and fails it if none can', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  candidacyOf(a.machine).checkBeforeRuns(() => 'its command is gone');
+  await world.until('b runs the job', () => b.runs.length === 1, 13_000);
+  assert.equal(b.runs[0]!.due.getTime() - a.runs[0]!.due.getTime(), 60_000);
+  assert.equal(a.runs.length, 1);
+  await world.run(1_000);
+  candidacyOf(b.machine).checkBeforeRuns(() => 'its command is gone');
+  const later = () => [...a.runs.slice(1), ...b.runs.slice(1)];
+  await world.until('the run begins all the same', () => later().length === 1, 13_000);
+  assert.equal(later()[0]!.due.getTime() - b.runs[0]!.due.getTime(), 60_000);
+});

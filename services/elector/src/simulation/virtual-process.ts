@@ -29,6 +29,8 @@ export class VirtualProcess extends Clock {
   readonly #errors: ClockErrors;
   readonly #report: (broken: Error) => void;
   #isDead = false;
+  #dayStepMs = 0;
+  #beforeStepMs = 0;
   #wakesAtMs = -Infinity;
   #areTimersLate = false;
   #readings = { step: 0, count: 0 };
@@ -60,7 +62,20 @@ export class VirtualProcess extends Clock {
   }
 
   dayMs(): number {
-    return Math.floor(firstDayMs + this.#time.nowMs * daySpeed + this.#errors.dayErrorMs);
+    return Math.floor(
+      firstDayMs + this.#time.nowMs * daySpeed + this.#errors.dayErrorMs + this.#dayStepMs,
+    );
+  }
+
+  /** The latest time of day that this clock has shown. */
+  get latestDayMs(): number {
+    return Math.max(this.#beforeStepMs, this.dayMs());
+  }
+
+  /** Sets the time of day forwards or back. */
+  stepDay(byMs: number): void {
+    this.#beforeStepMs = this.latestDayMs;
+    this.#dayStepMs += byMs;
   }
 
   /** As in Node, a timer takes a millisecond at least, and a turn of the event loop takes some time. */
