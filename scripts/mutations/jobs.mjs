@@ -13,9 +13,9 @@ export const jobs = [
     [
       [
         'P11.8',
-        'a start that was asked for is moved',
-        'held?.hasBegun === true && ',
-        'held !== undefined && ',
+        'a start that was asked for is refused',
+        'hasBegun === true ? sinceMs : 0',
+        'sinceMs',
       ],
     ],
   ),

@@ -116,6 +116,8 @@ export const job = sparse(
      * candidate runs the job anyway if it leads.
      */
     holdIgnoredBy: optional(nodeId, ''),
+    /** When the job was begun, forgotten or last released. Earlier due times are skipped. */
+    startedMs: optionalTime,
   }),
 );
 export type JobInfo = ValueOf<typeof job>;

@@ -1,6 +1,6 @@
 /** The tables that `herald runs` prints without `--json`. */
 import type { ElectionName } from '@herald/core';
-import { futureRunOf } from '@herald/elector/command';
+import { describeMisdating } from '@herald/elector/command';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
 import { formatSpan, formatTable, formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
@@ -26,7 +26,7 @@ export function formatJob(
     runs.length === 0 ? '' : table,
     `${election} is due at ${schedule} ${timezone}, ${next}\n`,
     orderedRun === undefined ? '' : `${orderedRun.by} has ordered a run, which has not begun yet\n`,
-    asLine(describeFutureRun(election, job, nowMs)),
+    asLine(describeMisdating(election, job, nowMs)),
   ].join('');
 }
 
@@ -45,19 +45,9 @@ export function formatJobList(jobs: readonly ListedJob[], nowMs: number, screen:
   });
   const table = formatTable(['JOB', 'LAST RUN', 'RESULT', 'NEXT', 'SCHEDULE'], rows, screen);
   const notes = jobs.map(
-    (each) => each.trouble || describeFutureRun(each.election, each.job, nowMs),
+    (each) => each.trouble || describeMisdating(each.election, each.job, nowMs),
   );
   return [table, ...notes.map(asLine)].join('');
-}
-
-/** Empty unless a run that a wrong clock has dated in the future blocks the job. */
-function describeFutureRun(election: ElectionName, job: JobInfo, nowMs: number): string {
-  const last = futureRunOf(job, nowMs);
-  if (last === undefined) return '';
-  return (
-    `${election} does not run, because the clock of ${last.electorId} dated its last run ${formatSpan(last.dueMs - nowMs)} ` +
-    `in the future. Correct the clock that is wrong, then: herald runs ${election} --forget`
-  );
 }
 
 function asLine(text: string): string {

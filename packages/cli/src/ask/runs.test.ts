@@ -77,14 +77,20 @@ describe('herald runs', () => {
     assert.deepEqual([unknown.exit, unknown.stdout], [4, 'nobody has run a job in weekly yet']);
   });
 
-  test('reports a last run that is dated in the future, and ends with 5', async () => {
-    const ahead = { ...(JSON.parse(record) as object), runs: [run('2999-01-02T03:00:00Z')] };
-    await etcd.ctl('put', 'herald/ahead/.jobs/nightly', JSON.stringify(ahead));
+  test('P11.8: reports a last run or a start that is dated in the future, and ends with 5', async () => {
+    const ahead = '2999-01-02T03:00:00Z';
     const there = ['--etcd', etcd.endpoint, '--cluster', 'ahead'];
-    const [all, one] = await Promise.all([ask(...there), ask('nightly', ...there)]);
-    assert.deepEqual([all.exit, one.exit], [5, 0]);
-    for (const { stdout } of [all, one])
-      assert.match(stdout, /nightly does not run, because the clock of db-1 .* --forget$/m);
+    for (const [fields, exit, report] of [
+      [{ runs: [run(ahead)] }, 5, /^the last run of nightly .* clock of db-1.* --forget$/m],
+      [{ runs: [], since: ahead, hasBegun: true }, 5, /^the start of nightly .* --forget$/m],
+      [{ runs: [], since: ahead }, 0, /^(?![^]*future)/],
+    ] as const) {
+      const value = JSON.stringify({ ...(JSON.parse(record) as object), ...fields });
+      await etcd.ctl('put', 'herald/ahead/.jobs/nightly', value);
+      const [all, one] = await Promise.all([ask(...there), ask('nightly', ...there)]);
+      assert.deepEqual([all.exit, one.exit], [exit, 0]);
+      for (const { stdout } of [all, one]) assert.match(stdout, report);
+    }
   });
 
   test('--forget removes the runs, and counts due times from now on', async () => {

@@ -2,7 +2,7 @@
 import { HeraldClientError } from '@herald/client';
 import { parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { etcdProblems, futureRunOf } from '@herald/elector/command';
+import { describeMisdating, etcdProblems } from '@herald/elector/command';
 import type { StoredInEtcd } from '@herald/elector/command';
 import { exitCodes, onOff, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
@@ -117,10 +117,10 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
  * Whether a job needs attention. The last result of a job on hold does not count, because the job
  * may be retired.
  */
-function isUnwell({ job, trouble }: ListedJob, nowMs: number): boolean {
+function isUnwell({ election, job, trouble }: ListedJob, nowMs: number): boolean {
   const { result } = job.runs.at(-1) ?? {};
   const hasFailed = job.hold === undefined && (result === 'failed' || result === 'cut-off');
-  const isBlocked = trouble !== '' || futureRunOf(job, nowMs) !== undefined;
+  const isBlocked = trouble !== '' || describeMisdating(election, job, nowMs) !== '';
   return isBlocked || hasFailed || job.holdIgnoredBy !== undefined || isOverdue(job, nowMs);
 }
 

@@ -55,6 +55,7 @@ export const job = plain({
   hold: optional(jobOrder),
   orderedRun: optional(jobOrder),
   holdIgnoredBy: optional(nodeId),
+  startedMs: optional(time),
 });
 
 export const jobList = plain({

@@ -10,4 +10,4 @@ export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';
 export { createHealthCheck } from './service-check.ts';
-export { futureRunOf } from '../jobs/index.ts';
+export { describeMisdating } from '../jobs/index.ts';

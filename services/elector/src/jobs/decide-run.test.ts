@@ -46,18 +46,15 @@ describe('what a leader does about its job', () => {
     assert.deepEqual(wait, { do: 'wait', untilMs: 2 * day + three });
   });
 
-  test('P11.8: a start or a release that a wrong clock has dated ahead is moved to the present', () => {
+  test('P11.8: a start or a release that a wrong clock has dated ahead is refused', () => {
     const ahead = { ...record(), sinceMs: 9 * day };
-    const moved = { do: 'write', record: { ...ahead, sinceMs: day, hasBegun: true } };
-    assert.deepEqual(decideRun({ ...ahead, hasBegun: true }, me, day), moved);
+    const refusal = { do: 'refuse', last: { dueMs: 9 * day } };
+    assert.deepEqual(decideRun({ ...ahead, hasBegun: true }, me, day), refusal);
     assert.equal(decideRun(ahead, me, day).do, 'wait', 'a start that the program has asked for');
     const orders = { lineage: 1, runs: [], release: { by: 'alice', atMs: 9 * day } };
-    assert.deepEqual(decideRun(record(), me, day, orders), {
-      do: 'write',
-      orders: { ...orders, release: { by: 'alice', atMs: day } },
-    });
+    assert.deepEqual(decideRun(record(), me, day, orders), refusal);
     const nearly = { ...record(), sinceMs: three + 1_000, hasBegun: true } as const;
-    assert.notEqual(decideRun(nearly, me, three - 1_000).do, 'write');
+    assert.equal(decideRun(nearly, me, three - 1_000).do, 'wait');
   });
 
   test('a due time that passed during the last run is not lost', () => {

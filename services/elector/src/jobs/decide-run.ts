@@ -13,8 +13,8 @@
  * |                                             | none has                       | wait for the next one           |
  * | was due later than the next due time        |                                | refuse: a clock is wrong        |
  *
- * Rule P11.8: A run that a wrong clock has dated in the future blocks the job, and is reported. A start or a release
- * that is dated more than five minutes ahead is moved to the present, unless the program has asked for that start.
+ * Rule P11.8: A run, a start or a release that a wrong clock has dated in the future blocks the job, and is reported until
+ * an operator forgets the runs. It is not corrected, because the leader's own clock may be the wrong one.
  *
  * Nothing is claimed while the job is held, and no due time from before its release. A manual run is never claimed again.
  *
@@ -81,7 +81,10 @@ export type RunStep =
   | ({ readonly do: 'claim' } & JobChange)
   | { readonly do: 'begin'; readonly run: Run; readonly claim: JobChange }
   | { readonly do: 'wait'; readonly untilMs: number }
-  | { readonly do: 'refuse'; readonly last: Run };
+  | { readonly do: 'refuse'; readonly last: Misdated };
+
+/** A run, or else the job's start. */
+export type Misdated = Pick<Run, 'dueMs'> & Partial<Pick<Run, 'by'>>;
 
 /** @param found The record in etcd; undefined if there is none. */
 export function decideRun(
@@ -122,11 +125,12 @@ export function decideRun(
   }
   const [dueMs, nextMs] = [schedule.latest(nowMs), schedule.next(nowMs)];
   if (typeof duty === 'object') return { do: 'wait', untilMs: nextMs };
-  if (orders.release !== undefined && isMisdated(orders.release.atMs, schedule, nowMs))
-    return { do: 'write', orders: { ...orders, release: { ...orders.release, atMs: nowMs } } };
   const record = recordFor(held, self, nowMs);
   const standing = last === undefined ? 'past' : standingOf(last, schedule, nowMs);
   if (last !== undefined && standing === 'future') return { do: 'refuse', last };
+  const startedMs = startOf(record, orders) ?? -Infinity;
+  if (!isOnHold && isMisdated(startedMs, schedule, nowMs))
+    return { do: 'refuse', last: { dueMs: startedMs } };
   const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
   if (isFree && dueMs >= record.sinceMs && standing === 'past') {
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: 1 }, nowMs) };
@@ -147,16 +151,19 @@ export function standingOf(
   return dueMs < schedule.latest(nowMs) ? 'past' : 'current';
 }
 
-/** The error for a last run that is dated in the future, which blocks all further runs. */
+/** The error for a last run or a start that is dated in the future, which blocks all further runs. */
 export function futureRunError(
   election: ElectionName,
-  { by, dueMs }: Run,
+  { by, dueMs }: Misdated,
   nowMs: number,
 ): ElectorError {
+  const what =
+    by === undefined
+      ? `the start of ${election} is dated in the future: ${formatTime(dueMs)}`
+      : `the last run of ${election} is dated in the future: ${formatTime(dueMs)}, by the clock of ${by}`;
   return new ElectorError(
     'JOB_REFUSED',
-    `the last run of ${election} is dated in the future: ${formatTime(dueMs)}, by the clock of ${by}; here it is ` +
-      `${formatTime(nowMs)}. Correct the clock that is wrong, then: herald runs ${election} --forget`,
+    `${what}; here it is ${formatTime(nowMs)}. Correct the clock that is wrong, then: herald runs ${election} --forget`,
   );
 }
 
@@ -187,13 +194,12 @@ function endOrBegin(
   return undefined;
 }
 
-/** Returns the stored record if it has this schedule and a sound start, or else a new record that keeps its runs. */
+/** Returns the stored record if it has this schedule, or else a new record that keeps its runs. */
 function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number): JobRecord {
   const { schedule, token } = self;
   const { text, timezone } = schedule;
-  const isWrong = held?.hasBegun === true && isMisdated(held.sinceMs, schedule, nowMs);
-  if (held?.schedule === text && held.timezone === timezone && !isWrong) return held;
-  const sinceMs = Math.max(self.sinceMs, isWrong ? nowMs : (held?.sinceMs ?? 0));
+  if (held?.schedule === text && held.timezone === timezone) return held;
+  const sinceMs = Math.max(self.sinceMs, held?.sinceMs ?? 0);
   return {
     ...held,
     schedule: text,
@@ -201,13 +207,18 @@ function recordFor(held: JobRecord | undefined, self: JobLeader, nowMs: number):
     lineage: token.lineage,
     runs: held?.runs ?? [],
     sinceMs,
-    hasBegun: sinceMs <= nowMs || undefined,
+    hasBegun: sinceMs === held?.sinceMs ? held.hasBegun : sinceMs <= nowMs || undefined,
   };
 }
 
-/** Whether a time that was the present for its writer lies so far ahead that it suppresses a run. */
-function isMisdated(atMs: number, schedule: DueTimes, nowMs: number): boolean {
-  return atMs > nowMs + clockErrorMsMax && atMs > schedule.next(nowMs);
+/** When the job was begun, forgotten or last released. A start in the future that a program has asked for does not count. */
+export function startOf({ hasBegun, sinceMs }: JobRecord, { release }: Orders): number | undefined {
+  return Math.max(hasBegun === true ? sinceMs : 0, release?.atMs ?? 0) || undefined;
+}
+
+/** Whether a start lies so far ahead that a clock must be wrong, and suppresses a run. */
+export function isMisdated(startedMs: number, schedule: DueTimes, nowMs: number): boolean {
+  return startedMs > nowMs + clockErrorMsMax && startedMs > schedule.next(nowMs);
 }
 
 function withRun<Kept extends JobRecord | Orders>(

@@ -20,4 +20,4 @@ export { isBegun } from './run-once.ts';
 export type { OnceOptions } from './run-once.ts';
 export { Schedule } from './schedule.ts';
 export { jobsPrefix } from './record.ts';
-export { futureRunOf } from './next-due.ts';
+export { describeMisdating } from './next-due.ts';

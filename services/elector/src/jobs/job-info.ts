@@ -11,6 +11,7 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { markKey } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { findOlder, readCandidates } from './candidates.ts';
+import { startOf } from './decide-run.ts';
 import { keysOfJob, readHeldJob, toHeldJob } from './etcd-job-store.ts';
 import type { HeldJob } from './etcd-job-store.ts';
 import { nextDueMs } from './next-due.ts';
@@ -28,6 +29,7 @@ export const noJob: JobInfo = {
   hold: undefined,
   orderedRun: undefined,
   holdIgnoredBy: undefined,
+  startedMs: undefined,
 };
 
 /**
@@ -111,7 +113,7 @@ async function infoOf(asked: AskedJob, { orders, record }: HeldJob): Promise<Job
   const epochs = isOpen ? await readEpochs(asked) : [];
   const info = toJobInfo(record, orders, (epoch) => epochs.includes(epoch));
   const holdIgnoredBy = info.hold && findOlder((await readCandidates(asked)).proposals);
-  return { ...info, holdIgnoredBy };
+  return { ...info, holdIgnoredBy, startedMs: startOf(record, orders) };
 }
 
 async function readEpochs({ clusterPath, election, etcd }: AskedJob): Promise<readonly bigint[]> {

@@ -4,8 +4,9 @@
  * The next run is planned from the last run's due time, not from its end. Otherwise a run that became due during a long
  * run would be lost. Refused: making up for every missed time.
  */
-import type { JobInfo, JobRun } from '@herald/wire';
-import { standingOf } from './decide-run.ts';
+import type { ElectionName } from '@herald/core';
+import type { JobInfo } from '@herald/wire';
+import { futureRunError, isMisdated, standingOf } from './decide-run.ts';
 import { noOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
@@ -32,12 +33,18 @@ export function nextDueMs(
   return dueMs === Infinity ? undefined : dueMs;
 }
 
-/** The last run that was due by the schedule, if it is dated so far in the future that it blocks the job (P11.8). */
-export function futureRunOf(job: JobInfo, nowMs: number): JobRun | undefined {
-  const last = job.runs.findLast(({ orderedBy }) => orderedBy === undefined);
-  if (job.hold !== undefined || last === undefined || last.dueMs <= nowMs) return undefined;
+/** P11.8: explains that a wrong clock has blocked the job, and names the remedy. Empty if none has. */
+export function describeMisdating(election: ElectionName, job: JobInfo, nowMs: number): string {
+  const { hold, runs, startedMs = 0 } = job;
+  const { dueMs = 0, electorId: by } =
+    runs.findLast(({ orderedBy }) => orderedBy === undefined) ?? {};
+  if (hold !== undefined || Math.max(dueMs, startedMs) <= nowMs) return '';
   const schedule = scheduleOf(job);
-  return schedule && standingOf(last, schedule, nowMs) === 'future' ? last : undefined;
+  if (schedule === undefined) return '';
+  if (by !== undefined && standingOf({ dueMs }, schedule, nowMs) === 'future')
+    return futureRunError(election, { by, dueMs }, nowMs).message;
+  if (!isMisdated(startedMs, schedule, nowMs)) return '';
+  return futureRunError(election, { dueMs: startedMs }, nowMs).message;
 }
 
 function scheduleOf({
