@@ -15,6 +15,8 @@ export const processLimits = {
   logRetryMs: 20,
   /** How long an ending process waits for its log reader. */
   logFlushTimeoutMs: 1_000,
+  /** How much longer it waits for a read or write that has begun, before it kills itself. */
+  stuckFileMs: 2_000,
   /** How deeply a logged field may be nested, and how many causes of an error are logged. */
   logDepthMax: 8,
   /** The most elements of an array, or keys of an object, that are logged. */

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { eventually, startProgram } from '@herald/testbed';
+import { eventually, needsLinux, startProgram, temporaryFolder } from '@herald/testbed';
 import type { EndedProgram, Output, Program } from '@herald/testbed';
 import { sampleCommand } from './fixtures/sample-command.ts';
 import { programOf } from './run-program.ts';
@@ -256,6 +258,42 @@ describe('when it is stopped', () => {
     await once(child, 'close');
     assert.ok(!read.join('').includes('"msg":"ended"'), 'the reader was not stuck');
   });
+
+  test('a stuck reader of a blocking socket does not keep the process alive', async (t) => {
+    const { child } = await startPiped('--mode', 'share-output');
+    t.after(() => child.kill('SIGKILL'));
+    child.stdout.pause();
+    child.kill('SIGTERM');
+    await eventually('its end', () => child.signalCode === 'SIGKILL');
+    for (const stream of [child.stdout, child.stderr]) stream.destroy();
+  });
+
+  test(
+    'a stuck reader of a blocking pipe changes neither the exit code nor the pipe',
+    { skip: needsLinux('/proc') },
+    async (t) => {
+      await using folder = await temporaryFolder('herald-pipe');
+      const path = join(folder.path, 'pipe');
+      execFileSync('mkfifo', [path]);
+      const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+      const writer = openSync(path, 'w');
+      const argv = [script, '--mode', 'share-output'];
+      const child = spawn(process.execPath, argv, { stdio: ['ignore', 'pipe', writer] });
+      t.after(() => {
+        child.kill('SIGKILL');
+        for (const descriptor of [reader, writer]) closeSync(descriptor);
+      });
+      let read = '';
+      child.stdout?.on('data', (chunk) => (read += String(chunk)));
+      await eventually('event waiting', () => read.includes('event waiting'));
+      child.kill('SIGTERM');
+      await eventually('its last line', () => read.includes('"msg":"ended"'));
+      const [, flags = ''] =
+        /flags:\s*(\d+)/.exec(readFileSync(`/proc/self/fdinfo/${writer}`, 'utf8')) ?? [];
+      assert.equal(parseInt(flags, 8) & constants.O_NONBLOCK, 0);
+      await eventually('its end', () => child.exitCode === 0);
+    },
+  );
 
   test('a closed standard output ends the process gracefully', async () => {
     const { child } = await startPiped();

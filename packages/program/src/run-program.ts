@@ -6,6 +6,7 @@
  * second signal ends the process at once, or after the short action that the command has set for it.
  */
 import { constants } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { nearestName, visibleJson } from '@herald/core';
 import { readCommandLine, quoteGiven } from './command-line.ts';
@@ -13,13 +14,12 @@ import type { Command, Environment, OptionProblem } from './command.ts';
 import { commandHelp, programHelp } from './help.ts';
 import type { NamedCommand } from './help.ts';
 import { processLimits } from './limits.ts';
-import { isJournal, withPriority } from './log/journal.ts';
-import { openLogDestination } from './log/log-sink.ts';
 import type { LogDestination } from './log/log-sink.ts';
 import { silentLogger } from './log/log-levels.ts';
 import { monotonicNowMs } from './clock.ts';
 import { describeError, exitCodeOf, exitCodes, ProcessError } from './process-error.ts';
 import type { ExitCode } from './process-error.ts';
+import { exitInTime, ProcessOutput } from './process-output.ts';
 import { ProcessScope } from './process-scope.ts';
 import { claimUnit } from './systemd.ts';
 import type { Unit } from './systemd.ts';
@@ -65,16 +65,22 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     stopping.abort(reason);
   };
   const second: SecondSignal = {};
-  stopOnSignals(program.name, stop, second);
+  const output = new ProcessOutput();
+  stopOnSignals(stop, second, async (signal, exitCode) => {
+    output.note(`${program.name}: second signal (${signal}), ending at once\n`);
+    const timeout = pause(processLimits.secondSignalTimeoutMs);
+    await Promise.race([second.act?.().catch(() => undefined), timeout]);
+    await output.flush(stopping.signal);
+    await exitInTime(() => exitCode);
+  });
   // The reader of the output is gone, as in `… | head`. Errors of standard error cannot be reported anywhere.
   process.stdout.on('error', (error) => {
     stop(`standard output failed: ${describeError(error)}`);
   });
   process.stderr.on('error', () => undefined);
-  const logs: LogDestination[] = [];
   const crashes: unknown[] = [];
   const noteError = (text: string): void => {
-    process.stderr.write(visibleJson(isJournal(2) ? withPriority(text, 'error') : text));
+    output.note(visibleJson(text), 'error');
   };
   const exitCode = await runCommandLine(program, {
     noteError,
@@ -87,7 +93,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
       process.stdout.write(visibleJson(text));
     },
     note: (text) => {
-      process.stderr.write(visibleJson(text));
+      output.note(visibleJson(text));
     },
     signal: stopping.signal,
     onSecondSignal: (act) => {
@@ -99,18 +105,13 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
         resolve(new ProcessError('FAILED', origin, { cause: error }));
       });
     }),
-    openLog: (to) => {
-      const log = openLogDestination(to === 'stdout' ? 1 : 2);
-      logs.push(log);
-      return log;
-    },
+    openLog: (to) => output.openLog(to),
   }).catch((error: unknown) => {
     noteError(`${program.name}: ${describeError(error)}\n`);
     return exitCodeOf(error);
   });
-  await Promise.all(logs.map((log) => log.flush()));
-  await Promise.all([flushed(process.stdout), flushed(process.stderr)]);
-  return process.exit(second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode));
+  await output.flush(stopping.signal);
+  return exitInTime(() => second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode));
 }
 
 /** Runs a program with a single command, which is not named on the command line. */
@@ -283,7 +284,11 @@ interface SecondSignal {
   exitCode?: number;
 }
 
-function stopOnSignals(name: string, stop: (reason: string) => void, second: SecondSignal): void {
+function stopOnSignals(
+  stop: (reason: string) => void,
+  second: SecondSignal,
+  end: (signal: NodeJS.Signals, exitCode: number) => Promise<void>,
+): void {
   let firstMs: number | undefined;
   for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     process.on(signal, () => {
@@ -295,25 +300,9 @@ function stopOnSignals(name: string, stop: (reason: string) => void, second: Sec
         nowMs - firstMs > processLimits.repeatedSignalWindowMs &&
         second.exitCode === undefined
       ) {
-        process.stderr.write(`${name}: second signal (${signal}), ending at once\n`);
         second.exitCode = 128 + constants.signals[signal];
-        const exit = (): never => process.exit(second.exitCode);
-        if (second.act === undefined) return exit();
-        setTimeout(exit, processLimits.secondSignalTimeoutMs);
-        second.act().then(exit, exit);
+        void end(signal, second.exitCode);
       }
     });
   }
-}
-
-/** Resolves when everything has been written, or the reader is gone. */
-function flushed(stream: NodeJS.WriteStream): Promise<void> {
-  return new Promise((resolve) => {
-    stream.once('error', () => {
-      resolve();
-    });
-    stream.write('', () => {
-      resolve();
-    });
-  });
 }

@@ -90,7 +90,8 @@ class LogSink implements LogDestination {
   writeRestNow(): void {
     try {
       const start = this.#isMidLine ? '\n' : '';
-      if (!this.#isAbandoned) writeSync(this.#descriptor, start + this.#lines.join(''));
+      const rest = start + this.#lines.join('');
+      if (!this.#isAbandoned && rest !== '') writeSync(this.#descriptor, rest);
     } catch {
       // The reader is gone or its pipe is full.
     }

@@ -1,0 +1,95 @@
+/**
+ * Standard output and standard error of a process, and an exit that a stalled reader cannot prevent.
+ *
+ * Node makes a pipe or socket blocking when a child process inherits it, and the child relies on that. A write can then
+ * block for ever: `process.stderr.write` blocks the event loop, and `fs.write` a thread that the exit waits for.
+ */
+import { constants, fstatSync, openSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
+import { processLimits } from './limits.ts';
+import { isJournal, withPriority } from './log/journal.ts';
+import { openLogDestination } from './log/log-sink.ts';
+import type { LogDestination } from './log/log-sink.ts';
+import { aborted } from './process-scope.ts';
+
+const descriptors = { stdout: 1, stderr: 2 } as const;
+type StreamName = keyof typeof descriptors;
+
+export class ProcessOutput {
+  readonly #logs = new Map<StreamName, LogDestination>();
+
+  openLog(to: StreamName): LogDestination {
+    const log = this.#logs.get(to) ?? openLogDestination(ownDescriptor(descriptors[to]));
+    this.#logs.set(to, log);
+    return log;
+  }
+
+  /** Writes to standard error. A service does so through a log, which never blocks the event loop. */
+  note(text: string, level = ''): void {
+    if (this.#isService) this.openLog('stderr').write(text, level);
+    else process.stderr.write(isJournal(2) ? withPriority(text, level) : text);
+  }
+
+  /**
+   * Waits until everything is written, for a limited time. Only the answer of a command waits for its reader until
+   * `stopping` aborts, because that reader may be a pager.
+   */
+  async flush(stopping: AbortSignal): Promise<void> {
+    const hurried = this.#isService ? Promise.resolve() : aborted(stopping);
+    await Promise.all([
+      ...[...this.#logs.values()].map((log) => log.flush()),
+      Promise.race([
+        Promise.all([flushed(process.stdout), flushed(process.stderr)]),
+        hurried.then(() => pause(processLimits.logFlushTimeoutMs)),
+      ]),
+    ]);
+  }
+
+  get #isService(): boolean {
+    return this.#logs.size > 0;
+  }
+}
+
+/**
+ * Node's exit waits for each read or write of a file, also on a blocking socket or a disk that hangs. Only a signal ends
+ * the process then, so its exit code is lost.
+ */
+export async function exitInTime(exitCode: () => number): Promise<never> {
+  const isBusy = (): boolean =>
+    process.getActiveResourcesInfo().some((kind) => kind.startsWith('FSReq'));
+  const untilMs = performance.now() + processLimits.stuckFileMs;
+  while (isBusy() && performance.now() < untilMs) await pause(1);
+  // This listener is the last, so the others still run.
+  if (isBusy()) process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
+  return process.exit(exitCode());
+}
+
+/**
+ * Opens a pipe a second time, which gives this process a non-blocking descriptor and leaves the inherited one as it is.
+ * Only Linux can do that, and not for a socket.
+ */
+function ownDescriptor(descriptor: number): number {
+  try {
+    if (process.platform !== 'linux' || !fstatSync(descriptor).isFIFO()) return descriptor;
+    return openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_NONBLOCK);
+  } catch {
+    // The pipe belongs to another user, or has no reader.
+    return descriptor;
+  }
+}
+
+/** Resolves when everything has been written, or the reader is gone. */
+function flushed(stream: NodeJS.WriteStream): Promise<void> {
+  return new Promise((resolve) => {
+    if (stream.writableLength === 0) {
+      resolve();
+      return;
+    }
+    stream.once('error', () => {
+      resolve();
+    });
+    stream.write('', () => {
+      resolve();
+    });
+  });
+}
