@@ -8,6 +8,7 @@ import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { patienceMs } from '@herald/testbed';
 import { processClock } from '../time/clock.ts';
+import { realDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 
 let home: string;
@@ -22,7 +23,15 @@ afterEach(async () => {
 
 const known = (revision: bigint, lineage = 0) => ({ clusterId: '7', lineage, revision });
 
-function stateOf(id: string, { folder = join(home, 'state'), clusterPath = 'herald/test' } = {}) {
+function stateOf(
+  id: string,
+  {
+    folder = join(home, 'state'),
+    clusterPath = 'herald/test',
+    disk = realDisk,
+    waitMs = patienceMs,
+  } = {},
+) {
   const destination = { write: (line: string) => (log += line) };
   const logger = createLogger({ name: 'test', level: 'info', destination });
   return new StateFile({
@@ -31,7 +40,8 @@ function stateOf(id: string, { folder = join(home, 'state'), clusterPath = 'hera
     clusterPath,
     id: parseNodeId(id),
     logger,
-    waitMs: patienceMs,
+    disk,
+    waitMs,
   });
 }
 
@@ -86,6 +96,16 @@ test('a damaged file is ignored, logged, and replaced', async () => {
     assert.deepEqual(await stateOf('b').read(), known(9n));
   }
 });
+
+test(
+  'a disk that hangs is logged, and does not block the start',
+  { timeout: patienceMs },
+  async () => {
+    const disk = { ...realDisk, list: () => new Promise<never>(() => undefined) };
+    assert.equal(await stateOf('a', { disk, waitMs: 1 }).read(), undefined);
+    assert.match(log, /no read within 10 ms/);
+  },
+);
 
 test('an unusable folder is logged once, blocks no caller, and is tried again', async () => {
   const folder = join(home, 'state');

@@ -46,6 +46,8 @@ export interface StateFileOptions {
 
 /** Incremented when a field changes its meaning, but not when a field is added. */
 const format = 1;
+/** A read may take this many times as long as a write, because it delays only the start. */
+const readPatience = 10;
 
 export class StateFile {
   readonly #options: StateFileOptions;
@@ -70,14 +72,21 @@ export class StateFile {
 
   /** Returns the newest history that any elector of this cluster has saved in the folder. */
   async read(): Promise<KnownHistory | undefined> {
-    const { folder } = this.#options;
+    const { clock, folder, waitMs = pace.stateWaitMs } = this.#options;
     let newest: KnownHistory | undefined;
-    try {
+    const readAll = async (): Promise<true> => {
       const names = (await this.#disk.list(folder)).filter((name) => name.endsWith(this.#suffix));
       for (const name of names) {
         const known = await this.#readOne(join(folder, name));
         if (known !== undefined && !covers(newest, known)) newest = known;
       }
+      return true;
+    };
+    const limitMs = readPatience * waitMs;
+    using late = clock.timeout(limitMs);
+    try {
+      const isRead = await untilAborted(readAll(), late.signal);
+      if (isRead === undefined) throw new Error(`no read within ${limitMs} ms`);
     } catch (error) {
       // The first write makes the folder.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#logFailure(error);
