@@ -199,6 +199,12 @@ export const handOver = [
         'while (this.#session.isAlive()) await pause(pollMs);',
         '',
       ],
+      [
+        'P1.10',
+        'with "mixed" the children never get SIGTERM',
+        "killMode === 'mixed' && !this.exited.aborted",
+        "killMode === 'mixed'",
+      ],
     ],
   ),
   editsOf(

@@ -84,6 +84,7 @@ export class Candidacy {
   readonly #loop: Loop;
   readonly #options: CandidacyOptions;
   readonly #healthTrouble: TroubleLog;
+  readonly #reportedProblems = new Map<string, ElectorError>();
   readonly #job: ElectionJob;
   readonly #loops: LeadershipLoops;
 
@@ -322,9 +323,12 @@ export class Candidacy {
 
   /**
    * @internal Takes the result of a health check that runs outside the elector. The elector stays
-   *   out of the election while there is a problem.
+   *   out of the election while any source reports a problem.
    */
-  reportHealth(problem: ElectorError | undefined): void {
+  reportHealth(reported: ElectorError | undefined, source = 'check'): void {
+    if (reported === undefined) this.#reportedProblems.delete(source);
+    else this.#reportedProblems.set(source, reported);
+    const problem = reported ?? [...this.#reportedProblems.values()].at(-1);
     if (problem === undefined) this.#healthTrouble.clear();
     else this.#healthTrouble.report(problem);
     this.#campaign.setHealth(problem);

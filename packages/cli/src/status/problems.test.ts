@@ -175,6 +175,12 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   troubledServices: [
     [withB({ trouble: 'the health check returned false' }), /^b cannot lead payments: .* service/],
   ],
+  troubledCommands: [
+    [
+      withB({ trouble: 'its command is crash-looping' }),
+      /^b cannot lead payments: .* log of its command/,
+    ],
+  ],
   troubledJobs: [[withB({ trouble: 'see "herald runs payments"' }), /^b runs no job in payments/]],
   outsiders: [
     [withB({ trouble: 'the cluster refuses this elector: wrong' }), /^b: .*: wrong -> .*--join/],

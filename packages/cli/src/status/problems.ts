@@ -30,6 +30,7 @@ export const judges = {
   sharedAddresses,
   silentElectors,
   troubledServices,
+  troubledCommands,
   troubledJobs,
   outsiders,
   troubledEtcd,
@@ -319,6 +320,7 @@ function silentElectors({ electors, members }: ClusterState): readonly Problem[]
  */
 const kinds = [
   ['service', 'health check'],
+  ['command', 'crash-looping'],
   ['job', 'herald runs'],
   ['double', 'another elector'],
   ['cluster', 'the cluster refuses'],
@@ -343,6 +345,13 @@ function troubledServices(state: ClusterState): readonly Problem[] {
     problem: `${elector.electorId} cannot lead ${election}: ${trouble}`,
     remedy:
       'repair the service beside it. The elector is on standby again when the service is healthy',
+  }));
+}
+
+function troubledCommands(state: ClusterState): readonly Problem[] {
+  return troubledBy(state, 'command').map(({ elector, election, trouble }) => ({
+    problem: `${elector.electorId} cannot lead ${election}: ${trouble}`,
+    remedy: 'find the cause in the log of its command. The elector tries again after the pause',
   }));
 }
 

@@ -1,7 +1,8 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
-import { defineOptions, durationMs } from '@herald/program';
+import { defineOptions, durationMs, oneOf } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
 import { electorLimits } from '../config.ts';
+import { killModes } from '../last-will/index.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
@@ -21,6 +22,15 @@ export const leasedOptions = defineOptions({
     default: '8s',
     description:
       "Time for the command to end after SIGTERM, before it gets SIGKILL. A job's background processes get as long to end by themselves",
+    group: 'Command',
+  },
+  killMode: {
+    flag: '--kill-mode <mode>',
+    env: 'HERALD_KILL_MODE',
+    schema: oneOf(killModes),
+    default: 'all',
+    description:
+      'Which processes of the command get SIGTERM: all at once, or with mixed the main process first, and the others when it has ended',
     group: 'Command',
   },
   finishTimeoutMs: {

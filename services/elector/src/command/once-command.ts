@@ -126,6 +126,7 @@ export const onceCommand = defineCommand({
       command,
       logger,
       stopTimeoutMs,
+      killMode: options.killMode,
       restart: false,
       standby: undefined,
     });

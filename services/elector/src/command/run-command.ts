@@ -199,7 +199,16 @@ export const runCommand = defineCommand({
     if (problem !== undefined)
       logger.error({ reason: problem.message }, 'the command cannot be started');
     const check = checkOf(options, logger);
-    const runner = new Runner({ check, command, logger, restart, standby, stopTimeoutMs });
+    const { killMode } = options;
+    const runner = new Runner({
+      check,
+      command,
+      killMode,
+      logger,
+      restart,
+      standby,
+      stopTimeoutMs,
+    });
     passSignalsOn(runner, signal);
     const elector = await serveElector(context, {
       // This command logs only warnings by default, and a change of leader must leave a trace.
@@ -233,7 +242,10 @@ export const runCommand = defineCommand({
 
 /** Waits until this elector is a candidate, and returns whether another one leads. */
 async function isBehind(candidacy: Candidacy, signal: AbortSignal): Promise<boolean> {
-  while (!signal.aborted && candidacy.place === 0)
+  while (!signal.aborted && candidacy.place === 0) {
+    // A paused elector does not become a candidate.
+    if (candidacy.state === 'paused' && candidacy.line.length > 0) return true;
     await processClock.sleep(pace.successorPollMs, signal);
+  }
   return candidacy.place > 1;
 }

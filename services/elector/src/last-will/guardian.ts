@@ -64,10 +64,19 @@ function endInTime(group: LeasedGroup): () => void {
 async function isEnded({ group, pid }: Will): Promise<boolean> {
   if (group === undefined) return true;
   const session = new ProcessSession(group);
+  const waitWhile = async (isAlive: () => boolean): Promise<void> => {
+    while (overdueMs(group.deadline) < 0 && isAlive()) await pause(pollMs);
+  };
   // Under Herald's systemd unit, systemd already sends SIGTERM when the leader dies. Do not send
   // another, because many programs exit immediately on a second one.
-  if (process.env['HERALD_SYSTEMD'] !== String(pid)) session.terminate();
-  while (overdueMs(group.deadline) < 0 && session.isAlive()) await pause(pollMs);
+  if (process.env['HERALD_SYSTEMD'] !== String(pid)) {
+    if (group.killMode === 'mixed') {
+      session.terminateMain();
+      await waitWhile(() => session.isMainAlive());
+    }
+    session.terminate();
+  }
+  await waitWhile(() => session.isAlive());
   return isKilled(session);
 }
 

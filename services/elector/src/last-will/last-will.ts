@@ -25,7 +25,7 @@ import type { Deadline } from './deadline.ts';
 import { guardianLaunch } from './guardian-launch.ts';
 import type { Notice } from './notice.ts';
 import { whyNoGuardian } from './obstacle.ts';
-import type { SessionIdentity } from './process-session.ts';
+import type { KillMode, SessionIdentity } from './process-session.ts';
 
 /** How the guardian connects to etcd, which is the same way as its elector. */
 interface Access {
@@ -58,6 +58,8 @@ export interface GuardedGroup extends SessionIdentity {
    * leader's deadline if this process is frozen.
    */
   readonly leads: boolean;
+  /** Default: `all`. */
+  readonly killMode?: KillMode | undefined;
   /** The file to remove when the session is ended. */
   readonly notice?: Notice | undefined;
 }

@@ -8,6 +8,13 @@
 import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
 import { constants } from 'node:os';
 
+/**
+ * Which processes get SIGTERM first: all of the session, or with `mixed` only its first process. The others then get it
+ * when that process has ended.
+ */
+export const killModes = ['all', 'mixed'] as const;
+export type KillMode = (typeof killModes)[number];
+
 export interface SessionIdentity {
   /** The session id, which is also the id of its first process and its first group. */
   readonly id: number;
@@ -44,6 +51,19 @@ export class ProcessSession {
   terminate(): void {
     const groups = new Set([this.identity.id, ...this.#findGroups()]);
     if (!this.#hasEnded) for (const group of groups) signalGroup(group, 'SIGTERM');
+  }
+
+  /** Sends SIGTERM only to the session's first process. */
+  terminateMain(): void {
+    if (this.isMainAlive()) send(this.identity.id, 'SIGTERM');
+  }
+
+  /** Whether the session's first process can still run. */
+  isMainAlive(): boolean {
+    const { id } = this.identity;
+    if (this.#isOver()) return false;
+    const stat = readStat(id);
+    return stat === undefined ? send(id, 0) : canRun(stat);
   }
 
   /** Sends SIGKILL to each process of the session, including those that `isAlive` finds later. */
@@ -126,8 +146,12 @@ export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
  * (`killpg1` in XNU). The two look alike, so the group counts until its zombies are reaped.
  */
 function signalGroup(id: number, signal: NodeJS.Signals | 0): boolean {
+  return send(-id, signal);
+}
+
+function send(target: number, signal: NodeJS.Signals | 0): boolean {
   try {
-    return process.kill(-id, signal);
+    return process.kill(target, signal);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== 'ESRCH';
   }

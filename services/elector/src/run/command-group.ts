@@ -9,6 +9,7 @@ import { constants } from 'node:os';
 import type { Writable } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ProcessSession } from '../last-will/index.ts';
+import type { GuardedGroup, KillMode } from '../last-will/index.ts';
 import { shellProgram, throughShell } from './exact-environment.ts';
 
 const pollMs = 5;
@@ -19,6 +20,13 @@ const pollMs = 5;
  */
 const gateScript = 'read -r _ <&3 || exit 0; exec 3<&-';
 
+export interface StopOptions {
+  /** The time between the first SIGTERM and SIGKILL. */
+  readonly stopTimeoutMs: number;
+  /** Default: `all`. */
+  readonly killMode?: KillMode | undefined;
+}
+
 export class CommandGroup {
   /** The command's process id. */
   readonly id: number;
@@ -28,22 +36,22 @@ export class CommandGroup {
   readonly #exited = new AbortController();
   readonly #session: ProcessSession;
   readonly #process: ChildProcess;
-  readonly #stopTimeoutMs: number;
+  readonly #options: StopOptions;
   #killTimer: NodeJS.Timeout | undefined;
   #isStopped = false;
+  #isTerminated = false;
   #mayWait: () => boolean = () => false;
   #leftBehind: readonly string[] | undefined;
 
   /**
    * Prepares the command, which does not run until `begin` is called.
    *
-   * @param stopTimeoutMs The time between SIGTERM and SIGKILL.
    * @throws Error when the system allows no more processes
    */
   static async create(
     command: readonly string[],
     env: Readonly<Record<string, string>>,
-    stopTimeoutMs: number,
+    options: StopOptions,
   ): Promise<CommandGroup> {
     const launch = await throughShell(command, { ...process.env, ...env });
     const child = spawn(
@@ -56,20 +64,20 @@ export class CommandGroup {
       },
     );
     await once(child, 'spawn');
-    return new CommandGroup(child, child.pid ?? 0, stopTimeoutMs);
+    return new CommandGroup(child, child.pid ?? 0, options);
   }
 
-  private constructor(child: ChildProcess, id: number, stopTimeoutMs: number) {
+  private constructor(child: ChildProcess, id: number, options: StopOptions) {
     this.id = id;
     this.#session = ProcessSession.of(id);
     this.#process = child;
-    this.#stopTimeoutMs = stopTimeoutMs;
+    this.#options = options;
     this.ended = this.#untilEnded();
   }
 
-  /** Identifies the session to the guardian. */
-  get identity(): ProcessSession['identity'] {
-    return this.#session.identity;
+  /** Tells the guardian which session to end, and how. */
+  get identity(): Omit<GuardedGroup, 'leads'> {
+    return { ...this.#session.identity, killMode: this.#options.killMode };
   }
 
   /** Aborts when the command itself has ended. Processes that it has started may still run. */
@@ -110,7 +118,7 @@ export class CommandGroup {
     this.#process.kill(name);
   }
 
-  /** Sends SIGTERM to the whole session, and SIGKILL to what is left after the timeout. */
+  /** Sends SIGTERM as the kill mode says, and SIGKILL to what is left after the timeout. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#terminate();
@@ -127,7 +135,7 @@ export class CommandGroup {
   async #untilEnded(): Promise<number> {
     const [code, signal] = (await once(this.#process, 'exit')) as [number | null, NodeJS.Signals];
     this.#exited.abort();
-    const untilMs = performance.now() + this.#stopTimeoutMs;
+    const untilMs = performance.now() + this.#options.stopTimeoutMs;
     const mayWait = (): boolean =>
       !this.#isStopped && performance.now() < untilMs && this.#mayWait();
     while (mayWait() && this.#session.isAlive()) await pause(pollMs);
@@ -141,8 +149,14 @@ export class CommandGroup {
   }
 
   #terminate(): void {
-    if (this.#killTimer !== undefined) return;
-    this.#killTimer = setTimeout(() => this.#session.kill(), this.#stopTimeoutMs);
-    this.#session.terminate();
+    const { killMode, stopTimeoutMs } = this.#options;
+    const isFirst = this.#killTimer === undefined;
+    this.#killTimer ??= setTimeout(() => this.#session.kill(), stopTimeoutMs);
+    if (killMode === 'mixed' && !this.exited.aborted) {
+      if (isFirst) this.signal('SIGTERM');
+    } else if (!this.#isTerminated) {
+      this.#isTerminated = true;
+      this.#session.terminate();
+    }
   }
 }

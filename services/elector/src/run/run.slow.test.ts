@@ -89,6 +89,21 @@ describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () 
     assert.ok(!next.lines.some(({ msg }) => msg === 'leads'));
   });
 
+  test('with --no-wait a paused copy ends at once if another one leads', async () => {
+    const { inLine, run } = scene.newElection(shell);
+    await using first = run('a');
+    await runs(first);
+    await using before = run('b');
+    await inLine(2);
+    const address = String((await before.logged('elector ready'))['address']);
+    await using operator = startHerald(['pause', 'b', '--join', address]);
+    assert.equal(await operator.ended(), 0, operator.stderr);
+    before.signal('SIGTERM');
+    await before.ended();
+    await using next = run('b', '--no-wait');
+    assert.equal(await next.ended(), 75);
+  });
+
   test('several copies on one machine each find a port, and are named after it', async () => {
     const start = (election: string): Program =>
       startHerald([

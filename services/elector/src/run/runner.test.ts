@@ -28,6 +28,19 @@ const stubborn = `trap '' TERM; echo $$ >"$0/pid"
 /** Ends at SIGTERM, but its child does not. */
 const parentOfStubborn = `(${stubborn}) & wait`;
 
+/** Its main process outlasts SIGTERM until it is released, and then leaves a child behind. */
+const pool = `note() { echo "$1" >>"$0/events"; }
+  (trap 'note "child asked"; exit' TERM; : >"$0/child"; while [ -d "$0" ]; do sleep 0.02; done) 2>/dev/null &
+  trap 'note "main asked"' TERM
+  until [ -e "$0/child" ]; do sleep 0.02; done; echo $$ >"$0/pid"
+  while [ -d "$0" ] && ! [ -e "$0/released" ]; do sleep 0.02; done; note 'main ends'`;
+const poolEvents = ['main asked', 'main ends', 'child asked'];
+
+function eventsIn(folder: string): readonly string[] {
+  const file = join(folder, 'events');
+  return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
+}
+
 function exists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -95,7 +108,8 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     });
     const ended = () => eventually('the leadership ends', () => leftAtEnd);
     const release = (): void => writeFileSync(join(folder.path, 'released'), '');
-    return { candidacy, ended, notice, pid, release, start, term, wills };
+    const events = () => eventsIn(folder.path);
+    return { candidacy, ended, events, notice, pid, release, start, term, wills };
   }
 
   test('if "herald run" is killed, its guardian ends the command', async () => {
@@ -158,6 +172,54 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     const { ended, pid, start } = await newLeader(t);
     await start(stubborn, { check: new CommandCheck(() => pid() === undefined, 0, silentLogger) });
     assert.deepEqual(await ended(), nothing);
+  });
+
+  for (const isJob of [false, true]) {
+    test(`with the kill mode "mixed", the children of ${isJob ? "a job's" : 'a'} command get SIGTERM after it has ended`, async (t) => {
+      const { candidacy, ended, events, release, start } = await newLeader(t);
+      await start(pool, { isJob, killMode: 'mixed' });
+      void candidacy.handOver('test', { waitsFor: 'work' });
+      await eventually('SIGTERM', () => events().includes('main asked'));
+      release();
+      await ended();
+      assert.deepEqual(events(), poolEvents);
+    });
+  }
+
+  test('with --kill-mode mixed, the guardian too sends SIGTERM to the main process first', async () => {
+    await using folder = await temporaryFolder('herald-runner');
+    await using leader = startHerald([
+      ...['run', '--etcd', etcd.endpoint, '--election', 'pool', '--id', 'b', '--ttl', '10m'],
+      ...['--cluster', 'pool', '--listen', '127.0.0.1:0', '--kill-mode', 'mixed'],
+      ...['--', 'sh', '-c', `exec >/dev/null 2>&1; ${pool}`, folder.path],
+    ]);
+    await eventually('the command runs', () => existsSync(join(folder.path, 'pid')));
+    leader.signal('SIGKILL');
+    await eventually('SIGTERM', () => eventsIn(folder.path).includes('main asked'));
+    writeFileSync(join(folder.path, 'released'), '');
+    await eventually('both have ended', () => eventsIn(folder.path).length === poolEvents.length);
+    assert.deepEqual(eventsIn(folder.path), poolEvents);
+  });
+
+  test('a crash-looping command keeps its elector out of the election, until a start succeeds', async (t) => {
+    const { candidacy, release, start } = await newLeader(t);
+    const script = `echo $$ >"$0/pid"; [ -e "$0/released" ] && exec sleep 600; exit 3`;
+    await start(script, { restart: true });
+    await eventually('a pause', () => candidacy.trouble.includes('crash-looping (exit code 3)'));
+    // A passed health check must not end the pause.
+    candidacy.reportHealth(undefined);
+    assert.match(candidacy.trouble, /crash-looping/);
+    assert.equal(candidacy.epoch, 0n);
+    release();
+    await eventually('it leads again', () => candidacy.isLeader() && candidacy.trouble === '');
+  });
+
+  test('a command that has just started gets time to install its handler for --standby', async (t) => {
+    const { events, start } = await newLeader(t);
+    const script = `sleep 0.05; trap 'echo leads >>"$0/events"' USR2; echo $$ >"$0/pid"
+      while [ -d "$0" ]; do sleep 0.02; done`;
+    await start(script, { standby: { kind: 'signal', signal: 'SIGUSR2' } });
+    await eventually('the signal', () => events().includes('leads'));
   });
 
   test('a command is killed if its key is lost', async (t) => {

@@ -40,6 +40,8 @@ import { hasHandler, removeNotice, writeNotice } from '../last-will/index.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup } from './command-group.ts';
+import type { StopOptions } from './command-group.ts';
+import { CrashLoop } from './crash-loop.ts';
 import { noticeOf, prepareStandby } from './standby.ts';
 import type { Standby } from './standby.ts';
 
@@ -48,12 +50,12 @@ import type { Standby } from './standby.ts';
  * that the command's result still counts.
  */
 const backgroundMarginMs = 1_000;
+/** The time for a command to install its handler, because the signal of `--standby` would end it before that. */
+const handlerMs = 2_000;
 const namesShownMax = 5;
 
-export interface RunnerOptions {
+export interface RunnerOptions extends StopOptions {
   readonly command: readonly string[];
-  /** The time between SIGTERM and SIGKILL when the leadership is given up on purpose. */
-  readonly stopTimeoutMs: number;
   /** Whether to become a candidate again after the command has ended by itself. */
   readonly restart: boolean;
   /** How a command that already runs on standby learns that it leads. */
@@ -120,6 +122,7 @@ export class Runner {
     const { check, logger, restart, standby } = this.#options;
     const candidacy = candidacyOf(elector);
     await prepareStandby(standby);
+    const crashLoop = new CrashLoop(processClock);
     const isStopping = (): boolean => stopping.aborted;
     // Stop the command directly, because on standby there is no leadership whose end would stop it.
     void aborted(stopping).then(() => this.#group?.stop());
@@ -131,9 +134,10 @@ export class Runner {
       // end, since it saw the leadership.
       if (isStopping() || first?.open.isLeader() === false) group.kill();
       else group.begin();
+      const begunMs = processClock.nowMs();
 
       const term = first ?? (await nextTerm(candidacy, group.over));
-      const announced = term && this.#announce(elector, term, group);
+      const announced = term && this.#announce(elector, term, group, begunMs);
       const cleared = this.#clearAfter(elector, group, announced);
       if (term !== undefined) {
         bind(candidacy, term, group, cleared);
@@ -148,9 +152,17 @@ export class Runner {
       const ending = { exitCode, signal: signalOf(exitCode), hasEndedItself };
       logger[isExpected || isOnStandby ? 'info' : 'warn'](ending, 'command ended');
       if (isStopping()) return exitCode;
+      const pauseMs = crashLoop.pauseAfter({
+        begunMs,
+        hasFailed: hasEndedItself && exitCode !== 0,
+      });
       if (hasEndedItself) {
         const cause = { code: 'program-exited', exitCode } as const;
-        await candidacy.handOver('its command ended', { ...ownMode(false), cause });
+        // The pause begins during the hand-over, so that this elector cannot rejoin in between.
+        await Promise.all([
+          candidacy.handOver('its command ended', { ...ownMode(false), cause }),
+          restart && crashLoop.stayOut(candidacy, { exitCode, pauseMs }, stopping),
+        ]);
         if (!restart) return exitCode;
       }
     }
@@ -188,8 +200,8 @@ export class Runner {
     elector: RunningElector,
     variables: LeaderVariables | undefined,
   ): Promise<CommandGroup> {
-    const { command, logger, stopTimeoutMs } = this.#options;
-    const group = await CommandGroup.create(command, variables ?? {}, stopTimeoutMs);
+    const { command, logger } = this.#options;
+    const group = await CommandGroup.create(command, variables ?? {}, this.#options);
     this.#group = group;
     elector.includeInLastWill({ ...group.identity, leads: variables !== undefined });
     logger.info({ pid: group.id, ...variables }, 'command starts');
@@ -223,13 +235,23 @@ export class Runner {
    * Tells a command on standby that it leads. Resolves when the standby file, if any, has been
    * removed again.
    */
-  async #announce(elector: RunningElector, term: Term, group: CommandGroup): Promise<void> {
+  async #announce(
+    elector: RunningElector,
+    term: Term,
+    group: CommandGroup,
+    begunMs: number,
+  ): Promise<void> {
     const { logger, standby } = this.#options;
     if (standby === undefined) return;
     const variables = variablesOf(candidacyOf(elector), term.open);
     const notice = standby.kind === 'file' ? noticeOf(standby.path, variables) : undefined;
     elector.includeInLastWill({ ...group.identity, leads: true, notice });
-    if (standby.kind === 'signal' && term.open.isLeader()) group.signal(standby.signal);
+    if (standby.kind === 'signal') {
+      const waitMs = begunMs + handlerMs - processClock.nowMs();
+      const over = AbortSignal.any([group.exited, term.open.signal]);
+      if (waitMs > 0) await processClock.sleep(waitMs, over);
+      if (term.open.isLeader()) group.signal(standby.signal);
+    }
     if (notice !== undefined) await writeNotice(notice, () => term.open.isLeader());
     logger.info({ pid: group.id, ...variables }, 'command leads');
     if (notice === undefined) return;
