@@ -220,8 +220,8 @@ function historyLost(state: ClusterState): readonly Problem[] {
       // is dropped because the problem has its own remedy.
       problem: `${idsOf(refusing)}: ${first.trouble.split('. ', 1).join('')}`,
       remedy:
-        'if this is the right etcd, let all electors continue with it: ' +
-        `herald lineage raise --elector ${first.elector.address} --yes; if not, correct --etcd`,
+        'if this is the right etcd and prefix, let all electors continue with it: ' +
+        `herald lineage raise --elector ${first.elector.address} --yes; if not, correct --etcd or --prefix`,
     },
   ];
 }
