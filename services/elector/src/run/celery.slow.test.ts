@@ -36,7 +36,8 @@ def send(**_):
 def asked(**_):
     note("asked")
 `;
-const worker = `cd "$0" && exec celery -A tasks worker --concurrency 1 --without-mingle --without-gossip`;
+/** A killed Celery leaves temporary files behind, so they go into its own folder. */
+const worker = `cd "$0" && TMPDIR="$0" exec celery -A tasks worker --concurrency 1 --without-mingle --without-gossip`;
 
 describe('Celery with --kill-mode mixed', { skip, concurrency: 3 }, () => {
   let scene: RunScene;
