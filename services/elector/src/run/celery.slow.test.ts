@@ -15,7 +15,8 @@ const tasks = `import os, time
 from celery import Celery, signals
 
 app = Celery("tasks", broker="filesystem://")
-app.conf.broker_transport_options = {"data_folder_in": ".", "data_folder_out": "."}
+os.makedirs("queue", exist_ok=True)
+app.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue"}
 
 def note(event):
     with open("events", "a") as file:
