@@ -12,7 +12,7 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import type { History } from '@herald/wire';
 import { programOf } from './earlier-build.ts';
 import type { Build } from './earlier-build.ts';
-import { commitOf } from './releases.ts';
+import { commitOf, hasHistory } from './releases.ts';
 
 const elections = ['payments', 'mail', 'nightly'] as const;
 type SharedElection = (typeof elections)[number];
@@ -77,8 +77,9 @@ export async function rollMixedFleet(
     await fleet.putStray('mail');
     if (fleet.has(after)) await fleet.untilGone('mail');
   }
-  await fleet.untilInHistory('payments', after);
-  say(`the history lists each leadership of ${after.name}`);
+  const writers = hasHistory(before.name) ? [before, after] : [after];
+  await fleet.untilInHistory('payments', writers);
+  say(`the history lists each leadership of ${writers.map(({ name }) => name).join(' and ')}`);
   return fleet.judge();
 }
 
@@ -162,13 +163,13 @@ class Fleet implements AsyncDisposable {
     });
   }
 
-  /** Waits until the history has each leadership of this build, and claims no cause for any other. */
-  async untilInHistory(election: SharedElection, own: Build): Promise<void> {
+  /** Waits until the history has each leadership of these builds, and claims no cause for any other. */
+  async untilInHistory(election: SharedElection, writers: readonly Build[]): Promise<void> {
     await eventually(`the history of ${election} to be right`, async () => {
       const words = ['history', election, '--json', '--etcd', this.#etcd.endpoint];
       const { leaderships } = JSON.parse((await runHerald(words)).stdout) as History;
       const led = this.#programs
-        .filter(({ build }) => build === own)
+        .filter(({ build }) => writers.includes(build))
         .flatMap(({ program }) => program.lines)
         .filter((line) => line['election'] === election && line.msg === 'leadership started')
         .map((line) => String(line['epoch']));

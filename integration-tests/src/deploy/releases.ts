@@ -23,3 +23,9 @@ export function commitOf(version: (typeof releases)[number]['version']): string 
   if (release === undefined) throw new RangeError(`${version} was not released`);
   return release.commit;
 }
+
+/** Whether the build of this commit records its leaderships, as all do from 0.4.0 on. */
+export function hasHistory(commit: string): boolean {
+  const index = releases.findIndex((each) => each.commit === commit);
+  return index <= releases.findIndex(({ version }) => version === '0.4.0');
+}
