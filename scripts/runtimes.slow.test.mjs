@@ -23,6 +23,7 @@ import { bun, deno, runtimeVersions } from './runtimes.mjs';
 
 const toolVersions = [
   ...runtimeVersions,
+  '@prisma/client@4.11.0',
   'postject@1.0.0-alpha.6',
   'signal-exit-3@npm:signal-exit@3.0.7',
   'signal-exit-4@npm:signal-exit@4.1.0',
@@ -97,12 +98,15 @@ describe('P12.6: after SIGTERM and the hand-over', { concurrency: 3 }, () => {
   before(() => Promise.all(releases.map(buildSignalsOf)));
 
   const ownEnd = [0, 'works told handler worked cleaned'];
+  const calledAgain = [0, 'works told worked cleaned'];
   const programs = [
     ['elector', 'SIGTERM', 'works told worked'],
     ['elector on', ...ownEnd],
     ['once elector', ...ownEnd],
     ['elector once-first', ...ownEnd],
     ['elector on-counting', ...ownEnd],
+    ['elector commented', ...calledAgain],
+    ['elector awaiting', ...calledAgain],
     ['signal-exit-3 elector', 'SIGTERM', 'works told worked hook'],
     ['elector signal-exit-4', 'SIGTERM', 'works told worked hook'],
     ['signal-exit-3 elector signal-exit-4', 'SIGTERM', 'works told worked hook hook'],
@@ -111,8 +115,32 @@ describe('P12.6: after SIGTERM and the hand-over', { concurrency: 3 }, () => {
     [`${commitOf('0.2.0')} signal-exit-4 elector`, 'SIGTERM', 'works told worked closed hook'],
   ];
 
+  const programsOfNode = [
+    ...['minified', 'bundled', 'variable', 'bound', 'once-alone'].map((name) => [
+      `elector ${name}`,
+      ...calledAgain,
+    ]),
+    ['bound elector on', ...ownEnd],
+    ['prisma elector', 'SIGTERM', 'works told worked'],
+    ['prisma-hook elector signal-exit-4', 'SIGTERM', 'works told hook worked hook'],
+    ['prisma elector once', ...ownEnd],
+  ];
+
   for (const [runtime, command] of Object.entries(runtimes)) {
-    for (const [parts, exit, lines] of programs) {
+    const isNode = runtime === 'Node' || runtime === 'tsx';
+    const unknown = isNode ? 'logging' : 'bound';
+    it(`in ${runtime}, a program of "elector ${unknown}" stays, and is told the remedy`, async (t) => {
+      const { program } = start(t, [...command, 'signalled.mjs', 'elector', unknown]);
+      const { pid } = await program.logged('works');
+      process.kill(pid, 'SIGTERM');
+      await program.logged('told');
+      process.kill(pid, 'SIGUSR2');
+      await eventually('a warning', () => /still runs.*awaits elector\.close/.test(program.stderr));
+      assert.ok(program.isRunning);
+      process.kill(pid, 'SIGKILL');
+    });
+
+    for (const [parts, exit, lines] of isNode ? [...programs, ...programsOfNode] : programs) {
       it(`in ${runtime}, a program of "${parts}" ends with ${exit}`, async (t) => {
         const { program, holdsKey } = start(t, [...command, 'signalled.mjs', ...parts.split(' ')]);
         // tsx starts the program as its child.

@@ -376,12 +376,24 @@ export const handOver = [
     'hand-over/other-listeners.ts',
     ['hand-over/other-listeners'],
     [
-      ['P12.6', "the signal cuts a program's own handler", 'if (isLeft) when(', 'when('],
+      ['P12.6', "the signal cuts a program's own handler", "ofKind('unknown').length > 0", 'false'],
       [
         'P12.6',
-        'one listener counts for all',
-        'others.every(',
-        'others.length === 0 || others.some(',
+        'a listener that has acted is called again',
+        'isIdle(signal, listener, present)',
+        'true',
+      ],
+      [
+        'P12.6',
+        'a listener that ignores the signal is taken to wait',
+        '!isIdle(signal, listener, isWrapped ? [] : [raw])',
+        'true',
+      ],
+      [
+        'P12.6',
+        "the clean-up of Prisma's hook is cut",
+        '[handedOver, ...cleanUps]',
+        '[handedOver]',
       ],
       [
         'P12.6',

@@ -2,8 +2,9 @@
  * A leader with one piece of work, which ends on SIGUSR2. The arguments name the parts of the program, in the order in
  * which they are set up. Its server keeps it alive, as in a real service.
  */
-import { writeSync } from 'node:fs';
+import { writeFileSync, writeSync } from 'node:fs';
 import { createServer } from 'node:net';
+import imported from 'node:process';
 import { createElector } from 'herald';
 
 const say = (msg, more) => writeSync(1, `${JSON.stringify({ msg, ...more })}\n`);
@@ -33,7 +34,65 @@ function cleanUp() {
   afterElector(() => server.close(() => say('cleaned')));
 }
 
+const isAlone = (signal) => process.listenerCount(signal) === 1;
+const end = () => server.close(() => say('cleaned'));
+
+/** Listeners that act only if they are alone. Most are spelt so that no pattern matches them. */
+const alone = {
+  commented(signal) {
+    // The program may have a handler of its own.
+    if (process.listenerCount(signal) > 1) return;
+    end();
+  },
+  async awaiting(signal) {
+    /* The program may have a handler of its own. */
+    if (process.listenerCount(signal) > 1) return;
+    await new Promise(afterElector);
+    end();
+  },
+  minified: (e) => void (process.listenerCount(e) > 1 || server.close(() => say('cleaned'))),
+  bundled(signal) {
+    if (imported.listenerCount(signal) === 1) end();
+  },
+  variable() {
+    const count = process.listenerCount('SIGTERM');
+    if (count === 1) end();
+  },
+  bound: ((signal) => isAlone(signal) && end()).bind(null),
+  logging(signal) {
+    say('handler');
+    if (isAlone(signal)) end();
+  },
+};
+
+/** Prisma installs its hook with its first engine. No engine is there to load, which does not matter to the hook. */
+async function startPrisma() {
+  const { getPrismaClient } = (await import('@prisma/client/runtime/library.js')).default;
+  writeFileSync(`${process.env.CLUSTER}.prisma`, '');
+  const Client = getPrismaClient({
+    document: {
+      datamodel: { models: [], enums: [], types: [] },
+      mappings: { modelOperations: [], otherOperations: { read: [], write: [] } },
+    },
+    dirname: process.cwd(),
+    filename: `${process.env.CLUSTER}.prisma`,
+    relativePath: '',
+    relativeEnvPaths: {},
+    datasourceNames: [],
+    activeProvider: 'sqlite',
+  });
+  const client = new Client();
+  client._engine.libraryInstantiationPromise.catch(() => undefined);
+  return client;
+}
+
 const parts = {
+  ...Object.fromEntries(
+    Object.entries(alone).map(([name, listener]) => [name, () => process.on('SIGTERM', listener)]),
+  ),
+  'once-alone': () => process.once('SIGTERM', () => process.listenerCount('SIGTERM') > 0 || end()),
+  prisma: startPrisma,
+  'prisma-hook': async () => (await startPrisma()).$on('beforeExit', async () => say('hook')),
   elector: async () => (elector = await start('payments', true)),
   on: () => process.on('SIGTERM', cleanUp),
   once: () => process.once('SIGTERM', cleanUp),

@@ -91,7 +91,9 @@ export async function startElector(
       unregister = register(registry, metrics, keyFiles ? {} : { elector: elector.id, warn });
     }
     followOwnAddress(options.advertise, asMovable(elector));
-    if (handleSignals) release = closeOnSignal(elector);
+    if (handleSignals) {
+      release = closeOnSignal({ stop: () => elector.stop(), hurry: () => elector.hurry(), warn });
+    }
     return elector;
   } catch (error) {
     reserved?.release();

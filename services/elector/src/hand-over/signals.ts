@@ -7,9 +7,11 @@
  * fails, until the timeout of `close()`.
  */
 import { constants } from 'node:os';
+import type { Warn } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
 import { whenLeftToHerald } from './other-listeners.ts';
+import type { RawListener } from './other-listeners.ts';
 
 /**
  * Copies of Herald in one process call each other through this interface, so only optional members
@@ -18,6 +20,7 @@ import { whenLeftToHerald } from './other-listeners.ts';
 interface Closable {
   stop(): Promise<void>;
   hurry(): void;
+  readonly warn?: Warn;
 }
 
 /** The state of a shutdown that a signal has started. */
@@ -25,11 +28,10 @@ interface Shutdown {
   readonly sinceMs: number;
   /** Resolves when all electors have closed. */
   readonly closed: Promise<void>;
+  readonly warn: Warn | undefined;
   isPassedOn: boolean;
+  isInDoubt: boolean;
 }
-
-/** A listener, or the wrapper that `once` puts around it. */
-type RawListener = NodeJS.SignalsListener & { readonly listener?: NodeJS.SignalsListener };
 
 const signals = ['SIGTERM', 'SIGINT'] as const;
 /**
@@ -37,6 +39,8 @@ const signals = ['SIGTERM', 'SIGINT'] as const;
  * not keep it alive, so it could otherwise exit with code 0.
  */
 const passOnMs = 1_000;
+/** How long after the hand-over to warn of a process that stays. Docker kills it 10 s after the signal. */
+const staysMs = 5_000;
 
 const open = new Set<Closable>();
 let shutdown: Shutdown | undefined;
@@ -96,22 +100,33 @@ function moveToFront(signal: NodeJS.Signals): void {
 }
 
 function onSignal(signal: NodeJS.Signals): void {
-  // List the other listeners before Node calls them, because those added with `once` are gone
-  // afterwards.
-  const others = process.listeners(signal).filter((listener) => listener !== onSignal);
   const nowMs = monotonicNowMs();
-  const asked = (shutdown ??= { sinceMs: nowMs, closed: stopAll(), isPassedOn: false });
+  const asked = (shutdown ??= {
+    sinceMs: nowMs,
+    warn: [...open].find(({ warn }) => warn)?.warn,
+    closed: stopAll(),
+    isPassedOn: false,
+    isInDoubt: false,
+  });
   if (nowMs - asked.sinceMs > processLimits.repeatedSignalWindowMs) {
     for (const elector of open) elector.hurry();
   }
   // Do this for a repeated signal too, because a handler may end the program by removing itself and
   // sending the signal again.
-  void asked.closed.then(() => {
-    whenLeftToHerald(signal, others, () => {
+  whenLeftToHerald(signal, onSignal, asked.closed, {
+    onLeft: (emit, mayCleanUp) => {
       if (asked.isPassedOn) return;
       asked.isPassedOn = true;
-      endBy(signal);
-    });
+      endBy(signal, emit, mayCleanUp);
+    },
+    onDoubt: () => {
+      if (asked.isInDoubt) return;
+      asked.isInDoubt = true;
+      const text =
+        `the process still runs ${staysMs / 1_000} s after the hand-over, because Herald leaves its end to a listener for ${signal}. ` +
+        'If that listener acts only when it is alone, add a handler that awaits elector.close() and then ends the process';
+      setTimeout(() => asked.warn?.('handleSignals', text), staysMs).unref();
+    },
   });
 }
 
@@ -121,13 +136,20 @@ async function stopAll(): Promise<void> {
   shutdown = undefined;
 }
 
-/**
- * Delivers the signal as if there had been no elector. Process 1 of a container ignores a signal
- * that has no listener, so it exits explicitly.
- */
-function endBy(signal: NodeJS.Signals): void {
-  const hasListeners = process.emit(signal, signal);
-  if (process.pid === 1) process.exit(128 + constants.signals[signal]);
+/** Delivers the signal as if there had been no elector. */
+function endBy(signal: NodeJS.Signals, emit: () => boolean, mayCleanUp: boolean): void {
+  // Process 1 of a container ignores a signal that has no listener, so it exits explicitly.
+  const isInit = process.pid === 1;
+  const exit = (): never => process.exit(128 + constants.signals[signal]);
+  if (isInit && mayCleanUp) {
+    const kill = process.kill.bind(process);
+    process.kill = (pid, sent = 'SIGTERM') =>
+      pid === 1 && sent === signal && process.listenerCount(signal) === 0
+        ? exit()
+        : kill(pid, sent);
+  }
+  const hasListeners = emit();
+  if (isInit && !mayCleanUp) exit();
   if (hasListeners) setTimeout(() => undefined, passOnMs);
   else process.kill(process.pid, signal);
 }
