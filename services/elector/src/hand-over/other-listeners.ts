@@ -116,7 +116,13 @@ export function whenLeftToHerald(
     const heralds = ofKind('early-herald');
     when(
       () => !heralds.some(isListening),
-      () => ending.onLeft(emit, waiting.length > 0),
+      () => {
+        const isAlone = process.listenerCount(signal) === 1;
+        ending.onLeft(
+          emit,
+          waiting.some((other) => isAlone || isOnce(other)),
+        );
+      },
     );
   });
 }

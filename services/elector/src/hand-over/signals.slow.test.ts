@@ -2,10 +2,23 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { eventually, startEtcd, startProgram } from '@herald/testbed';
+import {
+  childrenOf,
+  eventually,
+  needsLinux,
+  runProgram,
+  startEtcd,
+  startProgram,
+} from '@herald/testbed';
 import type { EtcdServer, Program, ProgramExit } from '@herald/testbed';
 
 const script = fileURLToPath(new URL('../testing/signalled-program.js', import.meta.url));
+
+const container = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--kill-child'];
+const skip =
+  needsLinux('a PID namespace') ||
+  ((await runProgram([...container, 'true'])).exit !== 0 &&
+    'NOT RUN, since "unshare" cannot make a PID namespace here');
 
 describe('P12: signals', { concurrency: 2 }, () => {
   let etcd: EtcdServer;
@@ -15,10 +28,10 @@ describe('P12: signals', { concurrency: 2 }, () => {
   after(() => etcd[Symbol.asyncDispose]());
 
   let count = 0;
-  async function startLeader(parts: string) {
+  async function startLeader(parts: string, ...wrapper: readonly string[]) {
     const cluster = `signals-${count++}`;
     const words = [process.execPath, script, etcd.endpoint, cluster, ...parts.split(' ')];
-    const program = startProgram(words);
+    const program = startProgram([...wrapper, ...words]);
     await program.logged('works');
     const holdsKey = async (): Promise<boolean> =>
       (await etcd.keys(`herald/${cluster}/payments/`)).length > 0;
@@ -64,6 +77,25 @@ describe('P12: signals', { concurrency: 2 }, () => {
       assert.equal(await endOf(program), lines);
       assert.equal(program.exit, exit);
       assert.ok(!(await holdsKey()), 'its lease was given back');
+    });
+  }
+
+  for (const [parts, exit, lines] of [
+    ['elector', 143, 'works told worked'],
+    ['elector last-listener', 143, 'works told worked hook'],
+    ['elector last-listener signal-exit-4', 143, 'works told worked hook'],
+    ['elector cleans-alone', 7, 'works told worked handler cleaned'],
+  ] as const) {
+    test(`as process 1, a program of "${parts}" ends with ${exit}`, { skip }, async () => {
+      await using leader = await startLeader(parts, ...container);
+      const { program } = leader;
+      const pid = (await childrenOf(program.pid))[0]?.pid;
+      assert.ok(pid !== undefined);
+      process.kill(pid, 'SIGTERM');
+      await program.logged('told');
+      process.kill(pid, 'SIGUSR2');
+      assert.equal(await endOf(program), lines);
+      assert.equal(program.exit, exit);
     });
   }
 

@@ -65,6 +65,11 @@ const parts: Readonly<Record<string, () => unknown>> = {
     process.once('SIGTERM', () => {
       if (process.listenerCount('SIGTERM') === 0) process.kill(process.pid, 'SIGTERM');
     }),
+  'cleans-alone': () =>
+    process.on('SIGTERM', () => {
+      if (process.listenerCount('SIGTERM') > 1) return;
+      void cleanUp();
+    }),
   'counts-twice': () =>
     process.on('SIGTERM', () => {
       if (process.listenerCount('SIGTERM') > 1 && process.listeners('SIGTERM').length > 1) return;
