@@ -3,8 +3,8 @@
  * which they are set up. Its server keeps it alive, as in a real service.
  */
 import { writeFileSync, writeSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
-import imported from 'node:process';
 import { createElector } from 'herald';
 
 const say = (msg, more) => writeSync(1, `${JSON.stringify({ msg, ...more })}\n`);
@@ -34,6 +34,8 @@ function cleanUp() {
   afterElector(() => server.close(() => say('cleaned')));
 }
 
+/** What a bundler makes of an import of `node:process`. */
+const imported = { default: process };
 const isAlone = (signal) => process.listenerCount(signal) === 1;
 const end = () => server.close(() => say('cleaned'));
 
@@ -52,7 +54,7 @@ const alone = {
   },
   minified: (e) => void (process.listenerCount(e) > 1 || server.close(() => say('cleaned'))),
   bundled(signal) {
-    if (imported.listenerCount(signal) === 1) end();
+    if (imported.default.listenerCount(signal) === 1) end();
   },
   variable() {
     const count = process.listenerCount('SIGTERM');
@@ -67,7 +69,7 @@ const alone = {
 
 /** Prisma installs its hook with its first engine. No engine is there to load, which does not matter to the hook. */
 async function startPrisma() {
-  const { getPrismaClient } = (await import('@prisma/client/runtime/library.js')).default;
+  const { getPrismaClient } = createRequire(import.meta.url)('@prisma/client/runtime/library.js');
   writeFileSync(`${process.env.CLUSTER}.prisma`, '');
   const Client = getPrismaClient({
     document: {

@@ -8,10 +8,11 @@
  * In Node and `tsx`, two dry runs show such a listener however it is spelt: it has no effect beside Herald's listener,
  * and has one alone. So it has begun no clean-up that could be cut, and can be called again.
  *
- * A dry run shows nothing in Bun and Deno, or if the listener logs or contains `await`. For these cases there are
- * patterns of source, which are narrow because a wrong match would cut a clean-up. They match `signal-exit`, an earlier
- * Herald, the hook of Prisma 4 (in Node), a listener that begins with `if (process.listenerCount(signal) > 1) return;`,
- * and one that compares that count and then calls `process.exit` or `process.kill` without a callback or `await`.
+ * A dry run shows nothing in Bun and Deno, or if the listener logs, contains `await`, or reads an imported or exported
+ * variable of an ES module: V8 takes these for effects. For these cases there are patterns of source, which are narrow
+ * because a wrong match would cut a clean-up. They match `signal-exit`, an earlier Herald, the hook of Prisma 4 (in
+ * Node), a listener that begins with `if (process.listenerCount(signal) > 1) return;`, and one that compares that count
+ * and then calls `process.exit` or `process.kill` without a callback or `await`.
  */
 import { isIdle, isNode } from './dry-run.ts';
 
