@@ -142,6 +142,18 @@ export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
 }
 
 /**
+ * Whether the program itself has installed a handler for the signal. That is certain only in a process with one thread,
+ * because Node, Go and Java install handlers of their own before the program runs.
+ */
+export function hasOwnHandler(pid: number, signal: NodeJS.Signals): boolean {
+  try {
+    return hasHandler(pid, signal) && readdirSync(`/proc/${pid}/task`).length === 1;
+  } catch {
+    return false;
+  }
+}
+
+/**
  * Returns whether the group exists. EPERM means processes of another user, or on macOS only zombies
  * (`killpg1` in XNU). The two look alike, so the group counts until its zombies are reaped.
  */

@@ -34,7 +34,7 @@ export class CrashLoop {
     { exitCode, pauseMs }: { exitCode: number; pauseMs: number },
     stopping: AbortSignal,
   ): Promise<void> {
-    // A leader needs this long to rejoin anyway. A command on standby would restart in a busy loop.
+    // A command that ends on standby would otherwise restart in a busy loop.
     if (pauseMs === 0) return this.#clock.sleep(pace.rejoinMs, stopping);
     const text = `its command is crash-looping (exit code ${exitCode}), so it pauses for ${pauseMs / 1_000} s`;
     candidacy.reportHealth(new ElectorError('UNHEALTHY', text), 'crash-loop');

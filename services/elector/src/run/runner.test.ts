@@ -222,6 +222,16 @@ describe('P1.10: a command under a leadership', { concurrency: 3 }, () => {
     await eventually('the signal', () => events().includes('leads'));
   });
 
+  test('a command that has installed its handler gets the signal of --standby without that wait', async (t) => {
+    const { events, start } = await newLeader(t);
+    const script = `trap 'echo leads >>"$0/events"' USR2; echo $$ >"$0/pid"
+      sleep 1.9 & wait $! && echo late >>"$0/events"`;
+    await start(script, { standby: { kind: 'signal', signal: 'SIGUSR2' } });
+    const first = await eventually('an event', () => events()[0]);
+    // Other systems do not show a process's handlers.
+    assert.equal(first, process.platform === 'linux' ? 'leads' : 'late');
+  });
+
   test('a command is killed if its key is lost', async (t) => {
     const { start, term } = await newLeader(t);
     const pid = await start(stubborn);

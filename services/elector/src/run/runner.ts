@@ -36,7 +36,7 @@ import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { CommandFailed, formatTime, RunRemark } from '../jobs/index.ts';
-import { hasHandler, removeNotice, writeNotice } from '../last-will/index.ts';
+import { hasHandler, hasOwnHandler, removeNotice, writeNotice } from '../last-will/index.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup } from './command-group.ts';
@@ -50,7 +50,7 @@ import type { Standby } from './standby.ts';
  * that the command's result still counts.
  */
 const backgroundMarginMs = 1_000;
-/** The time for a command to install its handler, because the signal of `--standby` would end it before that. */
+/** The longest wait for a command to install its handler, because the signal of `--standby` would end it before that. */
 const handlerMs = 2_000;
 const namesShownMax = 5;
 
@@ -158,10 +158,12 @@ export class Runner {
       });
       if (hasEndedItself) {
         const cause = { code: 'program-exited', exitCode } as const;
+        // After a leadership, a command on standby starts while its elector waits to rejoin.
+        const waits = restart && (pauseMs > 0 || term === undefined);
         // The pause begins during the hand-over, so that this elector cannot rejoin in between.
         await Promise.all([
           candidacy.handOver('its command ended', { ...ownMode(false), cause }),
-          restart && crashLoop.stayOut(candidacy, { exitCode, pauseMs }, stopping),
+          waits && crashLoop.stayOut(candidacy, { exitCode, pauseMs }, stopping),
         ]);
         if (!restart) return exitCode;
       }
@@ -247,9 +249,10 @@ export class Runner {
     const notice = standby.kind === 'file' ? noticeOf(standby.path, variables) : undefined;
     elector.includeInLastWill({ ...group.identity, leads: true, notice });
     if (standby.kind === 'signal') {
-      const waitMs = begunMs + handlerMs - processClock.nowMs();
+      const isReady = (): boolean =>
+        processClock.nowMs() >= begunMs + handlerMs || hasOwnHandler(group.id, standby.signal);
       const over = AbortSignal.any([group.exited, term.open.signal]);
-      if (waitMs > 0) await processClock.sleep(waitMs, over);
+      while (!over.aborted && !isReady()) await processClock.sleep(pace.successorPollMs, over);
       if (term.open.isLeader()) group.signal(standby.signal);
     }
     if (notice !== undefined) await writeNotice(notice, () => term.open.isLeader());
