@@ -82,7 +82,7 @@ describe('herald runs', () => {
     const there = ['--etcd', etcd.endpoint, '--cluster', 'ahead'];
     for (const [fields, exit, report] of [
       [{ runs: [run(ahead)] }, 5, /^the last run of nightly .* clock of db-1.* --forget$/m],
-      [{ runs: [], since: ahead, hasBegun: true }, 5, /^the start of nightly .* --forget$/m],
+      [{ runs: [], since: ahead, begun: ahead }, 5, /^the start of nightly .* --forget$/m],
       [{ runs: [], since: ahead }, 0, /^(?![^]*future)/],
     ] as const) {
       const value = JSON.stringify({ ...(JSON.parse(record) as object), ...fields });
@@ -90,6 +90,9 @@ describe('herald runs', () => {
       const [all, one] = await Promise.all([ask(...there), ask('nightly', ...there)]);
       assert.deepEqual([all.exit, one.exit], [exit, 0]);
       for (const { stdout } of [all, one]) assert.match(stdout, report);
+      const { stdout } = await ask(...there, '--json');
+      const { jobs } = JSON.parse(stdout) as { jobs: { trouble: string }[] };
+      assert.match(jobs[0]!.trouble, report);
     }
   });
 

@@ -105,7 +105,7 @@ async function list(asking: Asking, context: RunsContext): Promise<number> {
     election,
     ...job,
     overdue: isOverdue(job, nowMs),
-    trouble,
+    trouble: trouble || describeMisdating(election, job, nowMs),
   }));
   print(
     options.json ? toLine({ isWell, jobs, ...route }) : formatJobList(listed, nowMs, asking.screen),

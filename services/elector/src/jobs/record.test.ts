@@ -27,6 +27,13 @@ test('a record is human-readable text, and is read back as it was written', () =
   assert.equal(formatTime(dueMs), '2027-03-01T03:00:00Z');
 });
 
+test('a start that an earlier build has moved no longer counts as begun', () => {
+  const text = formatJob({ ...record, hasBegun: true });
+  assert.equal(readJob(text)?.hasBegun, true);
+  const moved = { ...(JSON.parse(text) as object), since: '2999-01-01T00:00:00Z' };
+  assert.equal(readJob(JSON.stringify(moved))?.hasBegun, undefined);
+});
+
 test('a value that is not a record, or has a later format, is rejected', () => {
   const later = formatJob(record).replace('"herald":1', '"herald":2');
   for (const value of ['', 'null', '{}', later, ' '.repeat(100_000)]) {

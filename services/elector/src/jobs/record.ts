@@ -66,11 +66,13 @@ export function jobKey(clusterPath: string, election: ElectionName): string {
   return `${jobsPrefix(clusterPath)}${election}`;
 }
 
-export function formatJob({ laterFields, runs, sinceMs, ...record }: JobRecord): string {
+export function formatJob({ hasBegun, laterFields, runs, sinceMs, ...record }: JobRecord): string {
   return JSON.stringify({
     herald: valueFormat,
     ...record,
     since: formatTime(sinceMs),
+    // A time and not a flag, because an earlier build keeps this field when it moves `since`.
+    begun: hasBegun && formatTime(sinceMs),
     runs: formatRuns(runs),
     ...laterFields,
   });
@@ -97,7 +99,7 @@ export function formatRuns(runs: readonly Run[]): readonly object[] {
 export function readJob(value: string): JobRecord | undefined {
   if (Buffer.byteLength(value) > valueBytesMax) return undefined;
   try {
-    const { herald, hasBegun, lineage, runs, schedule, since, timezone, ...others } =
+    const { herald, begun, lineage, runs, schedule, since, timezone, ...others } =
       readFields(value);
     if (herald !== valueFormat || !Array.isArray(runs)) return undefined;
     return {
@@ -106,7 +108,7 @@ export function readJob(value: string): JobRecord | undefined {
       timezone: printableText(textIn(timezone), valueBytesMax),
       lineage: wholeNumberIn(lineage, 0, lineageMax),
       sinceMs: timeIn(since),
-      ...(hasBegun === true && { hasBegun }),
+      ...(begun === since && { hasBegun: true }),
       runs: runs.map(readRun),
       ...asLaterFields(others),
     };
