@@ -84,6 +84,7 @@ describe('P12: signals', { concurrency: 2 }, () => {
     ['elector', 143, 'works told worked'],
     ['elector last-listener', 143, 'works told worked hook'],
     ['elector last-listener signal-exit-4', 143, 'works told worked hook'],
+    ['elector imports-kill', 143, 'works told worked hook'],
     ['elector cleans-alone', 7, 'works told worked handler cleaned'],
   ] as const) {
     test(`as process 1, a program of "${parts}" ends with ${exit}`, { skip }, async () => {

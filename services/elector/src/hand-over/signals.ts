@@ -142,9 +142,11 @@ function endBy(signal: NodeJS.Signals, emit: () => boolean, mayCleanUp: boolean)
   const isInit = process.pid === 1;
   const exit = (): never => process.exit(128 + constants.signals[signal]);
   if (isInit && mayCleanUp) {
-    const kill = process.kill.bind(process);
-    process.kill = (pid, sent = 'SIGTERM') =>
-      pid === 1 && sent === signal && process.listenerCount(signal) === 0
+    // Each runtime's `process.kill` ends here, also if it was imported by name or is given a number.
+    const inner = process as unknown as { _kill: (pid: number, sent: number) => number };
+    const kill = inner._kill.bind(process);
+    inner._kill = (pid, sent) =>
+      pid === 1 && sent === constants.signals[signal] && process.listenerCount(signal) === 0
         ? exit()
         : kill(pid, sent);
   }

@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { kill } from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
@@ -60,6 +61,13 @@ const parts: Readonly<Record<string, () => unknown>> = {
       if (process.listenerCount('SIGTERM') > 1) return;
       say('hook');
       process.off('SIGTERM', ifAlone).kill(process.pid, 'SIGTERM');
+    }),
+  'imports-kill': () =>
+    process.on('SIGTERM', function ifAlone() {
+      if (process.listenerCount('SIGTERM') > 1) return;
+      say('hook');
+      process.off('SIGTERM', ifAlone);
+      kill(process.pid, 15);
     }),
   'last-listener-once': () =>
     process.once('SIGTERM', () => {
