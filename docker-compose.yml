@@ -1,9 +1,9 @@
-# A Herald cluster on one machine, in containers: etcd of three members, three electors with a copy of a small service
-# each, HAProxy in front of the copies, ten gossip nodes and one more that is published. For `docker compose` and for
+# A Herald cluster on one machine, in containers: etcd of three members, three electors with a replica of a small service
+# each, HAProxy in front of the replicas, ten gossip nodes and one more that is published. For `docker compose` and for
 # docker-compose 1.29, which lacks --wait. docs/COMPOSE.md shows what to do with it.
 #
 #   docker compose up --build --detach --wait
-#   curl http://127.0.0.1:17480/payments/1       the service; the page is at http://127.0.0.1:9410
+#   curl http://127.0.0.1:17480/payments/1       the service; the web UI is at http://127.0.0.1:9410
 #   docker compose run --rm herald leader --timeout 30s
 #   docker compose up --detach --scale node=50
 #   docker compose down --volumes
@@ -15,7 +15,7 @@
 #   NODE_IMAGE           what the images are built on (node:24-bookworm-slim)
 #   ETCD_IMAGE           any etcd from 3.4 on (an official 3.6)
 #   HERALD_PORT          where the published node answers gRPC on this machine (7410)
-#   HERALD_HTTP_PORT     where it serves the page, /readyz and /metrics on this machine (9410)
+#   HERALD_HTTP_PORT     where it serves the web UI, /readyz and /metrics on this machine (9410)
 #   HERALD_PORT_PREFIX   all but the last two digits of the other ports on this machine (174)
 #
 # The service runs beside `herald elector`, so the electors keep their variables and HTTP routes. HAProxy is installed
@@ -273,7 +273,7 @@ services:
     environment: { NAME: payments-3, ELECTOR: elector-3 }
     ports: ['127.0.0.1:${HERALD_PORT_PREFIX:-174}83:8080']
 
-  # One address that leads to the leading copy of the service.
+  # One address that leads to the leading replica of the service.
   haproxy:
     <<: *container
     image: herald-haproxy:local

@@ -9,6 +9,7 @@ import { defaults } from '@herald/client';
 import protobuf from 'protobufjs';
 import { parse } from 'yaml';
 import { createProgram } from '../packages/cli/dist/program.js';
+import { operandsOf } from '../packages/program/dist/command.js';
 import { withLogOptions } from '../packages/program/dist/log/service-logger.js';
 import { listDeclarations } from './reference-of-libraries.mjs';
 
@@ -53,8 +54,8 @@ async function commands() {
   const lines = [];
   for (const { name, load } of createProgram().commands) {
     const command = await load();
-    const { operands = '', options } = command.service ? withLogOptions(command) : command;
-    lines.push(`command ${name} ${operands}`.trim());
+    const { options } = command.service ? withLogOptions(command) : command;
+    lines.push(`command ${name} ${operandsOf(command)}`.trim());
     for (const { default: fallback, env, flag, repeatable } of Object.values(options)) {
       const facts = [
         flag,

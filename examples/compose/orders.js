@@ -1,4 +1,4 @@
-// A Node service with its own elector. orders.yml adds two copies of it to the cluster.
+// A Node service with its own elector. orders.yml adds two replicas of it to the cluster.
 import { createServer } from 'node:http';
 import { createElector, leaderGuard } from 'herald';
 

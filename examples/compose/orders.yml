@@ -1,4 +1,4 @@
-# Adds two copies of a service with an election of its own. Paths are relative to docker-compose.yml.
+# Adds two replicas of a service with an election of its own. Paths are relative to docker-compose.yml.
 x-orders: &orders
   image: herald:local # or your own, with the user 1000, who owns the keys
   pull_policy: never

@@ -45,7 +45,7 @@ const service = await addService(app, createStore(pool), async (payment) => {
   if (!response.ok) throw new Error(`the bank answered ${response.status}: ${text}`);
 });
 
-// 1. Listen first, because callers arrive as soon as this copy leads.
+// 1. Listen first, because callers arrive as soon as this replica leads.
 await app.listen({ host, port: Number(port) });
 
 // 2. Join the election.

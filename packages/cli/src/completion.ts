@@ -27,7 +27,12 @@ export const completionCommand = (commands: readonly ListedCommand[]) =>
 
 /** The first word of each command, without duplicates: `keys new` and `keys show` both give `keys`. */
 function firstWords(commands: readonly Command[]): readonly string[] {
-  const words = [...commands.map(({ name }) => name.split(' ')[0] ?? ''), 'completion'];
+  const words = [
+    ...commands.map(({ name }) => name.split(' ')[0] ?? ''),
+    'completion',
+    'help',
+    'version',
+  ];
   return [...new Set(words)];
 }
 
@@ -43,6 +48,7 @@ function bashScript(commands: readonly Command[]): string {
   local line="\${COMP_WORDS[*]:1:COMP_CWORD-1} " words=''
   case $line in
     ' ') words='${firstWords(commands).join(' ')} --help --version' ;;
+    'help ') words='${firstWords(commands).join(' ')}' ;;
 ${cases.join('\n')}
   esac
 ${second.join('\n')}

@@ -803,7 +803,7 @@ test('step-down: reports a missing standby, and then changes nothing with --requ
   const refused = await run(withCandidates(1), careful);
   assert.equal(refused.code, exitCodes.failed);
   assert.match(refused.stderr, /nobody is on standby for payments: nothing was changed/);
-  assert.match((await run(withCandidates(undefined), careful)).stderr, /earlier build/);
+  assert.match((await run(withCandidates(undefined), careful)).stderr, /earlier version/);
   assert.deepEqual(asked, []);
 });
 
@@ -958,7 +958,17 @@ test('lineage raise waits for the last leader, and gives up on one that is renew
 test('bad command lines end with 2, and name what is wrong', async () => {
   const c = cluster();
   for (const [argv, expected] of [
-    [['leader'], /--election: is required/],
+    [['step-down'], /--election: is required/],
+    [
+      ['step-down', 'orders', ...ask],
+      /orders: is not expected here; the election is already given as payments/,
+    ],
+    [
+      ['leader', 'payments', '--verify', 'true'],
+      /true: is not expected here; the election is already given as payments/,
+    ],
+    [['leader', 'two words'], /--election.*must start with a letter or digit/],
+    [['help', 'leadr'], /leadr is not a command; did you mean leader\?/],
     [['leader', '--join', 'nonsense', '--election', 'payments'], /--join.*must be host:port/],
     [['leader', ...ask, '--timeout', '5'], /--timeout.*must be a duration such as 500ms/],
     [['leader', ...ask, '--verfy'], /--verfy: is not a known flag; did you mean --verify\?/],
@@ -1005,6 +1015,19 @@ test('help and version go to standard output and end with 0', async () => {
   assert.match(help.stdout, /Exit codes:/);
   const version = await run(c, ['--version']);
   assert.match(version.stdout, /^herald \d+\.\d+\.\d+\n$/);
+  assert.deepEqual(await run(c, ['version']), version);
+  assert.deepEqual(await run(c, ['help']), help);
+  for (const words of [['status'], ['keys'], ['keys', 'new']]) {
+    assert.deepEqual(await run(c, ['help', ...words]), await run(c, [...words, '--help']));
+  }
+  assert.match((await run(c, ['help', 'run', '--', 'true'])).stdout, /^Usage: herald run /);
+  assert.deepEqual(help.stdout.match(/^[\w ]+:$/gm), [
+    'Run:',
+    'Look:',
+    'Act:',
+    'Keys and setup:',
+    'Exit codes:',
+  ]);
   const bare = await run(c, []);
   assert.equal(bare.code, exitCodes.badConfiguration);
   assert.match(bare.stderr, /Usage: herald/);

@@ -30,7 +30,7 @@ export type CommandLine<Table extends OptionTable> =
  * @param programVariables Variables of the program's other commands.
  */
 export function readCommandLine<const Table extends OptionTable>(
-  command: Pick<Command<Table>, 'options' | 'operands' | 'check'>,
+  command: Pick<Command<Table>, 'options' | 'operands' | 'argument' | 'check'>,
   argv: readonly string[],
   env: Environment,
   programVariables: readonly string[] = [],
@@ -39,7 +39,9 @@ export function readCommandLine<const Table extends OptionTable>(
   assertTable(table);
   const { given, operands, problems } = splitArguments(argv, table);
   if (given.has('--help')) return { kind: 'help' };
-  if (command.operands === undefined) problems.push(...operands.map(describeOperand));
+  if (command.argument !== undefined)
+    problems.push(...takeArgument(command.argument, operands, given));
+  else if (command.operands === undefined) problems.push(...operands.map(describeOperand));
 
   const values: Record<string, unknown> = {};
   for (const [key, option] of Object.entries(table)) {
@@ -57,7 +59,7 @@ export function readCommandLine<const Table extends OptionTable>(
 
 interface SplitArguments {
   /** The values of each flag, in order. Null if a value is missing. */
-  readonly given: ReadonlyMap<string, readonly (string | null)[]>;
+  readonly given: Map<string, readonly (string | null)[]>;
   readonly operands: readonly string[];
   readonly problems: OptionProblem[];
 }
@@ -103,6 +105,20 @@ function splitArguments(argv: readonly string[], table: OptionTable): SplitArgum
     }
   }
   return { given, operands, problems };
+}
+
+/** Counts the first operand as the value of `flag`. An operand that contradicts that value is a problem. */
+function takeArgument(
+  flag: string,
+  operands: readonly string[],
+  given: SplitArguments['given'],
+): readonly OptionProblem[] {
+  if (!given.has(flag) && operands.length > 0) given.set(flag, operands.slice(0, 1));
+  const value = given.get(flag)?.at(-1) ?? '';
+  const message = `is not expected here; the ${flag.slice('--'.length)} is already given as ${quoteGiven(value)}`;
+  return operands
+    .filter((operand) => operand !== value)
+    .map((operand) => ({ field: quoteGiven(operand), message }));
 }
 
 interface OptionResult {

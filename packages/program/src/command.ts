@@ -100,6 +100,11 @@ export interface Command<Table extends OptionTable = OptionTable> {
   readonly options: Table;
   /** What the command line may have besides options, e.g. `<file…>`. Default: nothing. */
   readonly operands?: string;
+  /**
+   * An option whose value may also be given without its flag, as the only argument. A command has
+   * either this or `operands`.
+   */
+  readonly argument?: `--${string}`;
   /** Command lines for `--help`. */
   readonly examples?: readonly string[];
   /** The variables to read, if they differ from those of the process. */
@@ -161,6 +166,11 @@ export function defineCommand<const Table extends OptionTable>(
 /** `--ttl` of `--ttl <duration>`. */
 export function flagName(option: CommandOption): string {
   return option.flag.split(' ', 1)[0] ?? option.flag;
+}
+
+/** What `--help` shows after the options: `<file…>`, `[election]`, or nothing. */
+export function operandsOf({ argument, operands = '' }: Command): string {
+  return argument === undefined ? operands : `[${argument.slice('--'.length)}]`;
 }
 
 /** `<duration>` of `--ttl <duration>`, or undefined for a switch. */

@@ -1,5 +1,5 @@
 /** The texts of `--help`: options under their headings, each with variable and default, within 80 columns. */
-import { flagName, valueName } from './command.ts';
+import { flagName, operandsOf, valueName } from './command.ts';
 import type { Command, CommandOption } from './command.ts';
 import { processLimits } from './limits.ts';
 import { exitCodeHelp } from './process-error.ts';
@@ -10,6 +10,8 @@ const termColumnsMax = 28;
 export interface NamedCommand {
   readonly name: string;
   readonly summary: string;
+  /** Heading in `--help`; default: `Commands`. */
+  readonly group?: string;
 }
 
 /**
@@ -25,32 +27,40 @@ export function programHelp(
   return paragraphs([
     `Usage: ${program} <command> [options]`,
     wrap(summary, 0),
-    ['Commands:', ...commands.map((each) => formatRow(each.name, each.summary, width))].join('\n'),
-    `Run "${program} <command> --help" for its options.`,
+    ...underHeadings(commands, 'Commands', (each) => formatRow(each.name, each.summary, width)),
+    `Run "${program} help <command>" for its options.`,
     ...generalHelp,
   ]);
 }
 
 /** The text of `herald COMMAND --help`. */
 export function commandHelp(program: string, command: Command): string {
-  const groups = new Map<string, string[]>();
-  for (const option of Object.values(command.options)) {
-    const heading = option.group ?? 'Options';
-    const rows = groups.get(heading) ?? [];
-    groups.set(heading, [...rows, formatRow(option.flag, describe(option))]);
-  }
-  const operands = command.operands === undefined ? '' : ` ${command.operands}`;
+  const options = Object.values(command.options);
   const examples = (command.examples ?? []).map((example) => `  ${example}`);
   return paragraphs([
-    `Usage: ${program} ${command.name} [options]${operands}`,
+    `Usage: ${program} ${command.name} [options] ${operandsOf(command)}`.trimEnd(),
     wrap(command.description, 0),
-    ...[...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n')),
+    ...underHeadings(options, 'Options', (option) => formatRow(option.flag, describe(option))),
     ...(examples.length === 0 ? [] : [['Examples:', ...examples].join('\n')]),
     // A program with a single command has no separate `--help` page, so add the general help here.
     ...(command.name === ''
       ? generalHelp
       : [`${program} --help explains exit codes and variables.`]),
   ]);
+}
+
+/** One paragraph for each group, in the order of their first items. */
+function underHeadings<Item extends { readonly group?: string }>(
+  items: readonly Item[],
+  defaultHeading: string,
+  format: (item: Item) => string,
+): readonly string[] {
+  const groups = new Map<string, readonly string[]>();
+  for (const item of items) {
+    const heading = item.group ?? defaultHeading;
+    groups.set(heading, [...(groups.get(heading) ?? []), format(item)]);
+  }
+  return [...groups].map(([heading, rows]) => [`${heading}:`, ...rows].join('\n'));
 }
 
 /** The part of the help that applies to every command. */

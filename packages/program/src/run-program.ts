@@ -240,11 +240,9 @@ type Dispatch =
   | { readonly kind: 'text'; readonly text: string; readonly exitCode: ExitCode };
 
 /** The command that `argv` names, or the text to print instead. */
-function findCommand(
-  { name, summary, version, commands }: ProgramDefinition,
-  argv: readonly string[],
-): Dispatch {
-  if (/^(--version|-V)$/.test(argv[0] ?? '')) {
+function findCommand(program: ProgramDefinition, argv: readonly string[]): Dispatch {
+  const { name, summary, version, commands } = program;
+  if (/^(--version|-V|version)$/.test(argv[0] ?? '')) {
     return { kind: 'text', text: `${name} ${version}\n`, exitCode: exitCodes.ok };
   }
   for (const listed of commands) {
@@ -255,6 +253,12 @@ function findCommand(
   }
   const [word, next] = argv;
   const isHelp = (text: string | undefined): boolean => /^(--help|-h|help)$/.test(text ?? '');
+  // `herald help keys new` is `herald keys new --help`. Options and further words are left out, so
+  // that nothing can turn `--help` into an operand.
+  const topic = argv.slice(1, 3).filter((each) => !each.startsWith('-'));
+  if (word === 'help' && next !== undefined && topic[0] === next) {
+    return findCommand(program, [...topic, '--help']);
+  }
   // `herald keys` is not a command, but `herald keys new` is.
   const below = commands.filter((each) => each.name.startsWith(`${word ?? ''} `));
   const isGroup = below.length > 0 && (next === undefined || isHelp(next));

@@ -25,7 +25,7 @@ export const setupFaults: readonly LastingFault[] = [
   {
     id: 'hold-ignored',
     fault: 'an elector of an earlier build becomes a candidate for a job that is held',
-    cause: /^the job of yearly is held, but old is of an earlier build/,
+    cause: /^the job of yearly is held, but old has an earlier version/,
     make: async (scene) => {
       const { etcd } = scene.cluster;
       const job = [
@@ -54,7 +54,7 @@ export const setupFaults: readonly LastingFault[] = [
       const [lease = ''] = /[\da-f]{8,}/.exec(await etcd.ctl('lease', 'grant', '600')) ?? [];
       await etcd.ctl('put', `--lease=${lease}`, `herald/held/yearly/${lease}`, value);
       const listed = await runHerald(runs);
-      assert.match(listed.stdout, /held by .*, but old is of an earlier build and ignores that/);
+      assert.match(listed.stdout, /held by .*, but old runs an earlier version and ignores that/);
       assert.equal(listed.exit, 5);
       return ['--insecure', '--join', address];
     },

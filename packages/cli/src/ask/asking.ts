@@ -107,6 +107,13 @@ export const election = {
   description: 'Name of the election',
 } as const;
 
+/** The option `--election` of a command that only reads. `chooseElection` supplies its default. */
+export const electionToRead = {
+  ...election,
+  optional: true,
+  description: "Name of the election; default: the cluster's only one",
+} as const;
+
 /**
  * The option `--election` of a command that can show all elections. The command shows all of them
  * if `HERALD_ELECTION` names several.
@@ -199,7 +206,7 @@ export function connect({ transport }: Asking, options: SecurityChoice): Connect
   };
 }
 
-interface ClientChoice extends SecurityChoice {
+export interface ClientChoice extends SecurityChoice {
   readonly join: readonly string[];
   readonly election?: string | undefined;
   readonly timeoutMs?: number | undefined;

@@ -12,7 +12,7 @@ import type { Screen } from '../output.ts';
 import {
   askCommand,
   connect,
-  election,
+  electionToRead,
   join,
   json,
   openClient,
@@ -20,7 +20,7 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { formatKnown, runningElections } from './known-elections.ts';
+import { chooseElection, formatKnown, runningElections } from './known-elections.ts';
 
 /**
  * No real tree is deeper than this. The limit keeps false answers of a member from filling the
@@ -59,17 +59,19 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
   askCommand({
     name,
     description,
-    options: { election, join, timeoutMs: timeout('10s'), json, ...security },
-    examples: [`herald ${name} --election payments --insecure`],
+    options: { election: electionToRead, join, timeoutMs: timeout('10s'), json, ...security },
+    argument: '--election',
+    examples: [`herald ${name} payments --insecure`],
     run: async ({ note, options, print, signal }) => {
       const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
+      const election = await chooseElection(asking, { options, signal }, connection);
+      await using client = await openClient(asking, { ...options, election }, connection);
       const { timeoutMs } = options;
       const answer = await client.convergence({ details, signal, timeoutMs });
       print(options.json ? toLine(answer) : format(answer, asking.screen));
       if (answer.newest !== undefined) return exitCodes.ok;
       const known = await runningElections({ client, connection, signal, timeoutMs });
-      note(formatKnown(options.election, known));
+      note(formatKnown(election, known));
       return exitCodes.noLeader;
     },
   });

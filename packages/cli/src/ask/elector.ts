@@ -83,7 +83,8 @@ export const stepDownCommand = (asking: Asking) =>
       "the leader's work has ended. Needs the certificate of an operator.",
     options: stepDownOptions,
     variables: joinOverrides('--elector', elector.env),
-    examples: ['herald step-down --election payments --to elector-2 --keys keys/operator'],
+    argument: '--election',
+    examples: ['herald step-down payments --to elector-2 --keys keys/operator'],
     run: async ({ note, options, print, signal }) => {
       const { election, reason, requireStandby, timeoutMs = silenceMs.stepDown, to } = options;
       const connection = connect(asking, options);
@@ -105,7 +106,7 @@ export const stepDownCommand = (asking: Asking) =>
         const why =
           standbys === 'none'
             ? `nobody is on standby for ${election}`
-            : `the elector at ${asked} is of an earlier build, and cannot tell whether there is a standby`;
+            : `the elector at ${asked} runs an earlier version, and cannot tell whether there is a standby`;
         throw new ProcessError('FAILED', `${why}: nothing was changed`);
       }
       const response = await awaitHandOver(

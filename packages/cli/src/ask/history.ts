@@ -5,8 +5,9 @@ import { exitCodes, ProcessError } from '@herald/program';
 import type { LeadershipEnd, ListedLeadership } from '@herald/wire';
 import { formatSpan, formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
-import { askCommand, electionFilter } from './asking.ts';
+import { askCommand, electionFilter, electionToRead } from './asking.ts';
 import type { Asking } from './asking.ts';
+import { onlyElection } from './known-elections.ts';
 import { askStored, hintFor, storedOptions, storedVariables } from './stored.ts';
 
 export const historyCommand = (asking: Asking) =>
@@ -18,23 +19,27 @@ export const historyCommand = (asking: Asking) =>
     options: {
       election: {
         ...electionFilter,
-        description: 'Name of the election, in place of the argument',
+        description: electionToRead.description,
       },
       ...storedOptions,
     },
     variables: storedVariables,
+    // Not `argument`, because here the argument overrides --election, on which scripts may rely.
     operands: '[election]',
     examples: ['herald history payments --insecure'],
     check: etcdProblems,
     run: async (context) => {
       const { note, operands, options, print } = context;
       const [name = options.election, ...more] = operands;
-      if (name === undefined || more.length > 0) {
+      if (more.length > 0) {
         const fix =
           'name one election, as in "herald history payments"; "herald status" lists them';
         throw new ProcessError('BAD_CONFIGURATION', fix);
       }
-      const election = parseElectionName(name);
+      const election =
+        name === undefined
+          ? onlyElection((await askStored(asking, context, (stored) => stored.elections())).answer)
+          : parseElectionName(name);
       const { answer, route } = await askStored(asking, context, async (stored) => {
         const { leaderships } = await stored.history(election);
         if (leaderships.length > 0) return { leaderships, hint: '' };

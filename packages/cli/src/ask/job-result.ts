@@ -21,7 +21,7 @@ export function formatNext(job: JobInfo, nowMs: number, { tone }: Screen): strin
   if (hold !== undefined) {
     const held = `held by ${hold.by} since ${formatTime(hold.atMs - (hold.atMs % 1_000))}`;
     if (holdIgnoredBy === undefined) return held;
-    return tone(`${held}, but ${holdIgnoredBy} is of an earlier build and ignores that`, 'bad');
+    return tone(`${held}, but ${holdIgnoredBy} runs an earlier version and ignores that`, 'bad');
   }
   if (nextDueMs === undefined) return 'never';
   if (!isOverdue(job, nowMs)) return formatTime(nextDueMs);

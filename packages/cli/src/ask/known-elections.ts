@@ -1,14 +1,20 @@
-/** Names the elections that exist, for a user who has named one that does not. */
+/** Finds the elections that exist, for a user who has named none, or one that does not exist. */
 import { HeraldClientError } from '@herald/client';
 import type { Client } from '@herald/client';
+import { parseElectionName } from '@herald/core';
+import type { ElectionName } from '@herald/core';
+import { ProcessError } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import { listNames } from '../output.ts';
-import type { Connection } from './asking.ts';
+import { openClient } from './asking.ts';
+import type { Asking, ClientChoice, Connection } from './asking.ts';
 import { standingOf } from './members.ts';
 import { reachElector, seedsOf } from './reach.ts';
 
 /** The names are only a hint, so they delay the end of a command by no more than this. */
 const searchMsMax = 1_000;
+/** How long a command that has no time limit waits for the names. */
+const choiceMs = 5_000;
 
 interface Search {
   readonly client: Client;
@@ -19,16 +25,49 @@ interface Search {
 
 /** The elections of the electors that answer in time. Empty if none does. */
 export async function runningElections(search: Search): Promise<readonly string[]> {
-  const { client, connection, timeoutMs = searchMsMax } = search;
+  const { timeoutMs = searchMsMax } = search;
   using limit = timeLimit(Math.min(timeoutMs, searchMsMax), search.signal);
-  const call = { signal: limit.signal, timeoutMs };
-  const list = await client.listMembers(call).catch(() => undefined);
-  if (list === undefined) return [];
+  return await askElectors({ ...search, signal: limit.signal, timeoutMs }).catch(() => []);
+}
+
+/**
+ * The election that the user named, or else the cluster's only one. Only commands that read may
+ * choose, because an order must never go to an election that nobody named.
+ */
+export async function chooseElection(
+  asking: Asking,
+  { options, signal }: { readonly options: ReadChoice; readonly signal: AbortSignal },
+  connection: Connection,
+): Promise<ElectionName> {
+  if (options.election !== undefined) return options.election;
+  await using client = await openClient(asking, options, connection);
+  const timeoutMs = options.timeoutMs ?? choiceMs;
+  return onlyElection(await askElectors({ client, connection, signal, timeoutMs }));
+}
+
+type ReadChoice = ClientChoice & { readonly election: ElectionName | undefined };
+
+/** @throws ProcessError `BAD_CONFIGURATION` unless exactly one election is known. */
+export function onlyElection(known: readonly string[]): ElectionName {
+  const [name, ...others] = new Set(known);
+  if (name !== undefined && others.length === 0) return parseElectionName(name);
+  const why = name === undefined ? 'None was found in the cluster' : describeKnown(known);
+  throw new ProcessError(
+    'BAD_CONFIGURATION',
+    `name an election, as the argument or with --election. ${why}`,
+  );
+}
+
+/** @throws HeraldClientError if no member answers. Electors that do not answer are left out. */
+async function askElectors(search: Search & { readonly timeoutMs: number }): Promise<string[]> {
+  const { client, connection, signal, timeoutMs } = search;
+  const call = { signal, timeoutMs };
+  const { cluster, members } = await client.listMembers(call);
   const answers = await Promise.allSettled(
-    list.members
+    members
       .filter((member) => member.contact.role === 'elector' && standingOf(member) === 'live')
       .map(async ({ contact: { address, nodeId: id } }) => {
-        const addressee = { address, cluster: list.cluster, id, seeds: seedsOf(client) };
+        const addressee = { address, cluster, id, seeds: seedsOf(client) };
         await using reached = await reachElector(addressee, connection, call);
         return reached.status.elections.map(({ election }) => election);
       }),
@@ -47,7 +86,7 @@ export function describeKnown(known: readonly string[]): string {
 }
 
 /**
- * Rethrows the error of a question for the leader. If the client has never heard of the election, the error names those
+ * Rethrows the error of a request for the leader. If the client has never heard of the election, the error names those
  * that exist. Otherwise no elector is asked, so an outage adds neither load nor delay.
  */
 export async function failWithKnown(

@@ -7,7 +7,7 @@ import {
   askCommand,
   connect,
   describeClientError,
-  election,
+  electionToRead,
   join,
   json,
   openClient,
@@ -15,7 +15,7 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { failWithKnown, formatKnown, runningElections } from './known-elections.ts';
+import { chooseElection, failWithKnown, formatKnown, runningElections } from './known-elections.ts';
 
 /**
  * How often `herald watch` checks whether it has lost the connection to its node. It reports a loss
@@ -29,7 +29,7 @@ export const leaderCommand = (asking: Asking) =>
     description:
       'Shows who leads an election, how old that answer is, and for how long it is valid.',
     options: {
-      election,
+      election: electionToRead,
       join,
       verify: {
         flag: '--verify',
@@ -58,11 +58,13 @@ export const leaderCommand = (asking: Asking) =>
       json,
       ...security,
     },
-    examples: ['herald leader --election payments --insecure'],
+    argument: '--election',
+    examples: ['herald leader payments --insecure'],
     run: async ({ options, print, signal }) => {
       const { allowExpired, maxAgeMs, minEpoch, timeoutMs, verify } = options;
       const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
+      const election = await chooseElection(asking, { options, signal }, connection);
+      await using client = await openClient(asking, { ...options, election }, connection);
       const search = { client, connection, signal, timeoutMs };
       const leader = await client
         .getLeader({
@@ -73,12 +75,8 @@ export const leaderCommand = (asking: Asking) =>
           ...(minEpoch !== undefined && { minEpoch }),
           ...(maxAgeMs !== undefined && { maxAgeMs }),
         })
-        .catch((error: unknown) => failWithKnown(error, options.election, search));
-      print(
-        options.json
-          ? toLine({ election: options.election, ...leader })
-          : formatLeader(options.election, leader),
-      );
+        .catch((error: unknown) => failWithKnown(error, election, search));
+      print(options.json ? toLine({ election, ...leader }) : formatLeader(election, leader));
     },
   });
 
@@ -87,7 +85,7 @@ export const watchCommand = (asking: Asking) =>
     name: 'watch',
     description: 'Shows who leads an election, and each change, until Ctrl-C.',
     options: {
-      election,
+      election: electionToRead,
       join,
       renewals: {
         flag: '--renewals',
@@ -97,12 +95,17 @@ export const watchCommand = (asking: Asking) =>
       json,
       ...security,
     },
+    argument: '--election',
+    examples: ['herald watch payments --insecure'],
     run: async ({ options, note, print, signal }) => {
       const connection = connect(asking, options);
-      await using client = await openClient(asking, options, connection);
+      const election = await chooseElection(asking, { options, signal }, connection);
+      await using client = await openClient(asking, { ...options, election }, connection);
+      // The lines of changes do not name their election.
+      if (options.election === undefined) note(`herald watch: watching ${election}\n`);
       let hint: Promise<void> | undefined;
       const noteKnown = async (): Promise<void> => {
-        note(formatKnown(options.election, await runningElections({ client, connection, signal })));
+        note(formatKnown(election, await runningElections({ client, connection, signal })));
       };
       let lastTrouble: string | undefined;
       const timer = setInterval(() => {
@@ -126,7 +129,7 @@ export const watchCommand = (asking: Asking) =>
         for await (const update of watch) {
           print(
             options.json
-              ? toLine({ election: options.election, ...update })
+              ? toLine({ election, ...update })
               : formatUpdate(asking.timeOfDay(), update),
           );
         }

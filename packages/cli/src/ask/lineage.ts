@@ -95,7 +95,7 @@ export const raiseLineageCommand = (asking: Asking) =>
       const [cluster, ...witnessed] = lists.map((list) => list.cluster);
       const other = witnessed.find((each) => each !== cluster);
       if (other !== undefined) {
-        const message = `the elector at ${asked} is of cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
+        const message = `the elector at ${asked} belongs to cluster ${cluster}, but --join names cluster ${other}: nothing was changed`;
         throw new ProcessError('FAILED', message);
       }
       if (yes && !alone && options.join.length === 0 && lists.every(isAlone)) {

@@ -122,7 +122,7 @@ async function askElectors<Answer>(
   await using client = await openClient(asking, options, connection);
   const { cluster, members } = await client.listMembers(call);
   if (options.cluster !== undefined && options.cluster !== cluster) {
-    const message = `the member that answered is of cluster ${cluster}, and --cluster names ${options.cluster}`;
+    const message = `the member that answered belongs to cluster ${cluster}, but --cluster names ${options.cluster}`;
     throw new HeraldClientError('UNREACHABLE', message);
   }
   const electors = members
@@ -181,7 +181,7 @@ async function historyAt(
       throw new HeraldClientError('DEADLINE_EXCEEDED', text);
     }
     const remedy = message.includes('UNIMPLEMENTED')
-      ? '. It is of an earlier version, which keeps no history: upgrade it, or name etcd with --etcd'
+      ? '. It runs an earlier version, which keeps no history: upgrade it, or name etcd with --etcd'
       : '';
     throw new HeraldClientError(code, `the elector at ${address}: ${message}${remedy}`);
   }

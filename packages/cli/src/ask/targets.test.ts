@@ -173,7 +173,7 @@ test('an order does not reach an elector of another cluster that has the same id
     const { herald, orders } = world({ here: [local], prod: [local, 'p:2'] });
     const { exit, stderr } = await herald(`${line} --join p:2`);
     assert.deepEqual([exit, orders], [1, []], line);
-    assert.match(stderr, /of cluster here.*nothing was changed/);
+    assert.match(stderr, /(of|to) cluster here.*nothing was changed/);
   }
   const { herald, orders } = world({ here: [local], prod: [local, 'p:2'] });
   await herald('runs nightly --hold --join p:2');
@@ -184,7 +184,7 @@ test('runs: a member of another cluster than --cluster gets no order', async () 
   const { herald, orders } = world();
   const { exit, stderr } = await herald('runs nightly --hold --join p:1 --cluster staging');
   assert.deepEqual([exit, orders], [3, []]);
-  assert.match(stderr, /is of cluster prod, and --cluster names staging/);
+  assert.match(stderr, /belongs to cluster prod, but --cluster names staging/);
 });
 
 test('step-down names the successor', async () => {

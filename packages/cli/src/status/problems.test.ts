@@ -140,7 +140,7 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
   ignoredHolds: [
     [
       withElection({ job: { ...job(nowMs), holdIgnoredBy: parseNodeId('old') } }),
-      /is held, but old is of an earlier build.* -> .*herald pause old/,
+      /is held, but old has an earlier version.* -> .*herald pause old/,
     ],
   ],
   twins: [

@@ -59,7 +59,7 @@ function narrowingOf({ elections: [shown], hidden = [] }: ClusterState): readonl
   if (shown === undefined || hidden.length === 0) return [];
   return [
     `this view is limited to ${shown.election}, and leaves out ${listNames(hidden)}; ` +
-      'to see all elections, leave out --election and unset HERALD_ELECTION',
+      'to see all elections, name none, and unset HERALD_ELECTION',
   ];
 }
 
@@ -243,7 +243,7 @@ function ignoredHolds({ elections }: ClusterState): readonly Problem[] {
   return elections.flatMap(({ election, job }) => {
     if (job?.holdIgnoredBy === undefined) return [];
     return {
-      problem: `the job of ${election} is held, but ${job.holdIgnoredBy} is of an earlier build, and runs it when it leads`,
+      problem: `the job of ${election} is held, but ${job.holdIgnoredBy} has an earlier version, which runs the job whenever it leads`,
       remedy: `upgrade it, or keep it from leading: herald pause ${job.holdIgnoredBy}`,
     };
   });

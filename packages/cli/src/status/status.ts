@@ -45,6 +45,7 @@ export const statusCommand = (asking: Asking) =>
       'Shows a whole cluster: leaders, standbys, members, and each problem with its remedy. Ends with 0 if all is well, and ' +
       'with 5 if there is a problem.',
     options: statusOptions,
+    argument: '--election',
     examples: ['herald status --insecure', 'herald status --keys keys/client --join 10.0.0.9:7410'],
     run: async ({ options, print, signal }) => {
       const { election, lostForMs, timeoutMs } = options;

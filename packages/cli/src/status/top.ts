@@ -20,6 +20,7 @@ export const topCommand = (asking: Asking) =>
       'Shows what "herald status" shows, each second, until q or Ctrl-C. Without a terminal it writes a line for each ' +
       'change, with --json an object each second.',
     options: statusOptions,
+    argument: '--election',
     examples: ['herald top --insecure'],
     run: async ({ note, options, print, signal: stopped }) => {
       const { election, json, lostForMs, timeoutMs } = options;

@@ -124,7 +124,7 @@ export class Controls {
         await cutOff(false);
         return 'is connected again';
       case 'step-down':
-        await this.#lab.stepDown('asked on the page');
+        await this.#lab.stepDown('asked in the web UI');
         return 'has stepped down';
     }
   }

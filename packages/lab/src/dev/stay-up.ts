@@ -52,7 +52,7 @@ export async function stayUp(options: StayUpOptions): Promise<void> {
     if (signal.aborted) return;
     const what = `${elector.id} ${describeExit(exit)}`;
     if (controls.staysDead(elector.id)) {
-      say(`${what}; the page can start it again`);
+      say(`${what}; the web UI can start it again`);
       return;
     }
     say(`${what}; starting it again`);
@@ -67,7 +67,7 @@ export async function stayUp(options: StayUpOptions): Promise<void> {
     const { name } = group.worker;
     const what = `${name} ${describeExit(exit)}, and ${counted(group.nodes.length, 'node')} with it`;
     if (controls.staysDead(name)) {
-      say(`${what}; the page can start them again`);
+      say(`${what}; the web UI can start them again`);
       return;
     }
     say(what);

@@ -33,3 +33,15 @@ for (const [reason, open] of Object.entries(opensByReason)) {
     );
   });
 }
+
+test('"herald dev --etcd-only" is suggested only if nothing listens at the default address', async () => {
+  const logger = createLogger({ name: 'test', level: 'fatal' });
+  const failure = async (endpoint: string, open: () => Promise<void>): Promise<string> => {
+    const options = { logger, waitMs: 50, random: () => 0.5, signal: new AbortController().signal };
+    return String(await waitForEtcd(open, { ...options, endpoints: [endpoint] }).catch(String));
+  };
+  const { 'connection refused': refused, 'no answer yet': hanging } = opensByReason;
+  assert.match(await failure('http://127.0.0.1:2379', refused), /herald dev --etcd-only/);
+  assert.match(await failure('http://127.0.0.1:2379', hanging), /\(no answer\)$/);
+  assert.match(await failure('http://10.0.0.9:2379', refused), /\(connection refused\)$/);
+});

@@ -4,13 +4,16 @@ import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
-import { pace } from '../config.ts';
+import { defaults, pace } from '../config.ts';
 import { ElectorError, isElectorError } from '../errors.ts';
 import { reasonOf } from './etcd-errors.ts';
 import { untilAborted } from '../time/wait.ts';
 
 /** Warn this early, so that a user learns within a second why the program seems to hang. */
 const warnAfterMs = 500;
+
+/** That command serves only the default address. */
+const trialHint = 'for a trial, run "herald dev --etcd-only"';
 
 export interface WaitForEtcdOptions {
   readonly endpoints: readonly string[];
@@ -44,7 +47,9 @@ export async function waitForEtcd(
         // Fail at once, because a refusal or an unreadable record will not go away by waiting.
         if (isElectorError(error, 'ETCD_REFUSED', 'JOB_REFUSED')) throw error;
         const cause = isElectorError(error) ? (error.cause ?? error) : error;
-        last = { error, reason: reasonOf(cause, endpoints[0] ?? '') };
+        const reason = reasonOf(cause, endpoints[0] ?? '');
+        const isMissing = where === defaults.etcd && reason === 'connection refused';
+        last = { error, reason: isMissing ? `${reason}; ${trialHint}` : reason };
         await clock.sleep(backoff.nextMs(), either);
       }
     }
