@@ -51,9 +51,13 @@ export let setsTimeout: (election: Election) => boolean;
 /** For how much longer a successor of a leader that has retracted its record is expected (P5.11). */
 export let awaitsSuccessorMs: (election: Election) => number;
 
+/** The part of an election that tells why it has refused a record. */
+export let refusalsOf: (election: Election) => Pick<Belief, 'refusal' | 'onRefusal'> | undefined;
+
 export class FollowedElection implements Election {
   static {
     setsTimeout = (election) => #parts in election && election.#parts.givenTimeoutMs !== undefined;
+    refusalsOf = (election) => (#parts in election ? election.#followed.belief : undefined);
     awaitsSuccessorMs = (election) =>
       #parts in election
         ? successorDueInMs(election.#followed.belief.signs, election.#parts.clock.nowMs())

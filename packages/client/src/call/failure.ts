@@ -8,6 +8,8 @@ import type { ElectionName } from '@herald/core';
 import { namesLocalFailure } from '@herald/wire';
 import { shortfall } from '../leader/belief.ts';
 import type { KnownRecord } from '../leader/belief.ts';
+import { explainLeaderless, withRefusal } from '../leader/refusal.ts';
+import type { Refusal } from '../leader/refusal.ts';
 import type { Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
@@ -18,6 +20,7 @@ export interface FailureContext {
   readonly question: string;
   readonly call: PendingCall;
   readonly known: KnownRecord | undefined;
+  readonly refusal: Refusal | undefined;
   readonly nowMs: number;
 }
 
@@ -39,7 +42,12 @@ function judge(context: FailureContext): Judgement {
   // If the call contacted an elector or a leader, then a leader was known. So the known record
   // determines the error, even if no node answered this call.
   const wasLed = attempts.some(({ what }) => what === 'confirm' || what === 'work');
-  return isAnswered || wasLed ? judgeAnswers(context) : judgeSilence(context);
+  if (!isAnswered && !wasLed) return judgeSilence(context);
+  const [code, message, cause] = judgeAnswers(context);
+  const { refusal } = context;
+  return code === 'NO_LEADER' || code === 'EXPIRED'
+    ? [code, explainLeaderless(election, message, refusal), cause]
+    : [code, withRefusal(message, refusal), cause];
 }
 
 function judgeAnswers(context: FailureContext): Judgement {
@@ -64,7 +72,7 @@ function judgeAnswers(context: FailureContext): Judgement {
         'NO_LEADER',
         record?.kind === 'vacancy' && record.unknownHolder === true
           ? `a candidate that is not Herald's holds ${election} since epoch ${epoch}, and the electors do not name it: end it, or start them with --allow-foreign`
-          : `nobody leads ${election} since epoch ${epoch} ended, and nobody was elected ${within}: check that electors run and reach etcd, and that the node you ask is linked to them (herald members)`,
+          : `nobody leads ${election} since epoch ${epoch} ended, and no new leader became known ${within}: check that electors run and reach etcd (herald status), and that the node you ask is linked to them (herald members)`,
       ];
     case 'epoch-too-low': {
       const { lineage = record?.version.lineage, minEpoch } = call.requirement;

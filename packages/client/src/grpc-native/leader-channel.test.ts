@@ -22,6 +22,7 @@ import {
 import type { TicketServer, TicketsStub, World } from '../test-support/tickets.ts';
 import { leaderChannel, leaderChannelOptions, registerHeraldResolver } from './leader-channel.ts';
 import type { LeaderChannelOptions } from './leader-channel.ts';
+import { claim, vacancy } from '../test-support/fixture.ts';
 
 type ServerSurfaceCall = NonNullable<CallOptions['parent']>;
 
@@ -262,6 +263,20 @@ test('waitForReady of the channel applies to all its calls', async () => {
   await eventually('the vacancy', () => world.client.leader?.status === 'vacant');
   world.elect(8, b.address);
   assert.equal((await call).by, 'b');
+});
+
+test('a stub that outlives etcd names the cause', async () => {
+  await using office = await openOffice();
+  const { stub, world } = office;
+  world.network.at('node:1').hold(vacancy(12));
+  assert.match((await refused(draw(stub))).details, /^nobody leads/);
+  let renewal = 0;
+  await eventually('the stub names the cause', async () => {
+    world.network.at('node:1').hold(claim(2, { renewal: renewal++ }));
+    const error = await refused(draw(stub));
+    assert.equal(reasonOf(error), 'NO_LEADER');
+    return /epochs of payments have gone back.*herald lineage raise/.test(error.details);
+  });
 });
 
 test('P4: a leader whose record has expired is not called, unless that is allowed', async () => {

@@ -8,10 +8,11 @@ import type { ChannelOptions } from '@grpc/grpc-js';
 import { formatVersion } from '@herald/core';
 import type { Election } from '../election.ts';
 import { HeraldClientError } from '../errors.ts';
-import { awaitsSuccessorMs } from '../followed-election.ts';
+import { awaitsSuccessorMs, refusalsOf } from '../followed-election.ts';
 import { systemClock } from '../base/clock.ts';
 import type { CancelTimer } from '../base/clock.ts';
 import { abort, onAbort } from '../base/on-abort.ts';
+import { explainLeaderless } from '../leader/refusal.ts';
 import type { LeaderFacts } from '../leader/results.ts';
 import { loadBalancingConfig, versionAttribute, waitAttribute } from './leader-balancer.ts';
 import { sharedElection } from './sources.ts';
@@ -114,8 +115,12 @@ class LeaderResolver implements experimental.Resolver {
       }
       this.#report(election);
     });
+    const stopListening = refusalsOf(election)?.onRefusal(() => {
+      if (election.leader?.status !== 'current') this.#report(election);
+    });
     onAbort(stopping.signal, () => {
       this.#cancelWait();
+      stopListening?.();
       unfollow();
       giveBack();
     });
@@ -140,6 +145,8 @@ class LeaderResolver implements experimental.Resolver {
     const { isClosed, leader } = followed;
     this.#cancelWait();
     const { election } = this.#target;
+    const explained = (usual: string): string =>
+      explainLeaderless(election, usual, refusalsOf(followed)?.refusal);
     if (isClosed) {
       const message = `the Herald client that follows ${election} was closed; close it after the channels that follow it`;
       this.#reportNobody(new HeraldClientError('CLOSED', message));
@@ -148,13 +155,13 @@ class LeaderResolver implements experimental.Resolver {
       if (this.#trouble !== undefined) this.#reportNobody(this.#trouble);
     } else if (leader.status === 'vacant') {
       const message = `nobody leads ${election} since epoch ${String(leader.epoch)} ended; the channel will follow the next leader, and calls with waitForReady wait for it. If it lasts, check that electors run and reach etcd`;
-      this.#reportNobody(new HeraldClientError('NO_LEADER', message));
+      this.#reportNobody(new HeraldClientError('NO_LEADER', explained(message)));
     } else if (leader.status === 'expired' && !this.#settings.allowExpired) {
       const message = `the leader of ${election} that is known (epoch ${String(leader.epoch)}) has not been renewed for ${String(Math.round(leader.ageMs))} ms: check that electors run, reach etcd, and are linked to the nodes; allowExpired calls it all the same`;
       const waitMs = awaitsSuccessorMs(followed);
       if (waitMs > 0)
         this.#cancelWait = systemClock.startTimer(waitMs, () => this.#report(followed));
-      this.#reportNobody(new HeraldClientError('EXPIRED', message), waitMs > 0);
+      this.#reportNobody(new HeraldClientError('EXPIRED', explained(message)), waitMs > 0);
     } else {
       this.#reportLeader(leader);
     }

@@ -17,6 +17,8 @@
 import { ageMs, isNewer, isSameChange, withJson } from '@herald/core';
 import type { ElectionName, HeldRecord, NodeId, SealedRecord, Version } from '@herald/core';
 import type { CarriedRecord, RecordCheck, RecordObjection } from '@herald/wire';
+import { setBackIn } from './refusal.ts';
+import type { Refusal } from './refusal.ts';
 import { noSigns, withRecord } from './signs-of-life.ts';
 import type { SignsOfLife } from './signs-of-life.ts';
 import type { Targets } from './targets.ts';
@@ -73,7 +75,9 @@ export class Belief {
   readonly #election: ElectionName;
   readonly #parts: BeliefParts;
   readonly #listeners = new Set<() => void>();
+  readonly #refusalListeners = new Set<() => void>();
   #known: KnownRecord | undefined;
+  #refusal: Refusal | undefined;
   #signs = noSigns;
   #confirmedAtMs = -Infinity;
   /** The last version that was known before the lineage was raised. */
@@ -86,6 +90,11 @@ export class Belief {
 
   get known(): KnownRecord | undefined {
     return this.#known;
+  }
+
+  /** Why a record was refused since `known` arrived, if one was. */
+  get refusal(): Refusal | undefined {
+    return this.#refusal;
   }
 
   /** What the records have shown of the leader that `known` names. */
@@ -111,6 +120,18 @@ export class Belief {
   }
 
   /**
+   * Calls `listener` when `refusal` has a new reason.
+   *
+   * @returns A function that removes the listener.
+   */
+  onRefusal(listener: () => void): () => void {
+    this.#refusalListeners.add(listener);
+    return () => {
+      this.#refusalListeners.delete(listener);
+    };
+  }
+
+  /**
    * Infers the lineage of an epoch that came without one. Returns `undefined` while no record is
    * known.
    *
@@ -128,6 +149,15 @@ export class Belief {
 
   /** @returns `undefined` if the record is acceptable. */
   objectionTo(sealed: SealedRecord): Objection | undefined {
+    const objection = this.#judge(sealed);
+    if (objection !== undefined) {
+      const text = `this client has refused a node's answer: ${objection.detail}`;
+      this.#noteRefusal({ kind: 'objection', text });
+    }
+    return objection;
+  }
+
+  #judge(sealed: SealedRecord): Objection | undefined {
     const { counters, targets, trust } = this.#parts;
     const { record } = sealed;
     // The signature is checked first, because no field can be trusted without it.
@@ -157,6 +187,7 @@ export class Belief {
     if (this.objectionTo(sealed) !== undefined) return 'refused';
     const known = this.#known?.sealed.record.version;
     if (known !== undefined && !isNewer(sealed.record.version, known)) {
+      this.#noteRefusal(this.#setBackIn(observation));
       // The first estimate of the age is kept, so that a lower estimate cannot make an old record look fresh.
       if (!isSameChange(sealed.record.version, known)) return 'older';
       this.#confirmedAtMs = receivedAtMs;
@@ -169,6 +200,7 @@ export class Belief {
     const address =
       record.kind === 'leader' ? this.#parts.targets.mapped(record.leader.address) : undefined;
     this.#known = { sealed, appliedAtMs: receivedAtMs, ageAtApplyMs, hops, source, address };
+    this.#refusal = undefined;
     const isSame = known?.epoch === version.epoch && known.lineage === version.lineage;
     this.#signs =
       record.kind === 'leader'
@@ -184,11 +216,25 @@ export class Belief {
    * signed by an untrusted key must not block records signed by a trusted one.
    */
   recheckTrust(): void {
-    if (this.#known === undefined || this.objectionTo(this.#known.sealed) === undefined) return;
+    if (this.#known === undefined || this.#judge(this.#known.sealed) === undefined) return;
     this.#known = undefined;
     this.#signs = noSigns;
     this.#confirmedAtMs = -Infinity;
     this.#notifyListeners();
+  }
+
+  #setBackIn({ carried, receivedAtMs, transitMs }: Observation): Refusal | undefined {
+    const { record } = carried.sealed;
+    const known = this.#known;
+    if (known === undefined || record.kind !== 'leader') return undefined;
+    if (!isNewer(known.sealed.record.version, record.version)) return undefined;
+    return setBackIn(record, receivedAtMs - carried.ageMs - transitMs, known);
+  }
+
+  #noteRefusal(refusal: Refusal | undefined): void {
+    if (refusal === undefined || refusal.text === this.#refusal?.text) return;
+    this.#refusal = refusal;
+    for (const listener of [...this.#refusalListeners]) listener();
   }
 
   #notifyListeners(): void {

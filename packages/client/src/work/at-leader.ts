@@ -91,7 +91,8 @@ export function failedCall(
   question = `the leader of ${name}`,
 ): HeraldClientError {
   const nowMs = parts.clock.nowMs();
-  return failureOf({ election: name, question, call, known: belief.known, nowMs });
+  const { known, refusal } = belief;
+  return failureOf({ election: name, question, call, known, refusal, nowMs });
 }
 
 /**

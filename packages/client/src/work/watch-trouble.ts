@@ -6,7 +6,8 @@ import { failedCall } from './at-leader.ts';
 import { anyLeader, shortfall } from '../leader/belief.ts';
 import { PendingCall } from '../call/call.ts';
 import type { CancelTimer } from '../base/clock.ts';
-import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
+import { warn } from '../base/warn.ts';
+import type { HeraldClientError } from '../errors.ts';
 import { harmless } from '../hooks.ts';
 import type { Followed } from './followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
@@ -20,7 +21,7 @@ export function reportTrouble(
   onTrouble: (error: HeraldClientError) => void,
 ): CancelTimer {
   const { belief, parts } = followed;
-  const reported = new Set<ClientErrorCode>();
+  const reported = new Set<string>();
   let wasLeaderless = false;
   let cancel: CancelTimer;
   const check = (): void => {
@@ -29,8 +30,10 @@ export function reportTrouble(
     const error = isLeaderless && wasLeaderless ? troubleOf(followed) : undefined;
     wasLeaderless = isLeaderless;
     if (!isLeaderless) reported.clear();
-    if (error === undefined || reported.has(error.code)) return;
-    reported.add(error.code);
+    if (error === undefined) return;
+    const kind = `${error.code} ${String(belief.refusal?.kind === 'set-back')}`;
+    if (reported.has(kind)) return;
+    reported.add(kind);
     harmless('onTrouble', onTrouble)(error);
   };
   check();
@@ -47,9 +50,7 @@ export function warnOfSilence(followed: Followed): CancelTimer {
     if (followed.belief.known !== undefined || warnedOf.has(followed)) return;
     warnedOf.add(followed);
     const { code, message } = troubleOf(followed);
-    // Not every platform has a process.
-    const { process } = globalThis as { readonly process?: Partial<NodeJS.Process> };
-    process?.emitWarning?.(`watchLeader keeps trying: ${code}: ${message}`, 'HeraldWarning');
+    warn(`watchLeader keeps trying: ${code}: ${message}`);
   });
 }
 

@@ -1,0 +1,71 @@
+/** The errors of a client that refuses the records which nodes send it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { LeaderRecord } from '@herald/core';
+import { claim, failureOf, fixture, vacancy, version } from '../test-support/fixture.ts';
+import type { Fixture } from '../test-support/fixture.ts';
+
+const setBack =
+  /refuses the leader l\d+ at epoch .*etcd was wiped.*herald lineage raise --at-least/;
+
+/** A client that has followed `record` for 5 s, and what its watch has reported. */
+async function follow(f: Fixture, record: LeaderRecord): Promise<string[]> {
+  const troubles: string[] = [];
+  f.network.at('a:1').hold(record);
+  f.client.watchLeader({ onTrouble: ({ message }) => troubles.push(message) });
+  await f.clock.advance(5_000);
+  return troubles;
+}
+
+async function failure(f: Fixture, call: Promise<unknown>): Promise<string> {
+  const failed = failureOf(call);
+  await f.clock.advance(6_000);
+  const { code, message } = await failed;
+  return `${code}: ${message}`;
+}
+
+for (const [name, before, after, code, lineage] of [
+  ['a vacancy', vacancy(12), claim(2), 'NO_LEADER', 1],
+  ['a vacancy of the same epoch', vacancy(2), claim(2), 'NO_LEADER', 1],
+  ['a former leader', claim(12), claim(2), 'EXPIRED', 1],
+  ['a former leader of the same epoch', claim(2, { renewal: 90 }), claim(2), 'EXPIRED', 1],
+  ['a later lineage', { ...claim(2), version: version(2, 2, 0, 3) }, claim(9), 'EXPIRED', 4],
+] as const) {
+  test(`a client that knows ${name} from a lost etcd names the cause and the remedy`, async () => {
+    await using f = fixture({ seeds: ['a:1'], timeoutMs: 5_000 });
+    const troubles = await follow(f, before);
+    f.network.at('a:1').hold(after);
+    const message = await failure(f, f.client.getLeader());
+    assert.match(message, new RegExp(`^${code}: the epochs of payments .* ${lineage}$`));
+    assert.match(message, setBack);
+    assert.match(
+      await failure(
+        f,
+        f.client.withLeader(() => 1),
+      ),
+      setBack,
+    );
+    assert.match(await failure(f, f.client.fetch('/')), setBack);
+    assert.equal(troubles.filter((each) => setBack.test(each)).length, 1);
+
+    f.network.at('a:1').hold({ ...vacancy(2), version: version(2, 3, 0, lineage) });
+    assert.match(await failure(f, f.client.getLeader()), /nobody leads .*members\)$/);
+  });
+}
+
+test('a node that is only behind is not taken for a lost etcd', async () => {
+  await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000 });
+  f.network.at('b:1').hold(claim(11, { validityMs: 60_000 }));
+  await follow(f, vacancy(12));
+  assert.ok(f.network.questions.some(({ endpoint }) => endpoint === 'b:1'));
+  assert.match(await failure(f, f.client.getLeader()), /nobody leads .*members\)$/);
+});
+
+test('a vacancy does not hide that the next leader was refused', async () => {
+  await using f = fixture({ seeds: ['a:1', 'b:1'], timeoutMs: 5_000, allowTargets: ['x:1'] });
+  f.network.at('b:1').hold(vacancy(12));
+  await follow(f, vacancy(12));
+  f.network.at('b:1').hold(claim(14));
+  await f.clock.advance(60_000);
+  assert.match(await failure(f, f.client.getLeader()), /^NO_LEADER: .*allowTargets does not allow/);
+});
