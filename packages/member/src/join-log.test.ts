@@ -106,7 +106,7 @@ it('an unknown host, a web server and a silent port have different explanations'
   // Only the dial to the silent port has to time out.
   for (const [seed, cause, handshakeMs] of [
     ['nobody.invalid:7400', /host not found/, 60_000],
-    [`127.0.0.1:${webPort}`, /not the gRPC port of a member/, 60_000],
+    [`127.0.0.1:${webPort}`, /not the gRPC port of a member: use .* --listen/, 60_000],
     [`127.0.0.1:${silentPort}`, /timed out/, 200],
   ] as const) {
     const { causes, logger } = keptLog();

@@ -6,6 +6,7 @@
 import { limits } from '@herald/core';
 import type { Address, CloseCause, Effect, LinkId, MemberView } from '@herald/core';
 import type { Engine } from '@herald/core/engine';
+import { readableReason, wrongPort, wrongPortAdvice } from '@herald/wire';
 import { Acceptance } from './acceptance.ts';
 import { nowMs } from './clock.ts';
 import { localFailure } from './dialer.ts';
@@ -28,7 +29,7 @@ const foreignCertificate = /not signed by an authority that we trust|not that of
  * A member that uses TLS ends a plain-text connection at once. So does a member that is stopping.
  */
 const endedAtOnce =
-  'it ended the connection at once, as members do that speak TLS: give --keys, or start that one with --insecure';
+  'it ended the connection at once, as members do that speak TLS: give --keys, or start that one with --insecure. If both are insecure, that is not its gRPC port';
 
 /**
  * The message for an address that no operator has configured, so there is no setting to correct.
@@ -49,7 +50,8 @@ const explanations: readonly (readonly [RegExp, string])[] = [
     /no greeting in time|nobody answers/,
     'timed out: that machine is gone, a firewall drops what we send, or it is not a Herald port',
   ],
-  [/Protocol error|UNIMPLEMENTED|without gRPC status/, 'that is not the gRPC port of a member'],
+  [wrongPort, wrongPortAdvice],
+  [/UNIMPLEMENTED|without gRPC status/, wrongPortAdvice],
   [
     localFailure,
     'this machine cannot open a connection: it lacks descriptors (ulimit -n), ports, memory or the permission',
@@ -188,16 +190,16 @@ export class JoinLog {
     if (foreignCertificate.test(reason)) this.acceptance.rejected(address, reason);
     const explanation = explanations.find(([pattern]) => pattern.test(reason))?.[1];
     const isAnswered = cause === 'ended' && explanation === undefined;
-    if (isAnswered || explanation === endedAtOnce) {
-      this.#addRefusal(address, explanation ?? reason);
-    } else this.#expireRefusal(address);
+    const text = explanation ?? readableReason(reason);
+    if (isAnswered || explanation === endedAtOnce) this.#addRefusal(address, text);
+    else this.#expireRefusal(address);
     const isExpected = this.#joinAddresses.has(address) && !this.#vacatedAddresses.has(address);
     if (isAnswered || (!this.#isLinked && isExpected)) {
       const isNormal = !this.#hasJoined && notRunning.test(reason);
       const note = isNormal ? '; normal for the first member of a cluster' : '';
       const isLostPeer = this.#hasJoined && !this.#configuredAddresses.has(address);
       const hasStopped = isLostPeer && reason.includes('ECONNREFUSED');
-      this.#logCause(address, hasStopped ? stoppedAbruptly : (explanation ?? reason) + note);
+      this.#logCause(address, hasStopped ? stoppedAbruptly : text + note);
     } else {
       this.#logger.debug({ address, reason }, 'cannot join');
     }

@@ -17,6 +17,7 @@ test('errors of grpc-js are shown without codes and notes', () => {
       `${failed}connect EADDRNOTAVAIL ::1:7400 - Local (:::0). Resolution note: `,
       localFailures.EADDRNOTAVAIL,
     ],
+    [`${failed}read ECONNRESET (2026-01-02T03:04:05.678Z)`, 'the other end closed the connection'],
     ['bye', 'bye'],
   ] as const) {
     assert.equal(readableReason(reason), expected);

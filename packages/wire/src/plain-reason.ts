@@ -44,9 +44,20 @@ function systemErrorIn(reason: string): string | undefined {
   }
 }
 
+/**
+ * Matches the errors of a port that is not a member's gRPC port: it speaks another protocol, or lacks methods that every
+ * member of every release has.
+ */
+export const wrongPort =
+  /Protocol error|HTTP status code 404|unknown service herald\.|not implement the method \/herald\.v1\.(?:Gossip\/|Node\/(?:GetLeader|WatchLeader|ListMembers))/;
+
+export const wrongPortAdvice =
+  'that is not the gRPC port of a member: use the port of its --listen (by default 7400 for electors, 7410 for nodes)';
+
 const wordsBySystemError: readonly (readonly [RegExp, string])[] = [
   [/connect ECONNREFUSED \S+/, 'connection refused'],
   [/connect E(?:HOST|NET)UNREACH \S+.*/, 'no way to that host'],
+  [/(?:read|write) (?:ECONNRESET|EPIPE)/, 'the other end closed the connection'],
   [/connect ETIMEDOUT \S+/, 'no answer'],
   [/Deadline exceeded after .*/, 'no answer in time'],
   [/Name resolution failed for target \w+:(\S+):\d+/, 'host $1 is unknown'],
@@ -62,6 +73,7 @@ export function readableReason(reason: string): string {
     .replace(/\b\d{1,2} [A-Z]+(?:_[A-Z]+)*: /g, '')
     .replace(/No connection established\. Last error: (?:Error: )?/, '')
     .replace(/\.?\s*Resolution note:.*$/s, '')
+    .replace(/ \(\d{4}-\d\d-\d\dT[\d:.]+Z\)/, '')
     .trim();
   return wordsBySystemError.reduce((text, [pattern, words]) => text.replace(pattern, words), bare);
 }

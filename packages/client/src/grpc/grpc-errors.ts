@@ -2,7 +2,13 @@
 import { status } from '@grpc/grpc-js';
 import type { Metadata } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
-import { readableReason, refusedPeerMark, tlsTroubleIn } from '@herald/wire';
+import {
+  readableReason,
+  refusedPeerMark,
+  tlsTroubleIn,
+  wrongPort,
+  wrongPortAdvice,
+} from '@herald/wire';
 import { HeraldClientError } from '../errors.ts';
 import { fieldsOf } from '../base/thrown.ts';
 import { endpointTuning } from '../base/tuning.ts';
@@ -71,8 +77,9 @@ function numberOf(thrown: unknown): number | undefined {
 
 const refusedPeer = new RegExp(`${refusedPeerMark}.*?(?=(?:\\. )?Resolution note|$)`, 's');
 
-/** Explains trouble with TLS in plain words; the libraries' own message is in the cause. */
+/** Explains a wrong port and trouble with TLS in plain words; the libraries' own message is in the cause. */
 function explained(reason: string): string {
+  if (wrongPort.test(reason)) return wrongPortAdvice;
   const trouble = tlsTroubleIn(reason);
   if (trouble === undefined) return readableReason(reason);
   const words = refusedPeer.exec(reason);

@@ -6,7 +6,7 @@ import type { AddressInfo, Server as NetServer, Socket } from 'node:net';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Server, status } from '@grpc/grpc-js';
+import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import type { Address } from '@herald/core';
 import { eventually, patienceMs, runProgram } from '@herald/testbed';
@@ -342,4 +342,28 @@ test('the error reports a lack of file descriptors, and does not blame the seeds
   const messages = stdout.trim().split('\n');
   assert.equal(messages.length, 2);
   for (const message of messages) assert.match(message, /file descriptors.*ulimit -n[^;]*$/);
+});
+
+test('a seed at the port of another server is named as the cause', async () => {
+  await using web = await startTcp((socket) => {
+    socket.on('data', () => socket.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
+  });
+  const service = new Server();
+  const bind = promisify(service.bindAsync.bind(service));
+  const port = await bind('127.0.0.1:0', ServerCredentials.createInsecure());
+  try {
+    for (const [seed, expected] of [
+      [web.address, 'UNREACHABLE'],
+      [`127.0.0.1:${port}`, 'REJECTED'],
+    ] as const) {
+      await using client = createClient({ ...patient, seeds: [seed], election });
+      const { code, message } = await new Promise<HeraldClientError>((onTrouble) => {
+        client.watchLeader({ onTrouble });
+      });
+      assert.equal(code, expected);
+      assert.match(message, /: that is not the gRPC port of a member: use .* --listen/);
+    }
+  } finally {
+    service.forceShutdown();
+  }
 });

@@ -47,7 +47,7 @@ const answered: readonly (readonly [RegExp, string])[] = [
     // HTTP/2 failed after the TLS handshake. Earlier failures are reported as `Error: …`.
     /Last error: (?:Failed to connect|read ECONNRESET|write EPIPE|socket hang up)/,
     'the other end took the connection and ended it: it refuses our certificate (its log says why), ' +
-      'or speaks TLS while we do not (--insecure)',
+      'or speaks TLS while we do not (--insecure), or that is not its gRPC port',
   ],
 ];
 

@@ -42,3 +42,14 @@ test('a refusal by one member moves an elector to the next, but a refusal that a
     }
   }
 });
+
+test('a port of another server is named as the cause', () => {
+  for (const text of [
+    '14 UNAVAILABLE: No connection established. Last error: Protocol error (2026-01-02T03:04:05.678Z)',
+    '12 UNIMPLEMENTED: The server does not implement the method /etcdserverpb.KV/Range',
+  ]) {
+    const { code, message } = fromEtcd(new Error(text), 'reading', 'http://etcd:7480');
+    assert.equal(code, 'ETCD_UNREACHABLE');
+    assert.match(message, /reading: that is not the client port of etcd/);
+  }
+});

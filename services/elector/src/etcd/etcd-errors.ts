@@ -159,6 +159,11 @@ const remedies: readonly (readonly [RegExp, RegExp, string])[] = [
   ],
   [
     /^/,
+    /Protocol error|not implement the method \/etcdserverpb/,
+    'that is not the client port of etcd: use the port of its --listen-client-urls (2379 by default)',
+  ],
+  [
+    /^/,
     /user name is empty/,
     'it asks for a user (etcd.user, --etcd-username and --etcd-password-file)',
   ],
