@@ -1,8 +1,7 @@
 /** The command-line options that set when a job is due. */
 import { defineOptions, parsedBy, text } from '@herald/program';
 import type { OptionProblem } from '@herald/program';
-import { describeTrouble } from '../errors.ts';
-import { Schedule } from '../jobs/index.ts';
+import { Schedule, timezoneProblem } from '../jobs/index.ts';
 
 export const jobGroup = 'Job';
 
@@ -24,12 +23,7 @@ export const jobOptions = defineOptions({
   },
 });
 
-/** Validates the schedule together with its time zone. */
-export function checkJob(schedule: string, timezone: string): readonly OptionProblem[] {
-  try {
-    new Schedule(schedule, timezone);
-    return [];
-  } catch (error) {
-    return [{ field: '--timezone', message: describeTrouble(error).replace('its time zone ', '') }];
-  }
+export function checkTimezone(timezone: string): readonly OptionProblem[] {
+  const message = timezoneProblem(timezone);
+  return message === undefined ? [] : [{ field: '--timezone', message }];
 }

@@ -45,7 +45,7 @@ import { waitForEtcd } from '../etcd/wait-for-etcd.ts';
 import { etcdAccess, openEtcdKeys } from './etcd-files.ts';
 import { campaignOptions } from './elector-options.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
-import { checkJob, jobGroup, jobOptions } from './job-options.ts';
+import { checkTimezone, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 import { LoneGossip } from '../lone-gossip.ts';
 import { describeSkip, startOf } from './once-start.ts';
@@ -100,7 +100,7 @@ export const onceCommand = defineCommand({
   examples: ["0 3 * * * herald once nightly --schedule '0 3 * * *' -- ./nightly.sh"],
   service: { log: 'stderr', level: 'silent' },
   shutdownTimeoutMs: shutdownTimeoutMsOf,
-  check: (options) => [...checkJob(options.schedule, options.timezone), ...etcdProblems(options)],
+  check: (options) => [...checkTimezone(options.timezone), ...etcdProblems(options)],
   run: async (context) => {
     const calledMs = processClock.dayMs();
     const { logger, note, operands, options, signal } = context;

@@ -28,7 +28,7 @@ import {
 } from '../run/index.ts';
 import { serveElector } from './elector-command.ts';
 import { campaignOptions, checkCampaignOptions } from './elector-options.ts';
-import { checkJob, jobGroup, jobOptions } from './job-options.ts';
+import { checkTimezone, jobGroup, jobOptions } from './job-options.ts';
 import { leasedOptions, passSignalsOn, shutdownTimeoutMsOf } from './leased-command.ts';
 import { createHealthCheck, parseServiceCheck } from './service-check.ts';
 
@@ -136,7 +136,7 @@ function scheduleProblems(options: RunOptions): readonly OptionProblem[] {
   refuse('--restart', restart, rule);
   refuse('--standby', standby !== undefined, rule);
   refuse('--no-wait', noWait, rule);
-  return [...checkJob(schedule, timezone), ...problems];
+  return [...checkTimezone(timezone), ...problems];
 }
 
 function standbyProblems({ standby }: RunOptions): readonly OptionProblem[] {

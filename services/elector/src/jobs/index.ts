@@ -18,6 +18,6 @@ export { formatTime, jobKey, readJob } from './record.ts';
 export type { Run } from './record.ts';
 export { isBegun } from './run-once.ts';
 export type { OnceOptions } from './run-once.ts';
-export { Schedule } from './schedule.ts';
+export { Schedule, timezoneProblem } from './schedule.ts';
 export { jobsPrefix } from './record.ts';
 export { describeMisdating } from './next-due.ts';

@@ -47,7 +47,8 @@ export class Schedule implements DueTimes {
     if (fields.length !== 5 && !isNickname) throw new Error(rule);
     // The library reads any text with a colon as the date of a job that is due once.
     if (text.includes(':')) throw new Error(`${rule} for 3:00 (no field has a colon)`);
-    checkTimezone(timezone);
+    const problem = timezoneProblem(timezone);
+    if (problem !== undefined) throw new Error(`its time zone ${problem}`);
     this.text = fields.join(' ');
     this.timezone = timezone;
     this.#cron = parse(fields, timezone);
@@ -102,20 +103,20 @@ const rule =
 
 /** The canonical name of the time zone. */
 function zoneNameOf(timezone: string): string {
-  try {
-    return new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions().timeZone;
-  } catch {
-    throw new Error(`its time zone must be a name such as Europe/Berlin, got ${timezone}`);
-  }
+  return new Intl.DateTimeFormat('en', { timeZone: timezone }).resolvedOptions().timeZone;
 }
 
-function checkTimezone(timezone: string): void {
+/** The rule that a time zone breaks, if any. It completes "--timezone: …". */
+export function timezoneProblem(timezone: string): string | undefined {
   if (timezone.toUpperCase() === 'BST') {
-    throw new Error(
-      'its time zone must be a name such as Europe/London, got BST, which would be read as Bangladesh (Asia/Dhaka)',
-    );
+    return 'must be a name such as Europe/London, got BST, which would be read as Bangladesh (Asia/Dhaka)';
   }
-  if (timezone !== defaultTimezone) zoneNameOf(timezone);
+  try {
+    if (timezone !== defaultTimezone) zoneNameOf(timezone);
+    return undefined;
+  } catch {
+    return `must be a name such as Europe/Berlin, got ${timezone}`;
+  }
 }
 
 /**

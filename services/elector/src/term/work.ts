@@ -15,7 +15,7 @@ const kinds = {
   loop: ['the body of a leadership() loop', 'bodies of leadership() loops'],
   call: ['a guarded call', 'guarded calls'],
   command: ['the command', 'commands'],
-  delay: ['the fixed wait for its service', 'fixed waits'],
+  delay: ['its service (--stop-delay)', 'services (--stop-delay)'],
 } as const;
 
 export type WorkKind = keyof typeof kinds;
