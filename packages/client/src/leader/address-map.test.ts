@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddressMap } from './address-map.ts';
+import { parseAllowTargets, Targets } from './targets.ts';
 import { Fleet } from '../test-support/fleet.ts';
 
 test('a map is an object, a Map or a text', () => {
@@ -10,7 +11,8 @@ test('a map is an object, a Map or a text', () => {
   ]);
   for (const given of [map, Object.fromEntries(map), 'a:1=b:2, [::1]:3 = c:4'])
     assert.deepEqual(parseAddressMap(given), map);
-  for (const none of [undefined, null, '']) assert.equal(parseAddressMap(none).size, 0);
+  for (const none of [undefined, null, false, ''] as const)
+    assert.equal(parseAddressMap(none).size, 0);
 });
 
 test('an invalid map is refused with its entry', () => {
@@ -41,4 +43,19 @@ test('work goes to the mapped address, and allowTargets judges the advertised on
   await using fleet = new Fleet({ addressMap: { [address]: 'near:1' }, allowTargets: [address] });
   await fleet.start();
   assert.equal(await fleet.client.withLeader((leader) => leader.address), 'near:1');
+});
+
+test('a key in another letter case is not applied, and causes one warning', (context) => {
+  const warnings = context.mock.method(process, 'emitWarning', () => undefined).mock;
+  const targets = new Targets([], undefined, parseAddressMap('Web:1=x:1,b:1=x:2,B:1=x:3'));
+  assert.deepEqual(
+    ['web:1', 'web:1', 'b:1', 'B:1', 'c:1'].map((address) => targets.mapped(address)),
+    ['web:1', 'web:1', 'x:2', 'x:3', 'c:1'],
+  );
+  assert.equal(warnings.callCount(), 1);
+  assert.match(String(warnings.calls[0]?.arguments[0]), /Web:1 is ignored.*write web:1$/);
+});
+
+test('false counts as not given for allowTargets too', () => {
+  assert.equal(parseAllowTargets(false), undefined);
 });

@@ -10,11 +10,11 @@ type Pair = readonly [from: unknown, to: unknown];
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` that names the entry. */
 export function parseAddressMap(
-  given: AddressMap | null | undefined,
+  given: AddressMap | false | null | undefined,
 ): ReadonlyMap<string, Address> {
   return checked(() => {
     const map = new Map<string, Address>();
-    for (const [from, to] of pairsIn(given ?? {})) {
+    for (const [from, to] of given === false ? [] : pairsIn(given ?? {})) {
       const advertised = takeAddress(from, 'a key of addressMap');
       map.set(advertised, takeAddress(to, `addressMap['${advertised}']`));
     }

@@ -8,6 +8,7 @@ import { refuse, takeList, takeText } from '@herald/core';
 import type { Address } from '@herald/core';
 import { checked } from '../errors.ts';
 import { clientLimits } from '../base/tuning.ts';
+import { warn } from '../base/warn.ts';
 
 /**
  * Patterns of `host:port`, where `*` stands for any characters but a colon: `10.0.*:8080`, `*.payments.svc:*`. Or a
@@ -22,6 +23,8 @@ export class Targets {
   readonly #chosen: ReadonlySet<string>;
   readonly #isAllowed: Predicate | undefined;
   readonly #map: ReadonlyMap<string, Address>;
+  /** The keys of the map by their lower case, until a warning has named them. */
+  readonly #unwarned: Map<string, string>;
   #members: Set<string> | undefined;
   /** The map names a member, so the client is outside the members' network. */
   #isOutside = false;
@@ -33,18 +36,32 @@ export class Targets {
   ) {
     this.#chosen = new Set([...seeds, ...map.values()]);
     this.#map = map;
+    this.#unwarned = new Map([...map.keys()].map((key) => [key.toLowerCase(), key]));
     this.#isAllowed = isAllowed;
   }
 
   /** Replaces the list of members. */
   setMembers(members: readonly Address[]): void {
     this.#members = new Set(members);
+    for (const address of members) this.#warnOfCase(address);
     this.#isOutside ||= members.some((address) => this.#map.has(address));
   }
 
   /** The address to dial for an advertised one. */
   mapped<Given extends string>(address: Given): Given | Address {
+    this.#warnOfCase(address);
     return this.#map.get(address) ?? address;
+  }
+
+  /** A key in another letter case is not applied, because that would redirect a program that works without it. */
+  #warnOfCase(address: string): void {
+    if (this.#unwarned.size === 0 || this.#map.has(address)) return;
+    const key = this.#unwarned.get(address.toLowerCase());
+    if (key === undefined) return;
+    this.#unwarned.delete(address.toLowerCase());
+    warn(
+      `the address map's entry for ${key} is ignored, because letter case matters: write ${address}`,
+    );
   }
 
   /** The address to dial for a member, or `undefined` if the client has no route to it. */
@@ -81,8 +98,10 @@ export class Targets {
 }
 
 /** @throws HeraldClientError `INVALID_ARGUMENT` that names the pattern. */
-export function parseAllowTargets(allow: AllowTargets | null | undefined): Predicate | undefined {
-  if (allow === undefined || allow === null) return undefined;
+export function parseAllowTargets(
+  allow: AllowTargets | false | null | undefined,
+): Predicate | undefined {
+  if (allow === undefined || allow === null || allow === false) return undefined;
   if (typeof allow === 'function') return allow;
   const { allowTargetsMax: max } = clientLimits;
   const patterns = checked(() => takeList(allow, 'allowTargets', takePattern, { max }));
