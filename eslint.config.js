@@ -14,8 +14,8 @@ import tseslint from 'typescript-eslint';
  */
 const layers = [
   ['testbed'],
-  ['core', 'page'],
-  ['wire'],
+  ['core'],
+  ['wire', 'page'],
   ['member', 'client', 'program'],
   ['gossip-node', 'certs', 'simulator'],
   ['elector'],

@@ -40,16 +40,6 @@ function isVersion(part: unknown): part is Version {
   return typeof part === 'object' && part !== null && 'lineage' in part && 'renewal' in part;
 }
 
-/** Formats a duration with about two significant digits: `3 ms`, `2.6 s`, `4 min`. */
-export function formatSpan(spanMs: number): string {
-  if (spanMs < 1) return `${spanMs.toFixed(1)} ms`;
-  if (spanMs < 1_000) return `${Math.round(spanMs)} ms`;
-  if (spanMs < 60_000) return `${(spanMs / 1_000).toFixed(1)} s`;
-  if (spanMs < 3_600_000) return `${Math.round(spanMs / 60_000)} min`;
-  if (spanMs < 172_800_000) return `${(spanMs / 3_600_000).toFixed(1)} h`;
-  return `${Math.round(spanMs / 86_400_000)} days`;
-}
-
 /** Formats a time as `2027-03-01T03:00:00Z`, the same form as in `HERALD_DUE`. */
 export function formatTime(ms: number): string {
   return new Date(ms).toISOString().replace('.000Z', 'Z');

@@ -302,17 +302,17 @@ test('members: shows which members are up, suspected, unreachable or have left',
     ],
   };
   assert.deepEqual(formatMembers(list, screen).split('\n'), [
-    'MEMBER  ADDRESS  ROLE  STATE          FOR    LINK        ZONE  BUILD',
-    'a       a:1      node  up                    (this one)  eu-1  1.2.3',
-    'b       b:1      node  up, suspected                     eu-1  1.2.3',
-    'c       c:1      node  unreachable    4.2 s              eu-1  1.2.3',
-    'd       d:1      node  left           2 min                    1.2.3',
-    'e       e:1      node  heard of              linked',
+    'MEMBER  ADDRESS  ROLE  STATE          FOR         LINK        ZONE  BUILD',
+    'a       a:1      node  up                         (this one)  eu-1  1.2.3',
+    'b       b:1      node  up, suspected                          eu-1  1.2.3',
+    'c       c:1      node  unreachable    4.2 s                   eu-1  1.2.3',
+    'd       d:1      node  left           1 min 30 s                    1.2.3',
+    'e       e:1      node  heard of                   linked',
     '5 members: 2 live, 1 unreachable, 1 left, 1 heard of in cluster prod',
     '',
   ]);
-  const narrow = formatMembers(list, { ...screen, size: { columns: 58, rows: 24 } }).split('\n');
-  assert.equal(narrow[0], 'MEMBER  ADDRESS  ROLE  STATE          FOR    LINK');
+  const narrow = formatMembers(list, { ...screen, size: { columns: 63, rows: 24 } }).split('\n');
+  assert.equal(narrow[0], 'MEMBER  ADDRESS  ROLE  STATE          FOR         LINK');
   assert.equal(narrow[6], '(a wider terminal also shows ZONE, BUILD)');
 });
 
@@ -378,7 +378,7 @@ test('trace: lists each member under the one from which it received the change',
   assert.deepEqual(stdout.split('\n'), [
     'payments: 2 of 2 members hold epoch 17',
     'MEMBER      HOPS  AGE',
-    'node-a-1    0     0.0 ms',
+    'node-a-1    0     0 ms',
     '  node-b-1  1     1 ms',
     '',
   ]);
@@ -408,12 +408,12 @@ test('trace: members that are behind, or whose parent did not answer, are listed
   assert.deepEqual(formatTrace(answer, screen).split('\n'), [
     'payments: 6 of 8 members hold epoch 17; 1 is behind, 1 did not answer',
     'MEMBER   HOPS  AGE     BROUGHT BY',
-    'elector  0     0.0 ms',
-    '  b      1     2 ms',
-    '  c      1     2 ms',
+    'elector  0     0 ms',
+    '  b      1     1.5 ms',
+    '  c      1     1.5 ms',
     '    d    2     3 ms',
     'lost     2     3 ms    gone',
-    '  below  3     5 ms',
+    '  below  3     4.5 ms',
     'BEHIND  HOLDS',
     'late    0.9.9.0',
     '',
@@ -717,7 +717,7 @@ test("links: shows a member's links, their round trips, and which are in the tre
     assert.equal(code, exitCodes.ok);
     assert.deepEqual(stdout.split('\n'), [
       'LINKED TO  ADDRESS      ROLE     ROUND TRIP  KIND',
-      'elector-a  elector-a:1  elector  1 ms        tree',
+      'elector-a  elector-a:1  elector  1.4 ms      tree',
       'node-1 has 1 link, 1 of them in the tree',
       '',
     ]);
@@ -736,7 +736,7 @@ test('links: shows phi, which is null in JSON if the member is of an older relea
   const argv = ['links', '--join', 'node-1:1'];
   assert.deepEqual((await run(withPhi(8.26), argv)).stdout.split('\n').slice(0, 2), [
     'LINKED TO  ADDRESS      ROLE     ROUND TRIP  KIND  PHI',
-    'elector-a  elector-a:1  elector  1 ms        tree  8.3',
+    'elector-a  elector-a:1  elector  1.4 ms      tree  8.3',
   ]);
   assert.match((await run(withPhi(0), [...argv, '--json'])).stdout, /"phi":0\}/);
   assert.match((await run(older, [...argv, '--json'])).stdout, /"phi":null\}/);

@@ -70,9 +70,9 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     scene.finish();
     assert.equal(await patient.ended(), exitCodes.ok);
     assert.equal((JSON.parse(patient.stdout) as { steppedDown: boolean }).steppedDown, true);
-    assert.equal(
+    assert.match(
       patient.stderr,
-      'herald step-down: the leader of payments begins nothing new, and waits up to 10 min for the body of a leadership() loop',
+      /^herald step-down: the leader of payments begins nothing new, and waits up to (10 min|9 min \d+ s) for the body of a leadership\(\) loop$/,
     );
   });
 
@@ -110,7 +110,10 @@ describe('P12: a leader that hands over', { concurrency: 2 }, () => {
     await using scene = await startBusy('paused', 'run');
     await using withdrawn = scene.begin('pause one');
     await untilWaiting(withdrawn);
-    assert.match(withdrawn.stderr, /leads as usual, and waits up to 10 min for a run of the job/);
+    assert.match(
+      withdrawn.stderr,
+      /leads as usual, and waits up to (10 min|9 min \d+ s) for a run of the job/,
+    );
     await scene.one.resume();
     assert.equal(await withdrawn.ended(), exitCodes.failed);
     assert.match(withdrawn.stdout, /was resumed/);

@@ -5,8 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import type { Operator } from '@herald/client';
+import { formatSpan } from '@herald/core/wording';
 import type { ElectionStatus, HandOver } from '@herald/wire';
-import { formatSpan, listNames } from '../output.ts';
+import { listNames } from '../output.ts';
 
 const askEveryMs = 250;
 /**
@@ -105,7 +106,7 @@ export function describeWaits(
     Array.from(alike, ([key, { names, handOver }]) => {
       const { leftMs, step, waitingFor } = handOver;
       const meanwhile = step === 'finishing' ? 'leads as usual' : 'begins nothing new';
-      const waits = `waits up to ${formatSpan(leftMs)} for ${waitingFor}`;
+      const waits = `waits up to ${formatSpan(leftMs, 'up')} for ${waitingFor}`;
       return [key, `the leader of ${listNames(names)} ${meanwhile}, and ${waits}`];
     }),
   );

@@ -5,9 +5,10 @@
  */
 import { formatVersion, isNewer } from '@herald/core';
 import type { Version } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { exitCodes } from '@herald/program';
 import type { ConvergenceAnswer } from '@herald/wire';
-import { formatSpan, formatTable, toLine } from '../output.ts';
+import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import {
   askCommand,

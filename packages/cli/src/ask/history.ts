@@ -1,9 +1,11 @@
 /** `herald history` lists the last leaderships of an election, and why they ended. */
 import { parseElectionName } from '@herald/core';
+import { historyRows, historyTitles } from '@herald/core/wording';
+import type { HistoryRow } from '@herald/core/wording';
 import { etcdProblems } from '@herald/elector/command';
 import { exitCodes, ProcessError } from '@herald/program';
-import type { LeadershipEnd, ListedLeadership } from '@herald/wire';
-import { formatSpan, formatTable, toLine } from '../output.ts';
+import type { ListedLeadership } from '@herald/wire';
+import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, electionFilter, electionToRead } from './asking.ts';
 import type { Asking } from './asking.ts';
@@ -63,37 +65,10 @@ export const historyCommand = (asking: Asking) =>
   });
 
 export function formatHistory(leaderships: readonly ListedLeadership[], screen: Screen): string {
-  const hasLineages = leaderships.some(({ lineage }) => lineage > 0);
-  const rows = leaderships.map(({ beganMs, end, epoch, leaderId = 'unknown', lineage }, index) => [
-    hasLineages ? `${lineage}:${epoch}` : String(epoch),
-    leaderId,
-    beganMs === undefined ? 'unknown' : formatMoment(beganMs),
-    end === undefined ? screen.tone('now', 'good') : formatEnd(end, beganMs),
-    end === undefined ? '' : formatGap(end, index === leaderships.length - 1),
-    end?.summary ?? '',
-  ]);
-  const header = ['EPOCH', 'LEADER', 'FROM (UTC)', 'TO', 'THEN NO LEADER', 'WHY IT ENDED'];
+  const rows = historyRows(leaderships, screen.tone('now', 'good'));
+  const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
+  const header = columns.map((column) => historyTitles[column].toUpperCase());
+  const cells = rows.map((row) => columns.map((column) => row[column]));
   // A narrow terminal would drop the cause, which is what the reader came for. So long lines wrap.
-  return formatTable(header, rows, { tone: screen.tone, size: undefined });
-}
-
-function formatEnd({ earliestMs, latestMs }: LeadershipEnd, beganMs: number | undefined): string {
-  if (earliestMs === undefined) return `before ${formatMoment(latestMs, beganMs)}`;
-  const moment = formatMoment(earliestMs, beganMs);
-  return earliestMs === latestMs ? moment : `after ${moment}`;
-}
-
-function formatGap({ gap }: LeadershipEnd, isLast: boolean): string {
-  if (gap === undefined) return 'unknown';
-  const [min, max] = [formatSpan(gap.minMs), formatSpan(gap.maxMs)];
-  const span = min === max ? max : gap.minMs === 0 ? `up to ${max}` : `${min} to ${max}`;
-  return isLast ? `${span} so far` : span;
-}
-
-/** `2027-03-01 03:00:00`, or only the time of day if the date is that of `besideMs`. */
-function formatMoment(ms: number, besideMs?: number): string {
-  const partsOf = (timeMs: number): readonly string[] =>
-    new Date(timeMs).toISOString().split(/[T.]/);
-  const [date = '', time = ''] = partsOf(ms);
-  return besideMs !== undefined && partsOf(besideMs)[0] === date ? time : `${date} ${time}`;
+  return formatTable(header, cells, { tone: screen.tone, size: undefined });
 }

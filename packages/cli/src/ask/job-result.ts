@@ -1,7 +1,8 @@
 /** Formats the result of a job's run, and its next due time. */
 import { assertNever } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import type { JobInfo, JobRun } from '@herald/wire';
-import { formatSpan, formatTime } from '../output.ts';
+import { formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
 
 /**

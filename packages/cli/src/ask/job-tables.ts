@@ -1,8 +1,9 @@
 /** The tables that `herald runs` prints without `--json`. */
 import type { ElectionName } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { describeMisdating } from '@herald/elector/command';
 import type { JobInfo, JobRun, ListedJob } from '@herald/wire';
-import { formatSpan, formatTable, formatTime } from '../output.ts';
+import { formatTable, formatTime } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { formatNext, formatResult } from './job-result.ts';
 

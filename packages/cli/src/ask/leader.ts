@@ -1,8 +1,9 @@
 /** `herald leader` shows the current leader, and `herald watch` shows each change. */
 import type { LeaderResult, LeaderUpdate } from '@herald/client';
 import { assertNever, formatVersion, parseEpoch, parseToken } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { durationMs, exitCodes, onOff, parsedBy, visibleText } from '@herald/program';
-import { formatFacts, formatSpan, toLine } from '../output.ts';
+import { formatFacts, toLine } from '../output.ts';
 import {
   askCommand,
   connect,
@@ -160,7 +161,7 @@ function formatLeader(election: string, leader: LeaderResult): string {
 
 function formatValidity({ status, validForMs }: LeaderResult): string {
   return status === 'current'
-    ? `valid for another ${formatSpan(validForMs)}`
+    ? `valid for another ${formatSpan(validForMs, 'down')}`
     : 'expired: nobody has renewed it';
 }
 

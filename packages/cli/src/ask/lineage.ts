@@ -8,11 +8,12 @@ import { createOperator } from '@herald/client';
 import type { Transport } from '@herald/client';
 import { assertNever, parseAddress } from '@herald/core';
 import type { ElectionName } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { exitCodes, onOff, ProcessError, wholeNumber } from '@herald/program';
 import type { CommandContext, ParsedOptions } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { MemberList, RaiseLineageResponse } from '@herald/wire';
-import { formatFacts, formatSpan, toLine } from '../output.ts';
+import { formatFacts, toLine } from '../output.ts';
 import {
   askCommand,
   connect,
@@ -142,7 +143,7 @@ async function raiseWhenFree(
   for (;;) {
     const found = await raise();
     if (!yes || found.outcome !== 'leader-lives') return found;
-    note(`herald lineage raise: ${found.waitFor}; waiting for ${formatSpan(found.waitMs)}\n`);
+    note(`herald lineage raise: ${found.waitFor}; waiting for ${formatSpan(found.waitMs, 'up')}\n`);
     const isTime = await sleep(found.waitMs + waitMarginMs, true, { signal }).catch(() => false);
     if (!isTime) return found;
   }
@@ -222,7 +223,7 @@ function formatRaise(found: RaiseLineageResponse): string {
     ['lineage', `${lineageBefore ?? 'none'} in etcd, ${tierLineage} in the tier`],
   ];
   if (found.waitMs > 0) {
-    rows.push(['waits', `${found.waitFor}, for another ${formatSpan(found.waitMs)} at most`]);
+    rows.push(['waits', `${found.waitFor}, for another ${formatSpan(found.waitMs, 'up')} at most`]);
   }
   const facts = `${head}${formatFacts(rows)}`;
   switch (outcome) {

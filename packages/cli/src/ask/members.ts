@@ -4,8 +4,9 @@
  */
 import type { MemberStanding, MemberInfo, MemberList } from '@herald/wire';
 import { counted } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { ProcessError } from '@herald/program';
-import { formatSpan, formatTable, toLine } from '../output.ts';
+import { formatTable, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { askCommand, join, json, openClient, security, timeout } from './asking.ts';
 import type { Asking } from './asking.ts';

@@ -60,9 +60,9 @@ describe('herald runs', () => {
       ),
       [
         'DUE | RAN ON | LATE BY | TOOK | RESULT',
-        '2025-01-02T03:00:00Z | db-1 | 0.0 ms | 2 min | ok',
-        '2025-01-03T03:00:00Z | db-1 | 0.0 ms | 0.0 ms | failed: exit code 3',
-        '2025-01-04T03:00:00Z | db-1 | 4.0 s | 0.0 ms | cut off',
+        '2025-01-02T03:00:00Z | db-1 | 0 ms | 2 min | ok',
+        '2025-01-03T03:00:00Z | db-1 | 0 ms | 0 ms | failed: exit code 3',
+        '2025-01-04T03:00:00Z | db-1 | 4.0 s | 0 ms | cut off',
         'nightly is due at 0 3 * * * UTC, next: 2025-01-05T03:00:00Z, overdue',
       ],
     );

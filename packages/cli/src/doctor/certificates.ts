@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { splitAddress } from '@herald/core';
 import type { Address } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { describeError } from '@herald/program';
 import { certificatesIn, readText, WireError } from '@herald/wire';
 import type { KeyPaths, TlsMaterial } from '@herald/wire';
-import { formatSpan } from '../output.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -46,7 +46,7 @@ export function checkEnd(subject: string, endMs: number, remedy: string, nowMs: 
   const leftMs = endMs - nowMs;
   const day = new Date(endMs).toISOString().slice(0, 10);
   if (leftMs <= 0) return finding('certificate', subject, `expired on ${day}`, remedy);
-  const found = `ends on ${day}, in ${formatSpan(leftMs)}`;
+  const found = `ends on ${day}, in ${formatSpan(leftMs, 'down')}`;
   return finding('certificate', subject, found, leftMs < soonMs ? remedy : undefined);
 }
 

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { counted, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
 import type { Connection } from '../ask/asking.ts';
-import { formatSpan } from '../output.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 

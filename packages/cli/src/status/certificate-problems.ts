@@ -1,6 +1,7 @@
 /** Reports the certificates of a cluster that have expired, or soon will. */
+import { formatSpan } from '@herald/core/wording';
 import { visibleText } from '@herald/program';
-import { formatSpan, listNames } from '../output.ts';
+import { listNames } from '../output.ts';
 import type { HeldExpiry } from './certificates.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
@@ -41,7 +42,7 @@ export function expiringCertificates(
     expiresAtMs > nowMs && expiresAtMs - nowMs < soonMs;
   return alike(certificates?.expiries.filter(isSoon) ?? []).map(
     ({ expiresAtMs, file, text }) =>
-      `${text} expires in ${formatSpan(expiresAtMs - nowMs)}; ${remedyFor(file)}`,
+      `${text} expires in ${formatSpan(expiresAtMs - nowMs, 'down')}; ${remedyFor(file)}`,
   );
 }
 

@@ -121,7 +121,7 @@ test("a node's CA that expires soon is a note and a metric, and an expired certi
     { HERALD_INSECURE: 'false' },
   );
   await node.logged('node ready');
-  const note = /^Note: n: the certificate "CN=soon" in ca\.pem expires in 5 days/m;
+  const note = /^Note: n: the certificate "CN=soon" in ca\.pem expires in 4 days 23 h/m;
   await untilStatus(b, 'aging', exitCodes.ok, note);
   const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
   const sample = `^herald_certificate_file_expiry_timestamp_seconds{.*file="ca".*} ${expiresAtMs / 1_000}$`;

@@ -3,10 +3,11 @@
  * of the state that the cluster reported.
  */
 import { counted, limits } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { describeKnown } from '../ask/known-elections.ts';
-import { formatSpan, listNames } from '../output.ts';
+import { listNames } from '../output.ts';
 import { expiredCertificates, expiringCertificates } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';

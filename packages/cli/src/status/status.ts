@@ -1,5 +1,6 @@
 /** `herald status` shows a whole cluster on one screen. It can ask through any member. */
 import { assertNever, counted } from '@herald/core';
+import { formatSpan } from '@herald/core/wording';
 import { durationMs, exitCodes } from '@herald/program';
 import {
   askCommand,
@@ -14,7 +15,7 @@ import {
 import type { Asking } from '../ask/asking.ts';
 import { formatNext, formatResult, isOverdue } from '../ask/job-result.ts';
 import { countMembers } from '../ask/members.ts';
-import { formatSpan, formatTable, formatTime, listNames, toLine } from '../output.ts';
+import { formatTable, formatTime, listNames, toLine } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from './cluster-state.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
@@ -103,7 +104,7 @@ function formatElections(elections: readonly ElectionState[], screen: Screen): s
     each.status === 'current' ? leaderText(each) : screen.tone(leaderText(each), 'bad'),
     each.ledForMs === undefined ? '' : formatSpan(each.ledForMs),
     each.epoch === undefined ? '' : String(each.epoch),
-    each.status === 'current' ? formatSpan(each.leaseLeftMs) : '',
+    each.status === 'current' ? formatSpan(each.leaseLeftMs, 'down') : '',
     each.news === undefined ? 'not counted' : `${each.news.informed} of ${each.news.members}`,
     each.address ?? '',
   ]);

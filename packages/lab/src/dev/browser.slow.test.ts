@@ -90,6 +90,7 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       await alert.getByText(/^Nobody leads/).waitFor();
       await alert.getByText(new RegExp(`^${next.id}: .*etcd`)).waitFor();
       await history.getByText(/^May be out of date/).waitFor();
+      assert.equal(await history.getByText('now', { exact: true }).count(), 0);
       assert.equal(await page.getByText(/members know|This node has seen/).count(), 0);
       assert.deepEqual(troubles, []);
 

@@ -1,6 +1,7 @@
 /** The page: everything that the node reports, for the chosen election. */
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { formatSpan } from '@herald/core/wording';
 import { Elections } from './elections.tsx';
 import { outageOf, rolesOf } from './electors.ts';
 import type { Outage } from './electors.ts';
@@ -8,7 +9,6 @@ import { followNode, noNews } from './feed.ts';
 import type { News } from './feed.ts';
 import { HistoryPanel } from './history-panel.tsx';
 import { LabButtons } from './lab-buttons.tsx';
-import { formatSpan } from './texts.ts';
 import { Timeline } from './timeline.tsx';
 import { TreePanel } from './tree-panel.tsx';
 import { useCensus } from './use-census.ts';

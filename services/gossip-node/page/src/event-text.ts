@@ -1,6 +1,7 @@
 /** Texts for past events. */
+import { formatSpan } from '@herald/core/wording';
 import type { PastEvent } from './contract.ts';
-import { counted, formatSpan, listed } from './texts.ts';
+import { counted, listed } from './texts.ts';
 
 export interface EventText {
   readonly tone: 'good' | 'bad' | 'plain';

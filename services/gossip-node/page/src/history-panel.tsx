@@ -1,18 +1,12 @@
 /** The last leaderships of the chosen election, and why they ended. */
 import type { VNode } from 'preact';
+import { historyRows, historyTitles } from '@herald/core/wording';
+import type { HistoryRow } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';
-import { historyRows } from './history-rows.ts';
+import { keepUnits } from './texts.ts';
 import { useHistory } from './use-history.ts';
 
-const titles = {
-  epoch: 'Epoch',
-  leader: 'Leader',
-  from: 'From (UTC)',
-  to: 'To',
-  gap: 'Then no leader',
-  cause: 'Why it ended',
-} as const;
-const columns = Object.keys(titles) as readonly (keyof typeof titles)[];
+const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
 
 export interface HistoryPanelProps {
   readonly election: string;
@@ -23,7 +17,9 @@ export interface HistoryPanelProps {
 export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
   const change = [facts?.version.lineage, facts?.version.epoch, facts?.status].join();
   const history = useHistory(election, change);
-  const rows = history === undefined ? [] : historyRows(history);
+  // An answer that could not be renewed does not show that its last leader still leads.
+  const openEnd = history?.problem === undefined ? 'now' : 'unknown';
+  const rows = historyRows(history?.leaderships ?? [], openEnd).toReversed();
   return (
     <section class="history" aria-label="History">
       <h2>History of {election}</h2>
@@ -42,7 +38,7 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
             <tr>
               {columns.map((column) => (
                 <th key={column} scope="col">
-                  {titles[column]}
+                  {historyTitles[column]}
                 </th>
               ))}
             </tr>
@@ -51,8 +47,8 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
             {rows.map((row) => (
               <tr key={row.epoch} class={row.to === 'now' ? 'leading' : ''}>
                 {columns.map((column) => (
-                  <td key={column} class={column} data-title={titles[column]}>
-                    {row[column] === '' ? null : row[column]}
+                  <td key={column} class={column} data-title={historyTitles[column]}>
+                    {row[column] === '' ? null : keepUnits(row[column])}
                   </td>
                 ))}
               </tr>

@@ -6,10 +6,10 @@ test('the text of a job says how its last run ended, and when the next one is du
   const hour = 3_600_000;
   const last = { dueMs: 3 * hour, electorId: 'db-1', result: 'failed' } as const;
   const job = { election: 'nightly', last, nextDueMs: 27 * hour };
-  assert.equal(jobText(job, 8 * hour), 'Job failed on db-1, due 5 h 0 min ago; next in 19 h 0 min');
+  assert.equal(jobText(job, 8 * hour), 'Job failed on db-1, due 5 h ago; next in 19 h');
   assert.equal(
     jobText({ election: 'nightly', nextDueMs: hour }, hour + 600_000),
-    'Job has not run yet; overdue for 10 min 0 s',
+    'Job has not run yet; overdue for 10 min',
   );
   assert.equal(
     jobText({ election: 'nightly', heldBy: 'alice' }, hour),

@@ -1,6 +1,6 @@
 /** Text for a job: how its last run ended, and when the next one is due. */
+import { formatSpan } from '@herald/core/wording';
 import type { JobFacts } from './contract.ts';
-import { formatSpan } from './texts.ts';
 
 const results = { running: 'runs', ok: 'ran', failed: 'failed', 'cut-off': 'was cut off' } as const;
 

@@ -5,8 +5,8 @@
  * Rule P9.7: The web UI counts a lease down by its own clock, and names nobody when it has ended. Without a connection
  * it marks everything as old.
  */
+import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';
-import { formatSpan } from './texts.ts';
 
 export interface LeaderSummary {
   readonly tone: 'good' | 'bad' | 'unknown';
@@ -61,7 +61,7 @@ export function leaderSummary(
     detail:
       handOver === undefined ? leads : `is handing over, and waits for ${handOver.waitingFor}`,
     leaseLeft: validForMs / (ageMs + validForMs),
-    leaseText: `${(validForMs / 1_000).toFixed(1)} s left`,
+    leaseText: `${formatSpan(validForMs, 'down')} left`,
   };
 }
 

@@ -1,8 +1,9 @@
 /** The tree as a table, for keyboards, screen readers, and people who look for a name. */
 import type { VNode } from 'preact';
+import { formatSpan } from '@herald/core/wording';
 import type { Census, MemberSummary } from './contract.ts';
 import type { Role } from './electors.ts';
-import { counted, formatSpan } from './texts.ts';
+import { counted } from './texts.ts';
 
 /** More rows would take the browser seconds. The search finds the others. */
 const rowsMax = 500;

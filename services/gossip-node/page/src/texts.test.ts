@@ -1,24 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { describeEvent, withoutLeader } from './event-text.ts';
-import { formatSpan, listed, parseVisible } from './texts.ts';
+import { keepUnits, listed, parseVisible } from './texts.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
 
 const at = '2026-01-01T12:00:00Z';
 
 describe('texts of the page', () => {
-  it('have times in units that people use', () => {
-    const texts = {
-      0: '0 ms',
-      3.24: '3.2 ms',
-      640: '640 ms',
-      2_440: '2.4 s',
-      59_400: '59 s',
-      134_000: '2 min 14 s',
-      11_100_000: '3 h 5 min',
-      1_100_000_000: '12 days',
-    };
-    for (const [ms, text] of Object.entries(texts)) assert.equal(formatSpan(Number(ms)), text);
+  it('keep a number on one line with its unit', () => {
+    assert.equal(keepUnits('3 ms to 1 min 9 s so far'), '3\u00a0ms to 1\u00a0min 9\u00a0s so far');
   });
 
   it('name a few members, and count the others', () => {
@@ -75,7 +65,7 @@ describe('texts of the page', () => {
   it('state how fast an update spread', () => {
     const entries = [0, 4, 12, 31].map((ageMs, index) => ({ nodeId: `${index}`, hops: 1, ageMs }));
     const wave = waveOf(entries);
-    assert.equal(describeWave(wave), 'half after 4.0 ms, all after 31 ms');
+    assert.equal(describeWave(wave), 'half after 4 ms, all after 31 ms');
     assert.equal(wave.slowedBy, 84);
   });
 });

@@ -20,18 +20,9 @@ function escaped(character: string): string {
     .join('');
 }
 
-/** `3.2 ms`, `640 ms`, `2.4 s`, `48 s`, `2 min 14 s`, `3 h 5 min`, `12 days`. */
-export function formatSpan(ms: number): string {
-  if (ms === 0) return '0 ms';
-  if (ms < 10) return `${ms.toFixed(1)} ms`;
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
-  if (ms < 9_950) return `${(ms / 1_000).toFixed(1)} s`;
-  const seconds = Math.round(ms / 1_000);
-  if (seconds < 60) return `${seconds} s`;
-  if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
-  const minutes = Math.floor(seconds / 60);
-  if (minutes < 48 * 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
-  return `${Math.floor(minutes / 60 / 24)} days`;
+/** Keeps each number on one line with its unit. */
+export function keepUnits(text: string): string {
+  return text.replace(/(?<=\d) (?=(?:ms|s|min|h|days)\b)/g, '\u00a0');
 }
 
 export function counted(count: number, what: string): string {

@@ -1,8 +1,9 @@
 /** Past events, newest first. */
 import type { VNode } from 'preact';
+import { formatSpan } from '@herald/core/wording';
 import type { ElectionFacts, PastEvent } from './contract.ts';
 import { describeEvent, withoutLeader } from './event-text.ts';
-import { counted, formatSpan } from './texts.ts';
+import { counted } from './texts.ts';
 
 const clock = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
 const day = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' });

@@ -1,9 +1,9 @@
 /** The tree as a picture. Members show details when they are pointed at. */
 import type { VNode } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { formatSpan } from '@herald/core/wording';
 import type { Dot } from './dots.ts';
 import type { Role } from './electors.ts';
-import { formatSpan } from './texts.ts';
 import { TreePainter } from './tree-painter.ts';
 import type { Wave } from './wave.ts';
 

@@ -1,6 +1,6 @@
 /** How fast the news spread, and how slowly it is shown. */
+import { formatSpan } from '@herald/core/wording';
 import type { CensusEntry } from './contract.ts';
-import { formatSpan } from './texts.ts';
 
 /** How long the page takes to replay the spread of the news. */
 const playMs = 2_600;

@@ -1,0 +1,35 @@
+/**
+ * Formats the cause of a leadership's end. Its summary is a label and a detail. For a lost lease, the detail is a
+ * sentence of its own, which repeats the label or begins with a lesser cause. Such details stay in etcd across upgrades,
+ * so they are reworded when they are shown.
+ */
+import { formatSpan } from './time.ts';
+
+const lostLease =
+  /^(etcd unreachable|refused by etcd|event loop blocked): (?:this process was (blocked for \d+ ms or more)(?:, and |$))?(.*)$/s;
+
+/** Details that begin by repeating their label. One that was cut short has lost its closing bracket. */
+const repetition =
+  /^etcd (?:was unreachable|refused) \((.*?)\)?$|^etcd was slow or unreachable: (.*)$/s;
+
+export function formatCause(summary: string): string {
+  const [, label, blocked, rest = ''] = lostLease.exec(summary) ?? [];
+  if (label === undefined) return summary;
+  return reword(label, blocked, rest).replace(
+    /(?<=\b(?:for|took) )(\d+) ms( or more)?/g,
+    (_, ms: string, orMore = '') =>
+      `${formatSpan(Number(ms), orMore === '' ? 'nearest' : 'down')}${String(orMore)}`,
+  );
+}
+
+function reword(label: string, blocked: string | undefined, rest: string): string {
+  if (label === 'event loop blocked' && blocked !== undefined) {
+    return rest === '' ? `event loop ${blocked}` : `event loop ${blocked}; also, ${rest}`;
+  }
+  const detail = rest
+    .replace(repetition, '$1$2')
+    .replace(/^etcd was slow: its/, 'the')
+    .replace(/^etcd refuses this election$/, "the election's keys could not be read or written");
+  const main = detail === '' ? label : `${label}: ${detail}`;
+  return blocked === undefined ? main : `${main}; also, the process was ${blocked}`;
+}

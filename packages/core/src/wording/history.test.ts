@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { historyRows } from './history.ts';
+
+const leading = { lineage: 0, epoch: 9n, leaderId: 'b', beganMs: 90_000 };
+
+function rowOf(end: object) {
+  const ended = { lineage: 0, epoch: 4n, end: { summary: 'vanished', latestMs: 1_900, ...end } };
+  return historyRows([ended, leading], 'now')[0];
+}
+
+test('a range is rounded outwards, and an exact gap to the nearest figure', () => {
+  const gaps = [
+    [21, 21, '21 ms'],
+    [79_400, 79_400, '1 min 19 s'],
+    [0, 79_400, 'up to 1 min 20 s'],
+    [1_290, 9_610, '1.2 s to 9.7 s'],
+    [79_100, 79_200, '1 min 19 s'],
+  ] as const;
+  for (const [minMs, maxMs, text] of gaps)
+    assert.equal(rowOf({ gap: { minMs, maxMs } })?.gap, text);
+});
+
+test('the bounds of an end are rounded outwards', () => {
+  assert.equal(rowOf({})?.to, 'before 1970-01-01 00:00:02');
+  assert.equal(rowOf({ earliestMs: 900 })?.to, 'after 1970-01-01 00:00:00');
+});
+
+test('the gap after the last leadership is still growing', () => {
+  const end = { summary: 'vanished', earliestMs: 0, latestMs: 1, gap: { minMs: 0, maxMs: 9_600 } };
+  const [row] = historyRows([{ lineage: 1, epoch: '4', end }], 'now');
+  assert.deepEqual([row?.epoch, row?.gap], ['1:4', 'up to 9.6 s so far']);
+});
+
+test('a stored cause names the main party first, and once', () => {
+  const blocked = 'this process was blocked for 1747 ms or more';
+  const also = 'also, the process was blocked for 1.7 s or more';
+  const causes = {
+    'etcd unreachable': 'etcd unreachable',
+    'etcd unreachable: etcd was unreachable (no route (x))': 'etcd unreachable: no route (x)',
+    'etcd unreachable: etcd was unreachable (cut sho': 'etcd unreachable: cut sho',
+    'etcd unreachable: etcd was slow or unreachable: no answer for 2700 ms':
+      'etcd unreachable: no answer for 2.7 s',
+    'etcd unreachable: etcd was slow: its last answer took 1200 ms':
+      'etcd unreachable: the last answer took 1.2 s',
+    [`etcd unreachable: ${blocked}`]: `etcd unreachable; ${also}`,
+    [`etcd unreachable: ${blocked}, and etcd was unreachable (x)`]: `etcd unreachable: x; ${also}`,
+    'refused by etcd: etcd refused (permission denied)': 'refused by etcd: permission denied',
+    'refused by etcd: etcd refuses this election':
+      "refused by etcd: the election's keys could not be read or written",
+    [`refused by etcd: ${blocked}, and etcd refused (x)`]: `refused by etcd: x; ${also}`,
+    [`event loop blocked: ${blocked}`]: 'event loop blocked for 1.7 s or more',
+    [`event loop blocked: ${blocked}, and etcd was unreachable (x)`]:
+      'event loop blocked for 1.7 s or more; also, etcd was unreachable (x)',
+    'event loop blocked: the process stalled for 79900 ms or more':
+      'event loop blocked: the process stalled for 1 min 19 s or more',
+    'step-down by al: etcd was unreachable (x)': 'step-down by al: etcd was unreachable (x)',
+  };
+  for (const [summary, text] of Object.entries(causes))
+    assert.equal(rowOf({ summary })?.cause, text);
+});

@@ -1,0 +1,70 @@
+/** The table of an election's leaderships. */
+import { formatCause } from './cause.ts';
+import { formatMoment, formatSpan } from './time.ts';
+
+/** The columns, from left to right. */
+export const historyTitles = {
+  epoch: 'Epoch',
+  leader: 'Leader',
+  from: 'From (UTC)',
+  to: 'To',
+  gap: 'Then no leader',
+  cause: 'Why it ended',
+} as const;
+
+export type HistoryRow = Readonly<Record<keyof typeof historyTitles, string>>;
+
+/** Times are in milliseconds since 1970. An absent fact is unknown. */
+interface Leadership {
+  readonly lineage: number;
+  readonly epoch: bigint | string;
+  readonly leaderId?: string | undefined;
+  readonly beganMs?: number | undefined;
+  readonly end?: End | undefined;
+}
+
+interface End {
+  readonly summary: string;
+  readonly earliestMs?: number | undefined;
+  readonly latestMs: number;
+  readonly gap?: { readonly minMs: number; readonly maxMs: number } | undefined;
+}
+
+/**
+ * @param leaderships Newest last, like the result.
+ * @param openEnd Stands for the end of a leadership that has none.
+ */
+export function historyRows(
+  leaderships: readonly Leadership[],
+  openEnd: string,
+): readonly HistoryRow[] {
+  const hasLineages = leaderships.some(({ lineage }) => lineage > 0);
+  return leaderships.map(({ beganMs, end, epoch, leaderId, lineage }, index) => ({
+    epoch: hasLineages ? `${lineage}:${epoch}` : String(epoch),
+    leader: leaderId ?? 'unknown',
+    from: beganMs === undefined ? 'unknown' : formatMoment(beganMs),
+    to: end === undefined ? openEnd : formatEnd(end, beganMs),
+    gap: end === undefined ? '' : formatGap(end, index === leaderships.length - 1),
+    cause: end === undefined ? '' : formatCause(end.summary),
+  }));
+}
+
+function formatEnd({ earliestMs, latestMs }: End, beganMs: number | undefined): string {
+  if (earliestMs === undefined) {
+    return `before ${formatMoment(Math.ceil(latestMs / 1_000) * 1_000, beganMs)}`;
+  }
+  const moment = formatMoment(earliestMs, beganMs);
+  return earliestMs === latestMs ? moment : `after ${moment}`;
+}
+
+function formatGap({ gap }: End, isLast: boolean): string {
+  if (gap === undefined) return 'unknown';
+  const range = formatRange(gap.minMs, gap.maxMs);
+  return isLast ? `${range} so far` : range;
+}
+
+function formatRange(minMs: number, maxMs: number): string {
+  if (formatSpan(minMs) === formatSpan(maxMs)) return formatSpan(maxMs);
+  const max = formatSpan(maxMs, 'up');
+  return minMs === 0 ? `up to ${max}` : `${formatSpan(minMs, 'down')} to ${max}`;
+}
