@@ -1,5 +1,6 @@
 /** The last leaderships of the chosen election, and why they ended. */
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import { historyRows, historyTitles } from '@herald/core/wording';
 import type { HistoryRow } from '@herald/core/wording';
 import type { ElectionFacts } from './contract.ts';
@@ -7,6 +8,9 @@ import { keepUnits } from './texts.ts';
 import { useHistory } from './use-history.ts';
 
 const columns = Object.keys(historyTitles) as readonly (keyof HistoryRow)[];
+
+/** On a narrow screen each leadership takes six lines, so only this many are shown at first. */
+const recentMax = 3;
 
 export interface HistoryPanelProps {
   readonly election: string;
@@ -20,6 +24,8 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
   // An answer that could not be renewed does not show that its last leader still leads.
   const openEnd = history?.problem === undefined ? 'now' : 'unknown';
   const rows = historyRows(history?.leaderships ?? [], openEnd).toReversed();
+  const [showsAll, setShowsAll] = useState(false);
+  const isFolded = (index: number): boolean => !showsAll && index >= recentMax;
   return (
     <section class="history" aria-label="History">
       <h2>History of {election}</h2>
@@ -44,8 +50,11 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
             </tr>
           </thead>
           <tbody>
-            {rows.map((row) => (
-              <tr key={row.epoch} class={row.to === 'now' ? 'leading' : ''}>
+            {rows.map((row, index) => (
+              <tr
+                key={row.epoch}
+                class={row.to === 'now' ? 'leading' : isFolded(index) ? 'folded' : ''}
+              >
                 {columns.map((column) => (
                   <td key={column} class={column} data-title={historyTitles[column]}>
                     {row[column] === '' ? null : keepUnits(row[column])}
@@ -55,6 +64,11 @@ export function HistoryPanel({ election, facts }: HistoryPanelProps): VNode {
             ))}
           </tbody>
         </table>
+      )}
+      {rows.length > recentMax && (
+        <button aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+          {showsAll ? `Show only the last ${recentMax}` : `Show all ${rows.length} leaderships`}
+        </button>
       )}
     </section>
   );

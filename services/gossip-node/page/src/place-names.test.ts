@@ -11,17 +11,24 @@ describe('names of dots', () => {
   });
 
   it('are placed outwards, else inwards, else not at all', () => {
-    const names = [name('a', 100, 0), name('b', 105, 5), name('c', 110, 0), name('d', -100, 0)];
-    assert.deepEqual(placeNames(names, [], 0), [
-      { text: 'a', x: 112, y: 0 },
-      { text: 'b', x: 53, y: 5 },
-      { text: 'd', x: -152, y: 0 },
+    const names = [name('a', 300, 0), name('b', 305, 5), name('c', 310, 0), name('d', 100, 0)];
+    assert.deepEqual(placeNames(names, [], 400), [
+      { text: 'a', x: 312, y: 0 },
+      { text: 'b', x: 253, y: 5 },
+      { text: 'd', x: 48, y: 0 },
     ]);
   });
 
   it('cover no dot', () => {
-    assert.deepEqual(placeNames([name('a', 100, 0)], [{ x: 130, y: 3 }], 0), [
-      { text: 'a', x: 48, y: 0 },
+    assert.deepEqual(placeNames([name('a', 300, 0)], [{ x: 330, y: 3 }], 400), [
+      { text: 'a', x: 248, y: 0 },
+    ]);
+  });
+
+  it('stay inside the picture', () => {
+    assert.deepEqual(placeNames([name('a', 30, 0), name('b', 370, 0)], [], 400), [
+      { text: 'a', x: 42, y: 0 },
+      { text: 'b', x: 318, y: 0 },
     ]);
   });
 });

@@ -18,19 +18,20 @@ export interface PlacedName extends Point {
 
 /**
  * @param taken Points that no name may cover.
- * @param middle The x coordinate of the picture's middle. Dots to the left of it get their names on
+ * @param pictureWidth No name crosses the picture's edge. Dots in its left half get their names on
  *   the left.
  */
 export function placeNames(
   names: readonly Name[],
   taken: readonly Point[],
-  middle: number,
+  pictureWidth: number,
 ): readonly PlacedName[] {
   const covered = [...taken];
   return names.flatMap(({ text, width, dot, gap }) => {
     const [left, right] = [dot.x - gap - width, dot.x + gap];
-    const sides = dot.x < middle ? [left, right] : [right, left];
+    const sides = dot.x < pictureWidth / 2 ? [left, right] : [right, left];
     const free = sides
+      .filter((x) => x >= 0 && x + width <= pictureWidth)
       .map((x) => pointsAlong({ x, y: dot.y }, width))
       .find((line) =>
         line.every((a) => covered.every((b) => Math.hypot(a.x - b.x, a.y - b.y) > lineHeight)),

@@ -293,7 +293,7 @@ export class TreePainter {
         const gap = Math.max(12, groupRadius(dot) + 6);
         return { text: name, width: context.measureText(name).width, dot: point, gap };
       });
-    for (const name of placeNames(names, taken, this.#centre.x)) write(name.text, name);
+    for (const name of placeNames(names, taken, this.#canvas.clientWidth)) write(name.text, name);
   }
 }
 
