@@ -9,6 +9,8 @@ export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the last leader issued its last own record. Undefined if this member has seen none. */
   #heardMs: number | undefined;
+  /** When the last own record that names that leader expires. */
+  #claimedUntilMs = -Infinity;
   #isVouchedFor = false;
   /** When the last record expires. Undefined before the first one. */
   #validUntilMs: number | undefined;
@@ -19,6 +21,11 @@ export class LeaderSilence {
   /** The time since the last leader's last own record. Undefined if this member has seen none. */
   unheardMs(nowMs: number): number | undefined {
     return this.#heardMs === undefined ? undefined : Math.round(nowMs - this.#heardMs);
+  }
+
+  /** Whether the last leader's own record was still valid at this time. */
+  wasPresentAt(atMs: number): boolean {
+    return atMs < this.#claimedUntilMs;
   }
 
   /**
@@ -42,6 +49,7 @@ export class LeaderSilence {
     if (!isSame && record.kind === 'leader') {
       this.#leader = { id: record.leader.id, version: record.version };
       this.#heardMs = undefined;
+      this.#claimedUntilMs = -Infinity;
     }
     const issuedMs = appliedAtMs - ageAtApplyMs;
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
@@ -50,6 +58,7 @@ export class LeaderSilence {
     // A leader that retracts its record in time has led until then. One that does so late was blocked or has restarted.
     const isTimely = isSame && !hasExpired && !this.#isVouchedFor;
     if (isOwn && (validityMs > 0 || isTimely)) this.#heardMs = issuedMs;
+    if (isOwn && validityMs > 0) this.#claimedUntilMs = issuedMs + validityMs;
     this.#isVouchedFor = !isOwn;
     this.#validUntilMs = Math.max(appliedAtMs, issuedMs + validityMs);
   }

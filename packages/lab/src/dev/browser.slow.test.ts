@@ -28,7 +28,7 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
     });
     try {
       served.enable(new Controls(lab));
-      const page = await browser.newPage();
+      const page = await browser.newPage({ timezoneId: 'Asia/Kolkata' });
       page.setDefaultTimeout(timeout);
       const troubles: string[] = [];
       page.on('pageerror', ({ message }) => troubles.push(message));
@@ -71,19 +71,30 @@ describe('the page in a browser', { timeout: 4 * timeout }, () => {
       const [above, below] = [await history.boundingBox(), await search.boundingBox()];
       assert.ok(above && below && above.y < below.y, 'a small cluster has its history first');
 
+      const time = page.getByLabel('What happened').locator('time').last();
+      const [iso, shown] = [await time.getAttribute('datetime'), await time.textContent()];
+      assert.equal(shown?.slice(-8), iso?.slice(11, 19), 'events are in UTC, like the history');
+
       const summary = 'step-down by alice: <b>now</b>\u202e';
-      const leaderships = [{ lineage: 0, epoch: '1', end: { summary, latestMs: 1 } }];
+      const leaderships = Array.from({ length: 12 }, (_, index) => ({
+        lineage: 0,
+        epoch: String(index + 1),
+        end: { summary: index === 11 ? summary : 'vanished', latestMs: 1 },
+      }));
       await page.route('**/history', (route) => {
         const election = route.request().url().split('/').at(-2);
         return route.fulfill({ json: { election, leaderships } });
       });
       // K6: a reason stays text.
       await history.getByText('step-down by alice: <b>now</b>\\u202e').waitFor();
-      await page.unroute('**/history');
 
       await page.setViewportSize({ width: 360, height: 740 });
       const { width = 0 } = (await search.boundingBox()) ?? {};
       assert.ok(width >= 170, `on a phone the search box is ${width} px wide`);
+      assert.equal(await history.getByRole('row').count(), 3, 'a phone shows the last leaderships');
+      await history.getByRole('button', { name: 'Show all 12 leaderships' }).click();
+      await history.getByRole('row').nth(11).waitFor();
+      await page.unroute('**/history');
 
       for (const member of lab.etcd.members) await member.stop('SIGKILL');
       const alert = page.getByRole('alert');

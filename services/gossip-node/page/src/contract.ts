@@ -104,6 +104,11 @@ export interface PastEvent {
   readonly withoutLeaderMs?: number;
   /** Counts from the former leader's last own record. */
   readonly unheardMs?: number;
+  /**
+   * Set if the former leadership ended before its leader's own record expired, as in a hand-over. `unheardMs` then
+   * includes the ordinary time between two renewals, which is no outage.
+   */
+  readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when the node learnt of it. */
   readonly beganEarlier?: true;
 }

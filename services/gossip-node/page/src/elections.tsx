@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import type { ElectionFacts, JobFacts } from './contract.ts';
 import { jobText } from './job-text.ts';
 import { leaderSummary } from './leader-summary.ts';
+import { keepUnits } from './texts.ts';
 import { useNow } from './use-now.ts';
 
 /**
@@ -51,7 +52,7 @@ export function Elections(props: ElectionsProps): VNode {
               </button>
             )}
             <strong role="status">{headline}</strong>
-            <span class="detail">{detail}</span>
+            <span class="detail">{keepUnits(detail)}</span>
             <span class="address">{tone === 'good' ? leader?.address : ''}</span>
             <span class="epoch">epoch {version.epoch}</span>
             <span class="lease">
@@ -60,7 +61,7 @@ export function Elections(props: ElectionsProps): VNode {
               </span>
               {leaseText}
             </span>
-            {job !== undefined && <span class="job">{jobText(job, Date.now())}</span>}
+            {job !== undefined && <span class="job">{keepUnits(jobText(job, Date.now()))}</span>}
           </div>
         );
       })}

@@ -11,7 +11,8 @@ export interface EventText {
 
 export function describeEvent(event: PastEvent): EventText {
   const { kind, election = '', leaderId = 'nobody', epoch = '?', cause, withoutLeaderMs } = event;
-  const { beganEarlier = false, unheardMs } = event;
+  const { beganEarlier = false } = event;
+  const unheardMs = silenceMs(event);
   const because = cause === undefined ? [] : [cause];
   const earlier = beganEarlier ? ['began before this node heard of it'] : [];
   switch (kind) {
@@ -49,6 +50,11 @@ export function describeEvent(event: PastEvent): EventText {
   }
 }
 
+/** For how long the former leader had been silent. Undefined after a hand-over, because it worked until then. */
+function silenceMs({ endedInTime, unheardMs }: PastEvent): number | undefined {
+  return endedInTime ? undefined : unheardMs;
+}
+
 function membersOf(
   { members = [], count = members.length, cause }: PastEvent,
   what: string,
@@ -63,18 +69,13 @@ function membersOf(
   };
 }
 
-/** The number of leaderships of an election in these events, and the time without a leader, from when each was last heard. */
-export function withoutLeader(
-  events: readonly PastEvent[],
-  election: string,
-): { readonly changes: number; readonly ms: number } {
+/** Counts the leaderships of an election in these events, and adds up the gaps. Empty if there is none. */
+export function describeLeaderships(events: readonly PastEvent[], election: string): string {
   const changes = events.filter((event) => event.kind === 'leader' && event.election === election);
-  return {
-    // A leader whose record has expired can return in the same epoch. After a restore an epoch can recur, but not twice in a row.
-    changes: changes.filter(({ epoch }, index) => epoch !== changes[index - 1]?.epoch).length,
-    ms: changes.reduce(
-      (sum, { unheardMs, withoutLeaderMs = 0 }) => sum + (unheardMs ?? withoutLeaderMs),
-      0,
-    ),
-  };
+  if (changes.length === 0) return '';
+  // A leader whose record has expired can return in the same epoch. After a restore an epoch can recur, but not twice in a row.
+  const count = changes.filter(({ epoch }, index) => epoch !== changes[index - 1]?.epoch).length;
+  const ms = changes.reduce((sum, each) => sum + (silenceMs(each) ?? each.withoutLeaderMs ?? 0), 0);
+  const total = ms > 0 ? ` In total, nobody led for about ${formatSpan(ms)}.` : '';
+  return `This node has seen ${counted(count, 'leadership')} of ${election}.${total}`;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { describeEvent, withoutLeader } from './event-text.ts';
+import { describeEvent, describeLeaderships } from './event-text.ts';
 import { keepUnits, listed, parseVisible } from './texts.ts';
 import { describeReplay, describeWave, waveOf } from './wave.ts';
 
@@ -29,9 +29,11 @@ describe('texts of the page', () => {
     assert.deepEqual(describeEvent(event), { tone: 'good', headline: 'a leads payments', detail });
     const other = { ...event, election: 'nightly' };
     const first = { ...change, epoch: '12' };
-    assert.deepEqual(withoutLeader([first, event, other], 'payments'), { changes: 2, ms: 62 });
-    const again = withoutLeader([first, change, event], 'payments');
-    assert.equal(again.changes, 2, 'a leader that returns in its epoch is counted once');
+    const two =
+      'This node has seen 2 leaderships of payments. In total, nobody led for about 62 ms.';
+    assert.equal(describeLeaderships([first, event, other], 'payments'), two);
+    const again = describeLeaderships([first, change, event], 'payments');
+    assert.equal(again, two, 'a leader that returns in its epoch is counted once');
   });
 
   it('count an outage from when the former leader was last heard', () => {
@@ -45,7 +47,14 @@ describe('texts of the page', () => {
     } as const;
     const detail = 'epoch 17 · former leader last heard 13 s before · 200 ms without a lease';
     assert.equal(describeEvent(event).detail, detail);
-    assert.equal(withoutLeader([event], 'payments').ms, 13_000);
+    assert.match(describeLeaderships([event], 'payments'), /about 13 s/);
+  });
+
+  it('do not count the time between two renewals as an outage after a hand-over', () => {
+    const times = { withoutLeaderMs: 30, unheardMs: 1_500, endedInTime: true } as const;
+    const event = { at, kind: 'leader', election: 'payments', epoch: '17', ...times } as const;
+    assert.equal(describeEvent(event).detail, 'epoch 17 · 30 ms without a leader');
+    assert.match(describeLeaderships([event, event], 'payments'), /about 60 ms/);
   });
 
   it('do not date a leadership or a member from the start of the node', () => {

@@ -79,6 +79,7 @@ describe('the timeline', () => {
         leaderId: 'b',
         withoutLeaderMs: 400,
         unheardMs: 1_400,
+        endedInTime: true,
       },
     ]);
   });
@@ -167,8 +168,8 @@ describe('the timeline', () => {
     timeline.applied(claim(1_000, 'a', 1n));
     timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 10_800 }));
     timeline.applied(claim(14_000, 'b', 2n));
-    const { unheardMs, withoutLeaderMs } = timeline.events(14_000).at(-1) ?? {};
-    assert.deepEqual([withoutLeaderMs, unheardMs], [200, 13_000]);
+    const { endedInTime, unheardMs, withoutLeaderMs } = timeline.events(14_000).at(-1) ?? {};
+    assert.deepEqual([withoutLeaderMs, unheardMs, endedInTime], [200, 13_000, undefined]);
   });
 
   test('does not date a leadership or a vacancy whose start it has missed', () => {

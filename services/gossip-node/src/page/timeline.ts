@@ -43,6 +43,8 @@ export interface TimelineEvent {
   readonly withoutLeaderMs?: number;
   /** The time since the former leader's last own record. */
   readonly unheardMs?: number;
+  /** Set if the former leadership ended before its leader's own record expired. */
+  readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when this member learnt of it. */
   readonly beganEarlier?: true;
 }
@@ -167,7 +169,9 @@ export class Timeline {
       isFirst || endedMs === undefined ? undefined : Math.round(appliedAtMs - endedMs);
     const unheardMs = isSameEpoch ? undefined : this.unheardMs(election, appliedAtMs);
     const beganEarlier = (before === undefined && !sawStart) || undefined;
-    const times = { withoutLeaderMs, unheardMs, beganEarlier };
+    const wasPresent = this.#silences.get(election)?.wasPresentAt(endedMs ?? appliedAtMs);
+    const endedInTime = (!isSameEpoch && wasPresent === true) || undefined;
+    const times = { withoutLeaderMs, unheardMs, endedInTime, beganEarlier };
     const event = { ...this.#facts(election), kind: 'leader', ...times } as const;
     this.#add(appliedAtMs, isSameEpoch ? undefined : before?.leaderId, event);
   }
