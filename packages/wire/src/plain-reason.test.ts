@@ -18,6 +18,9 @@ test('errors of grpc-js are shown without codes and notes', () => {
       localFailures.EADDRNOTAVAIL,
     ],
     [`${failed}read ECONNRESET (2026-01-02T03:04:05.678Z)`, 'the other end closed the connection'],
+    ['getaddrinfo EAI_AGAIN web', 'host web is unknown'],
+    ['Parse Error: Expected HTTP/', 'that port does not speak HTTP/1'],
+    [`${failed}Protocol error (2026-01-02T03:04:05.678Z)`, 'that port does not speak gRPC'],
     ['bye', 'bye'],
   ] as const) {
     assert.equal(readableReason(reason), expected);

@@ -84,7 +84,7 @@ export function etcdProblems(options: EtcdCommandOptions): readonly OptionProble
   }
   const away = plain.filter((url) => !isLoopback(url.slice('http://'.length)));
   if (!insecure && away.length > 0) {
-    const ca = etcdCa === undefined ? '' : ` (${etcdCa} is there for it)`;
+    const ca = etcdCa === undefined ? '' : ` (its certificate will be checked against ${etcdCa})`;
     const message = `must begin with https:// unless it is on this machine${ca}; got ${away.join(', ')}`;
     problems.push({ field: '--etcd', message });
   }

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
+import { createServer as createTcpServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
@@ -178,3 +179,19 @@ class Service implements AsyncDisposable {
     return this.stop();
   }
 }
+
+test('a check at a port of another protocol names that as the cause', async () => {
+  await using server = createTcpServer((socket) => {
+    socket.on('error', () => undefined).once('data', () => socket.write('SSH-2.0-other\r\n'));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  for (const [scheme, message] of [
+    ['http', 'that port does not speak HTTP/1'],
+    ['grpc', 'that port does not speak gRPC'],
+  ] as const) {
+    const check = createHealthCheck(new URL(`${scheme}://127.0.0.1:${port}`), []);
+    const asked = { election: 'a', address: 'a:1', signal: AbortSignal.timeout(patienceMs) };
+    await assert.rejects(async () => check?.(asked), { message });
+  }
+});

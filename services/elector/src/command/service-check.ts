@@ -5,7 +5,7 @@ import type { LookupFunction } from 'node:net';
 import { credentials, status } from '@grpc/grpc-js';
 import type { Client, ClientUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { lookUpHost } from '@herald/gossip-node';
-import { channelOptions, clientOf } from '@herald/wire';
+import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
 import { NoAnswer } from '../campaign/health.ts';
@@ -115,7 +115,10 @@ async function isServing(url: URL, address: string, signal: AbortSignal): Promis
     return await new Promise((resolve, reject) => {
       const call = client.check({ service: url.pathname.slice(1) }, (error, answer) => {
         if (error === null) resolve(answer?.status === 'SERVING');
-        else reject(silences.includes(error.code) ? new NoAnswer(error.message) : error);
+        else
+          reject(
+            silences.includes(error.code) ? new NoAnswer(readableReason(error.message)) : error,
+          );
       });
       signal.addEventListener('abort', () => {
         call.cancel();
@@ -137,5 +140,7 @@ const silences: readonly status[] = [status.CANCELLED, status.UNAVAILABLE];
 
 /** A refused connection means that the service does not listen. Any other failure can be the network's, or this machine's. */
 function failureOf(error: NodeJS.ErrnoException): Error {
-  return error.code === 'ECONNREFUSED' ? error : new NoAnswer(error.message, { cause: error });
+  return error.code === 'ECONNREFUSED'
+    ? error
+    : new NoAnswer(readableReason(error.message), { cause: error });
 }
