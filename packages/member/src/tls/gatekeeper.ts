@@ -172,6 +172,6 @@ export function checkOwnIdentity(
   const [actual, expected] = [identity, { cluster, role, name: nodeId }].map(formatPeerIdentity);
   throw new MemberError(
     'WRONG_CERTIFICATE',
-    `the certificate is that of ${actual}, but this is ${expected}: use one that was issued for it`,
+    `the certificate was issued for ${actual}, but this is ${expected}: use one that was issued for this member`,
   );
 }

@@ -60,7 +60,7 @@ export class TlsKeeper {
     const checked = checkTlsMaterial(material, this.#nowMs());
     const [ours, theirs] = [this.identity, checked.identity].map(formatPeerIdentity);
     if (ours !== theirs) {
-      throw new WireError('INVALID_VALUE', 'cert', `is that of ${theirs}, but this is ${ours}`);
+      throw new WireError('INVALID_VALUE', 'cert', `was issued for ${theirs}, but this is ${ours}`);
     }
     this.#checked = checked;
     this.#channels = new Map();
