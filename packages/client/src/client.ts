@@ -3,7 +3,13 @@ import { ifAny, ifGiven, takeFunction, takeObject } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { MemberList, RecordCheck } from '@herald/wire';
 import { parseAddressMap } from './leader/address-map.ts';
-import { parseCall, parseDelays, parseElection, parseSeeds } from './options/client-options.ts';
+import {
+  parseCall,
+  parseDelays,
+  parseElection,
+  parseSeeds,
+  unlessFalse,
+} from './options/client-options.ts';
 import type { CallOptions, ClientOptions } from './options/client-options.ts';
 import { systemClock } from './base/clock.ts';
 import type { Election } from './election.ts';
@@ -153,7 +159,10 @@ function takeRecordCheck(given: RecordCheck, field: string): RecordCheck {
 function createParts(options: ClientOverOptions, closing: AbortSignal): ClientParts {
   const given = checked(() => ({
     transport: takeObject(options.transport, 'transport'),
-    clock: takeObject(options.clock ?? systemClock, 'clock', 'a clock', ['nowMs', 'startTimer']),
+    clock: takeObject(unlessFalse(options.clock) ?? systemClock, 'clock', 'a clock', [
+      'nowMs',
+      'startTimer',
+    ]),
     random: ifAny(options.random, 'random', takeFunction) ?? Math.random,
     readFailure: ifAny(options.readFailure, 'readFailure', takeFunction),
     trust: ifGiven(options.trustedKeys, 'trustedKeys', takeRecordCheck),
@@ -175,7 +184,7 @@ function createParts(options: ClientOverOptions, closing: AbortSignal): ClientPa
     ),
     counters: new ClientCounters(),
     hooks: harmlessHooks(options.hooks),
-    http: parseHttpOptions(options.http),
+    http: parseHttpOptions(unlessFalse(options.http)),
     readFailure: firstOf(
       tolerant(readRequestFailure),
       ...(readFailure === undefined ? [] : [readFailure]),

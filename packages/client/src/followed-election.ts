@@ -14,6 +14,7 @@ import {
   parseLastAnswerMs,
   parseRequirement,
   parseYesNo,
+  unlessFalse,
 } from './options/client-options.ts';
 import type {
   CallOptions,
@@ -236,7 +237,9 @@ export class FollowedElection implements Election {
   #work<T>(work: OwnWork<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
     const rules = {
       idempotent: parseYesNo(options.idempotent, 'idempotent'),
-      lastAnswerMs: parseLastAnswerMs(options.lastAnswerMs ?? this.#parts.delays.lastAnswerMs),
+      lastAnswerMs: parseLastAnswerMs(
+        unlessFalse(options.lastAnswerMs) ?? this.#parts.delays.lastAnswerMs,
+      ),
     };
     return this.#lead(
       'withLeader',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddressMap } from './address-map.ts';
-import { parseAllowTargets, Targets } from './targets.ts';
+import { Targets } from './targets.ts';
 import { Fleet } from '../test-support/fleet.ts';
 
 test('a map is an object, a Map or a text', () => {
@@ -56,6 +56,9 @@ test('a key in another letter case is not applied, and causes one warning', (con
   assert.match(String(warnings.calls[0]?.arguments[0]), /Web:1 is ignored.*write web:1$/);
 });
 
-test('false counts as not given for allowTargets too', () => {
-  assert.equal(parseAllowTargets(false), undefined);
+test('false counts as not given for other options too', async () => {
+  const names = 'addressMap allowTargets timeoutMs hedgeDelayMs lastAnswerMs http'.split(' ');
+  await using fleet = new Fleet(Object.fromEntries(names.map((name) => [name, false])));
+  await fleet.start();
+  assert.equal(await fleet.client.withLeader(() => 1, { lastAnswerMs: false as never }), 1);
 });

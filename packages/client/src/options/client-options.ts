@@ -163,15 +163,16 @@ export function parseElection(name: unknown): ElectionName {
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
 export function parseDelays(options: Partial<Delays>): Delays {
   const delay = (field: keyof Delays, min: number): number =>
-    checked(() => takeDuration(options[field] ?? defaults[field], field, min));
+    checked(() => takeDuration(unlessFalse(options[field]) ?? defaults[field], field, min));
   const delays = {
     timeoutMs: delay('timeoutMs', 1),
-    cacheMs: delay('cacheMs', 0),
+    // `cacheMs: false` switches the cache off.
+    cacheMs: checked(() => takeDuration(options.cacheMs ?? defaults.cacheMs, 'cacheMs', 0)),
     attemptTimeoutMs: delay('attemptTimeoutMs', 1),
     hedgeDelayMs: delay('hedgeDelayMs', 1),
     backoffBaseMs: delay('backoffBaseMs', clientLimits.backoffMinMs),
     backoffCapMs: delay('backoffCapMs', clientLimits.backoffMinMs),
-    lastAnswerMs: parseLastAnswerMs(options.lastAnswerMs ?? defaults.lastAnswerMs),
+    lastAnswerMs: delay('lastAnswerMs', 1),
   };
   if (delays.backoffCapMs < delays.backoffBaseMs) {
     throw invalid('backoffCapMs', 'must not be less than backoffBaseMs');
@@ -195,7 +196,7 @@ export function parseCall<Default extends number | undefined>(
 ): { readonly signal: AbortSignal | undefined; readonly timeoutMs: number | Default } {
   return checked(() => {
     const { signal, timeoutMs } = takeObject(options, 'options');
-    const ms = timeoutMs ?? defaultTimeoutMs;
+    const ms = unlessFalse(timeoutMs) ?? defaultTimeoutMs;
     return {
       signal: ifAny(signal, 'signal', takeSignal),
       timeoutMs: ms === undefined ? defaultTimeoutMs : takeDuration(ms, 'timeoutMs', 1),
@@ -223,6 +224,11 @@ function parseMinEpoch(given: WholeNumber | TokenLike): Pick<Requirement, 'minEp
 /** @throws HeraldClientError `INVALID_ARGUMENT` */
 export function parseYesNo(value: unknown, field: string): boolean {
   return checked(() => takeYesNo(value, field));
+}
+
+/** `false` counts as not given, because `isWanted && value` produces it. */
+export function unlessFalse<Value>(value: Value | false): Value | undefined {
+  return value === false ? undefined : value;
 }
 
 function takeDuration(value: unknown, field: string, min: number): number {
