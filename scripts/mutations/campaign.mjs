@@ -137,9 +137,15 @@ export const campaign = [
       ['P15.6', 'each forgotten token costs a sign-in', 'repairMs = 900_000', 'repairMs = 0'],
     ],
   ),
-  editsOf('campaign/renewal-report.ts', steadiness, [
-    ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
-  ]),
+  editsOf(
+    'campaign/renewal-report.ts',
+    ['campaign/renewal-report'],
+    [
+      ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
+      ['P15.4', 'a pause hides a hanging etcd', 'waitedMs >= notableMs', 'false'],
+      ['P15.4', 'a blocked process waits for etcd', ' && lateMs < notableMs', ''],
+    ],
+  ),
   editsOf(
     'campaign/decide.ts',
     ['campaign/decide'],
@@ -186,7 +192,7 @@ export const campaign = [
       [
         'K1',
         'an unhealthy leader leads on',
-        "this.#ticket?.end('unhealthy', problem.message);",
+        "this.#ticket?.end('unhealthy', problem.message, CheckError.causeOf(problem));",
         ';',
       ],
     ],

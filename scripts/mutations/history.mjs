@@ -21,6 +21,7 @@ export const history = [
     ['P16.3', 'a gap that nobody saw is exact', 'seen === undefined ? 0 : ', ''],
   ]),
   editsOf('history/sightings.ts', written, [
+    ['P16.2', 'a leader that lost its lease gave up in time', 'if (isLate) ', 'if (false) '],
     ['P16.3', 'a vouched record is a sign of life', 'record.issuer !== record.leader.id', 'false'],
   ]),
   editsOf('history/writer.ts', written, [
@@ -31,6 +32,13 @@ export const history = [
       ': (readEntries(value) ?? []);',
     ],
     ['P16.2', 'a takeover is counted before its cause is known', 'readAtMs < untilMs', 'false'],
+    [
+      'P16.2',
+      'a leader that still runs gets no longer wait',
+      'causeWaitsMax: 6',
+      'causeWaitsMax: 1',
+    ],
+    ['P16.2', 'a leader that has left counts as vanished', " || fate === 'left'", ''],
     ['P16.2', 'a crash is counted only from the history', 'hasExpired || seen', 'seen'],
     ['P16.4', 'the history is written at once', 'delayMs: 300', 'delayMs: 1'],
     ['P16.4', 'a flapping leader writes each change', '!rounds.take(clock.nowMs())', 'false'],

@@ -26,6 +26,7 @@ import type { HealthCheck } from './health.ts';
 import { Ticket } from '../term/lease.ts';
 import type { Lease, OnEnd } from '../term/lease.ts';
 import type { PauseKey } from './pause-key.ts';
+import { CheckError } from './health.ts';
 import { Publisher } from './publisher.ts';
 
 /** The state of a candidacy. `waiting` is standby, and `refusing` means that etcd lost its history. */
@@ -251,7 +252,8 @@ export class Campaign {
     const isHandingOver = this.term?.isHandingOver === true;
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
-    if (problem !== undefined && !isHandingOver) this.#ticket?.end('unhealthy', problem.message);
+    if (problem !== undefined && !isHandingOver)
+      this.#ticket?.end('unhealthy', problem.message, CheckError.causeOf(problem));
     if (problem === undefined && !wasHealthy) this.#loop.wake(this.election);
   }
 

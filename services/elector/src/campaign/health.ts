@@ -11,6 +11,7 @@ import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { TroubleLog } from '../report/trouble.ts';
+import type { Cause } from '../term/cause.ts';
 import { isAborted, untilAborted } from '../time/wait.ts';
 
 /** The service to check. */
@@ -32,6 +33,21 @@ export type HealthCheck = (
 
 /** Thrown by a check that was inconclusive. It counts as a timeout. */
 export class NoAnswer extends Error {}
+
+/** Why a service is unhealthy. */
+export class CheckError extends ElectorError {
+  readonly #detail: string;
+
+  /** @param detail Continues "failed check: " in the history. */
+  constructor(message: string, detail: string) {
+    super('UNHEALTHY', message);
+    this.#detail = detail;
+  }
+
+  static causeOf(problem: ElectorError): Cause & { readonly detail: string } {
+    return { code: 'failed-check', detail: #detail in problem ? problem.#detail : problem.message };
+  }
+}
 
 /**
  * Runs the check repeatedly until `signal` aborts, and records failures.
@@ -84,17 +100,17 @@ async function ask(
   signal: AbortSignal,
 ): Promise<FailedCheck | undefined> {
   const { timeoutMs } = pace.health;
-  const finding = (detail: string, isSilence: boolean): FailedCheck => {
-    return { problem: new ElectorError('UNHEALTHY', detail), isSilence };
+  const finding = (what: string, isSilence: boolean, detail = `it ${what}`): FailedCheck => {
+    return { problem: new CheckError(`the health check ${what}`, detail), isSilence };
   };
   try {
     const answering = Promise.resolve().then(() => check({ ...service, signal }));
     const answer = await untilAborted(answering, signal);
-    if (answer === undefined)
-      return finding(`the health check took longer than ${timeoutMs} ms`, true);
-    return answer ? undefined : finding('the health check returned false', false);
+    if (answer === undefined) return finding(`took longer than ${timeoutMs} ms`, true);
+    return answer ? undefined : finding('returned false', false);
   } catch (error) {
     const isSilence = signal.aborted || isInstance(error, NoAnswer);
-    return finding(`the health check failed: ${describeTrouble(error)}`, isSilence);
+    const trouble = describeTrouble(error);
+    return finding(`failed: ${trouble}`, isSilence, trouble);
   }
 }

@@ -2,7 +2,7 @@
  * P15.4: tells the operator why a lease was lost, or nearly lost, and which lease would be safe.
  *
  * Rule P15.4: If a lease is lost, or renewed after more than 60 % of it has passed, a warning names the cause: the
- * process was blocked, or etcd was slow or unreachable.
+ * process was blocked, or etcd was slow or unreachable, or both.
  */
 import { LogThrottle } from '@herald/member';
 import type { Logger } from '@herald/program/log';
@@ -22,23 +22,27 @@ const shares = {
   late: 0.6,
   /** A lease is safe if the age that was seen is no more than this. */
   safe: 0.4,
-  /** A pause of this process, or an answer, that takes this long is named as the cause. */
+  /** A pause of this process, or a wait for etcd, that takes this long is named as a cause. */
   notable: 0.1,
   /** Pauses are the main cause if they add up to this. Shorter ones alone lose no lease (P15). */
   blocked: 0.4,
 };
 
+interface Sleep {
+  readonly fromMs: number;
+  readonly dueMs: number;
+  wokeMs?: number;
+}
+
 export class RenewalReport {
   readonly #lease: Lease;
   readonly #options: ReportOptions;
   readonly #throttle: LogThrottle;
-  /** When the renewer's timer should fire. */
-  #wakeAtMs = Infinity;
-  /** The times at which that timer fired late, since the last successful renewal was sent. */
-  #pauses: { readonly atMs: number; readonly lateMs: number }[] = [];
+  /** The sleeps of the renewer since the last successful renewal was sent. */
+  #sleeps: Sleep[] = [];
+  /** When each renewal after that one was sent. */
+  #sentAtMs: number[] = [];
   #error: unknown;
-  /** How long the last successful renewal took. */
-  #durationMs = 0;
 
   constructor(lease: Lease, options: ReportOptions) {
     this.#lease = lease;
@@ -50,63 +54,115 @@ export class RenewalReport {
     return this.#ageMs > shares.late * this.#lease.ttlMs;
   }
 
-  /** The code names the main cause, and the detail all of them. */
-  get cause(): Cause & { readonly detail: string } {
-    const { ttlMs } = this.#lease;
-    const notableMs = shares.notable * ttlMs;
-    const blockedMs = this.#pauses.reduce((sum, { lateMs }) => sum + lateMs, this.#overdueMs);
-    const hasFailed = this.#error !== undefined && !isElectorError(this.#error, 'ETCD_TIMEOUT');
-    const isRefused = hasFailed && !isElectorError(this.#error, 'ETCD_UNREACHABLE');
-    const causes: string[] = [];
-    if (blockedMs >= notableMs) {
-      causes.push(`this process was blocked for ${Math.round(blockedMs)} ms or more`);
+  /** For the history. The code names the main cause, and the detail continues its text. */
+  get cause(): Cause {
+    const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
+    const stall = `for ${blockedMs} ms or more`;
+    if (!isEtcd || blockedMs >= shares.blocked * this.#lease.ttlMs) {
+      const ofEtcd =
+        this.#error === undefined
+          ? `etcd gave no answer for ${unansweredMs} ms`
+          : this.#describeEtcd(unansweredMs);
+      const also = isEtcd ? `; also, ${ofEtcd}` : '';
+      return { code: 'blocked', detail: `the process stalled ${stall}${also}` };
     }
-    if (hasFailed) {
-      const what = isRefused ? 'refused' : 'was unreachable';
-      causes.push(`etcd ${what} (${describeTrouble(this.#error)})`);
-    }
-    const slowness =
-      this.#durationMs >= notableMs
-        ? `etcd was slow: its last answer took ${Math.round(this.#durationMs)} ms`
-        : `etcd was slow or unreachable: no answer for ${Math.round(this.#ageMs)} ms`;
-    const ofEtcd = isRefused ? 'etcd-refused' : 'etcd-unreachable';
-    return {
-      code: blockedMs >= shares.blocked * ttlMs ? 'blocked' : ofEtcd,
-      detail: causes.length > 0 ? causes.join(', and ') : slowness,
-    };
+    const failure =
+      this.#error === undefined
+        ? `a renewal got no answer for ${unansweredMs} ms`
+        : `a renewal failed (${describeTrouble(this.#error)})`;
+    const also = isBlocked ? `; also, the process stalled ${stall}` : '';
+    return { code: this.#isRefused ? 'etcd-refused' : 'etcd-unreachable', detail: failure + also };
+  }
+
+  /**
+   * For the log: all causes, with the main one first.
+   *
+   * @param isAnswered Whether the oldest open renewal has just succeeded.
+   */
+  describe(isAnswered = false): string {
+    const { blockedMs, isBlocked, isEtcd, unansweredMs } = this.#findings();
+    const causes = [
+      ...(isEtcd ? [this.#describeEtcd(unansweredMs, isAnswered)] : []),
+      ...(isBlocked ? [`this process was blocked for ${blockedMs} ms or more`] : []),
+    ];
+    return (this.cause.code === 'blocked' ? causes.reverse() : causes).join(', and ');
   }
 
   /** A sleep that takes longer than it should shows that the event loop was blocked. */
-  async whileSleeping(delayMs: number, sleep: Promise<void>): Promise<void> {
+  async whileSleeping(delayMs: number, sleeping: Promise<void>): Promise<void> {
     const { clock } = this.#lease;
-    this.#wakeAtMs = clock.nowMs() + delayMs;
-    await sleep;
-    this.#pauses.push({ atMs: clock.nowMs(), lateMs: this.#overdueMs });
-    this.#wakeAtMs = Infinity;
+    const fromMs = clock.nowMs();
+    const sleep: Sleep = { fromMs, dueMs: fromMs + delayMs };
+    this.#sleeps.push(sleep);
+    await sleeping;
+    sleep.wokeMs = clock.nowMs();
   }
 
+  sent(sentAtMs: number): void {
+    this.#sentAtMs.push(sentAtMs);
+  }
+
+  /** A timeout is only a missing answer, and a blocked process causes timeouts, too. */
   failed(error: unknown): void {
-    this.#error = error;
+    if (!isElectorError(error, 'ETCD_TIMEOUT')) this.#error = error;
   }
 
   /** To be called before the lease is extended. */
   succeeded(sentAtMs: number): void {
-    this.#durationMs = this.#lease.clock.nowMs() - sentAtMs;
-    if (this.isLate) this.#warnOfCloseCall();
-    this.#pauses = this.#pauses.filter(({ atMs }) => atMs > sentAtMs);
+    if (this.isLate) this.#warnOfCloseCall(sentAtMs === this.#sentAtMs[0]);
+    this.#sleeps = this.#sleeps.filter(({ wokeMs = Infinity }) => wokeMs > sentAtMs);
+    this.#sentAtMs = this.#sentAtMs.filter((each) => each > sentAtMs);
     this.#error = undefined;
   }
 
   lost(): void {
-    const fields = { cause: this.cause.detail, ttlSeconds: this.#lease.ttlMs / 1_000 };
+    const fields = { cause: this.describe(), ttlSeconds: this.#lease.ttlMs / 1_000 };
     this.#options.logger.warn(fields, `lease lost, because ${fields.cause}`);
   }
 
-  #warnOfCloseCall(): void {
+  /**
+   * A blocked process cannot read an answer. So a missing answer counts against etcd only during sleeps that ended on
+   * time.
+   */
+  #findings() {
+    const nowMs = this.#lease.clock.nowMs();
+    const notableMs = shares.notable * this.#lease.ttlMs;
+    const [askedMs = this.#lease.renewedAtMs] = this.#sentAtMs;
+    let [blockedMs, waitedMs] = [0, 0];
+    for (const { dueMs, fromMs, wokeMs = nowMs } of this.#sleeps) {
+      const lateMs = Math.max(0, wokeMs - dueMs);
+      blockedMs += lateMs;
+      const isWaiting = this.#sentAtMs.length > 0 && fromMs >= askedMs;
+      if (isWaiting && lateMs < notableMs) waitedMs += wokeMs - fromMs - lateMs;
+    }
+    const isBlocked = blockedMs >= notableMs;
+    return {
+      isBlocked,
+      isEtcd: !isBlocked || waitedMs >= notableMs || this.#error !== undefined,
+      blockedMs: Math.round(blockedMs),
+      unansweredMs: Math.round(nowMs - askedMs),
+    };
+  }
+
+  #describeEtcd(unansweredMs: number, isAnswered = false): string {
+    if (this.#error !== undefined) {
+      const what = this.#isRefused ? 'refused' : 'was unreachable';
+      return `etcd ${what} (${describeTrouble(this.#error)})`;
+    }
+    return isAnswered
+      ? `etcd was slow: its last answer took ${unansweredMs} ms`
+      : `etcd was slow or unreachable: no answer for ${unansweredMs} ms`;
+  }
+
+  get #isRefused(): boolean {
+    return this.#error !== undefined && !isElectorError(this.#error, 'ETCD_UNREACHABLE');
+  }
+
+  #warnOfCloseCall(isAnswered: boolean): void {
     const { logger, meter } = this.#options;
     meter.renewedLate();
     if (this.#throttle.admit('late') === undefined) return;
-    const cause = this.cause.detail;
+    const cause = this.describe(isAnswered);
     const leftMs = Math.round(this.#lease.remainingMs());
     const safeTtlSeconds = Math.ceil(this.#ageMs / shares.safe / 1_000);
     const remedy = `a lease of ${safeTtlSeconds} s would be safe (--ttl, ttlSeconds)`;
@@ -115,9 +171,5 @@ export class RenewalReport {
 
   get #ageMs(): number {
     return this.#lease.clock.nowMs() - this.#lease.renewedAtMs;
-  }
-
-  get #overdueMs(): number {
-    return Math.max(0, this.#lease.clock.nowMs() - this.#wakeAtMs);
   }
 }

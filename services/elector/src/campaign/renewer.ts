@@ -88,7 +88,7 @@ export class Renewer {
       } else {
         if (this.#latest.state === 'open' && this.#report.isLate) {
           this.#fail(
-            new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.cause.detail}`),
+            new ElectorError('ETCD_TIMEOUT', `renewing a lease: ${this.#report.describe()}`),
           );
         }
         void this.#renew();
@@ -128,6 +128,7 @@ export class Renewer {
     const sentAtMs = clock.nowMs();
     this.#latest = { sentAtMs, state: 'open' };
     const own = this.#latest;
+    this.#report.sent(sentAtMs);
     this.#progress.notify();
     const limits = { timeoutMs: lease.ttlMs };
     try {

@@ -79,7 +79,13 @@ export function formatEntries(entries: readonly Entry[], replaced = '{}'): strin
   return JSON.stringify({ herald: valueFormat, leaderships: entries.map(formatEntry) });
 }
 
-function formatEntry({ beganMs, end, former, id, token }: Entry): object {
+/** Adds an end to another elector's entry, and keeps the fields that this version does not know. */
+export function withEnd(entry: Entry, end: End): Entry {
+  const ended = { ...entry, end };
+  return { ...ended, stored: { ...entry.stored, end: formatEntry(ended).end } };
+}
+
+function formatEntry({ beganMs, end, former, id, token }: Entry) {
   return {
     token: formatToken(token),
     id,

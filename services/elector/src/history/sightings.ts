@@ -4,11 +4,14 @@ import type { Sighting } from './entries.ts';
 
 /** A sighting, with the signs of a crash. These are not stored. */
 export interface LiveSighting extends Sighting {
-  /** When the leader's last own record expires. */
+  /** When the leader's last own record expires, or when it retracted a record that was about to expire. */
   readonly validUntilMs: number;
   /** Whether the leader's member has restarted since that record, without leaving first. */
   readonly hasRestarted: boolean;
 }
+
+/** A leader that cannot renew its lease retracts its record after this share of the validity, or later. */
+const lateShare = 2 / 3;
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
@@ -42,8 +45,12 @@ export class Sightings {
     seen.id = record.leader.id;
     // A record that another elector has issued only shows that the lease has not run out.
     if (record.issuer !== record.leader.id) return;
-    if (record.validityMs === 0) seen.goneMs ??= issuedMs;
-    else {
+    if (record.validityMs === 0) {
+      seen.goneMs ??= issuedMs;
+      const { heardMs = issuedMs, validUntilMs } = seen;
+      const isLate = issuedMs - heardMs >= lateShare * (validUntilMs - heardMs);
+      if (isLate) seen.validUntilMs = Math.min(validUntilMs, seen.goneMs);
+    } else {
       seen.heardMs = issuedMs;
       seen.validUntilMs = issuedMs + record.validityMs;
       seen.hasRestarted = false;

@@ -5,10 +5,12 @@
  * beside the control loop, and nothing but a shutdown waits for it. A failed write is repeated, and
  * is no trouble of the elector.
  *
- * Rule P16.2: Each leader records its own start, and its end with the cause. Without that end it counts as vanished,
- * and without that start its cause is unknown. Its successor counts the change as unplanned unless the cause is a
- * shutdown, a step-down, a pause or the exit code 0. If the cause is unknown, or the history cannot be read, it counts
- * the change if gossip shows a crash: the leader's record has expired, or its member is gone without having left.
+ * Rule P16.2: Each leader records its own start, and its end with the cause. Without that start its cause is unknown.
+ * Without that end it counts as vanished, unless gossip shows that it gave up in time and did not crash. Its successor
+ * then waits longer, and finally records the cause as unknown. The successor counts the change as unplanned unless the
+ * cause is a shutdown, a step-down, a pause or the exit code 0. If the cause is unknown, or the history cannot be read,
+ * it counts the change if gossip shows a crash: the leader's record has expired, or its member is gone without having
+ * left.
  *
  * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change, in batches, and only
  * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
@@ -21,11 +23,12 @@ import type { CampaignOptions, LeadershipRecorder, LoopOptions } from '../campai
 import type { Ticket } from '../term/lease.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
+import { compareTokens } from '../guard/index.ts';
 import type { Meter } from '../report/meter.ts';
 import { describeCause, isUnplanned } from '../term/cause.ts';
 import type { Cause } from '../term/cause.ts';
 import { Changes, isAborted, Turns } from '../time/wait.ts';
-import { formatEntries, historyKey, mergeEntries, readEntries } from './entries.ts';
+import { formatEntries, historyKey, mergeEntries, readEntries, withEnd } from './entries.ts';
 import type { Entry } from './entries.ts';
 import { causeOf, formerOf } from './list.ts';
 import { describeUnreadable } from './read.ts';
@@ -35,14 +38,23 @@ import type { LiveSighting } from './sightings.ts';
 const timing = {
   /** The pause between a change and its write. The news reaches a large fleet meanwhile. */
   delayMs: 300,
-  /** How long a former leader has to record its cause. One that shuts down does so as its last step. */
-  causeWaitMs: 3_000,
+  /**
+   * How long a former leader has to record its cause, from the successor's first read. One that shuts down does so as
+   * its last step.
+   */
+  causeWaitMs: 2_700,
+  /** How often that wait is granted to a former leader that still runs. Together they outlast `retry.capMs`. */
+  causeWaitsMax: 6,
   retry: { baseMs: 500, capMs: 10_000 },
   /** etcd keeps every written value until it is compacted, so a flapping leader must not write often. */
   rounds: { burst: 60, perSecond: 1 / 30 },
 };
 /** Even keys of the largest size then fit into one request to etcd, which allows 1.5 MB. */
 const keysPerCallMax = 40;
+const unrecorded: Cause = {
+  code: 'unknown',
+  detail: 'the leader did not crash, but could not record the cause',
+};
 
 export interface HistoryWriterOptions
   extends
@@ -68,8 +80,10 @@ interface Takeover {
   readonly seen: LiveSighting | undefined;
   /** Whether the predecessor's last record expired before anybody reported its end. */
   readonly hasExpired: boolean;
-  /** When the predecessor's cause is no longer expected. */
-  readonly untilMs: number;
+  /** How many waits for the predecessor's cause have begun. Only a read begins one, so an outage uses up none. */
+  waits: number;
+  /** When the current wait ends. */
+  untilMs: number;
 }
 
 export class HistoryWriter implements LeadershipRecorder {
@@ -110,7 +124,7 @@ export class HistoryWriter implements LeadershipRecorder {
     this.#entries.set(ticket, entry);
     const notes = this.#note(election, entry);
     const hasExpired = (seen?.goneMs ?? gossip.nowMs()) >= (seen?.validUntilMs ?? Infinity);
-    const open = { entry, seen, hasExpired, untilMs: clock.nowMs() + timing.causeWaitMs };
+    const open = { entry, seen, hasExpired, waits: 0, untilMs: clock.nowMs() };
     notes.unexplained = [...notes.unexplained, open].slice(-limits.leadershipsMax);
     return former?.id;
   }
@@ -242,20 +256,37 @@ export class HistoryWriter implements LeadershipRecorder {
   /** Logs and counts each takeover once, as soon as its cause is recorded or no longer expected. */
   #explain(election: ElectionName, notes: Notes, stored: readonly Entry[], readAtMs: number): void {
     const { changeLevel = 'info', logger, meter } = this.#options;
+    // A cause that the former leader has recorded meanwhile is better than none.
+    notes.unwritten = notes.unwritten.filter(
+      ({ end, token }) => end?.cause !== unrecorded || entryOf(stored, token)?.end === undefined,
+    );
     notes.unexplained = notes.unexplained.filter((takeover) => {
-      const { entry, untilMs } = takeover;
+      const { entry, untilMs, waits } = takeover;
       const former = formerOf(
         mergeEntries(mergeEntries(stored, [entry]), notes.unwritten),
         entry.token,
       );
       if (former === undefined) return false;
       if (former.end === undefined && readAtMs < untilMs) return true;
-      const isUnrecorded = former.beganMs === undefined;
-      const cause: Cause =
-        isUnrecorded && this.#showsCrash(takeover) ? { code: 'vanished' } : causeOf(former);
+      const { goneMs = entry.beganMs, heardMs, id: formerLeaderId } = entry.former ?? {};
+      const fate = this.#fateOf(takeover);
+      const isSeen = formerLeaderId !== undefined && formerLeaderId === former.id;
+      const open = former.end === undefined && isSeen ? entryOf(stored, former.token) : undefined;
+      const waitsMax = open !== undefined && fate === 'runs' ? timing.causeWaitsMax : 1;
+      if (former.end === undefined && waits < waitsMax) {
+        takeover.waits++;
+        takeover.untilMs = readAtMs + timing.causeWaitMs;
+        return true;
+      }
+      let cause = causeOf(former);
+      if (former.beganMs === undefined && fate === 'crashed') cause = { code: 'vanished' };
+      if (open !== undefined && (fate === 'runs' || fate === 'left')) {
+        cause = unrecorded;
+        const end = { cause, earliestMs: heardMs ?? goneMs, atMs: goneMs };
+        notes.unwritten = mergeEntries(notes.unwritten, [withEnd(open, end)]);
+      }
       if (isUnplanned(cause)) meter.tookOverUnplanned(election);
-      const { heardMs, id: formerLeaderId } = entry.former ?? {};
-      if (formerLeaderId === undefined || formerLeaderId !== former.id) return false;
+      if (!isSeen) return false;
       const lastHeardMs = heardMs === undefined ? undefined : entry.beganMs - heardMs;
       const fields = { election, epoch: entry.token.epoch, formerLeaderId, lastHeardMs };
       logger[changeLevel]({ ...fields, cause: describeCause(cause) }, 'took over');
@@ -263,13 +294,19 @@ export class HistoryWriter implements LeadershipRecorder {
     });
   }
 
-  /** A last will ends the lease of a crashed leader at once, so its record does not expire. */
-  #showsCrash({ hasExpired, seen }: Takeover): boolean {
-    if (seen?.heardMs === undefined) return false;
-    if (hasExpired || seen.hasRestarted) return true;
-    const { members } = this.#options.gossip.members();
-    const facts = members.find(({ contact }) => contact.nodeId === seen.id)?.facts;
-    return facts?.status === 'up' && (facts.suspected || facts.reachability === 'unreachable');
+  /**
+   * What gossip shows of the former leader. A last will ends the lease of a crashed leader at once, so its record does
+   * not expire.
+   */
+  #fateOf({ hasExpired, seen }: Takeover): 'crashed' | 'left' | 'runs' | undefined {
+    const { gossip, id } = this.#options;
+    if (seen?.heardMs === undefined) return undefined;
+    if (hasExpired || seen.hasRestarted) return 'crashed';
+    const facts = gossip.members().members.find(({ contact }) => contact.nodeId === seen.id)?.facts;
+    // A member with this elector's id is this process, and not the one that led.
+    if (facts === undefined || seen.id === id) return undefined;
+    if (facts.status !== 'up') return 'left';
+    return facts.suspected || facts.reachability === 'unreachable' ? 'crashed' : 'runs';
   }
 
   #warnOnce(trouble: string): void {
@@ -277,4 +314,8 @@ export class HistoryWriter implements LeadershipRecorder {
     this.#hasWarned = true;
     this.#options.logger.warn({ trouble }, 'the history of leaderships is not written');
   }
+}
+
+function entryOf(entries: readonly Entry[], token: Entry['token']): Entry | undefined {
+  return entries.find((each) => compareTokens(each.token, token) === 0);
 }

@@ -7,12 +7,12 @@
  */
 import type { Logger } from '@herald/program/log';
 import type { Candidacy } from '../candidacy.ts';
-import { healthOf } from '../campaign/health.ts';
+import { CheckError, healthOf } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
 import type { Term } from '../term/term.ts';
 import { processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { ElectorError } from '../errors.ts';
+import type { ElectorError } from '../errors.ts';
 
 /**
  * How long an elector stays out after this many failures in a row, unless the election has no other
@@ -64,7 +64,12 @@ export class CommandCheck {
     this.#failureCount++;
     // Begin the hand-over before reporting the failure, so that the leadership outlasts the command
     // (P1.10).
-    const ended = term.handOver({ ending: 'unhealthy', reason: problem.message, waitsFor: 'none' });
+    const ended = term.handOver({
+      ending: 'unhealthy',
+      reason: problem.message,
+      cause: CheckError.causeOf(problem),
+      waitsFor: 'none',
+    });
     candidacy.reportHealth(problem);
     await ended;
 
@@ -97,7 +102,10 @@ export class CommandCheck {
         const when = hasStarted
           ? 'its command was killed'
           : `its command was killed, because it did not serve within ${this.#startTimeoutMs / 1_000} s (--start-timeout)`;
-        return new ElectorError('UNHEALTHY', `${problem.message}; ${when}`);
+        return new CheckError(
+          `${problem.message}; ${when}`,
+          `${CheckError.causeOf(problem).detail}; ${when}`,
+        );
       } else if (!hasStarted && processClock.nowMs() >= warnAtMs) {
         warnAtMs = Infinity;
         const fields = { election: candidacy.election, trouble: problem.message };

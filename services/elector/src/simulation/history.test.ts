@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
 import { parseElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
+import { ElectorError } from '../errors.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
@@ -39,10 +40,18 @@ const ends: readonly (readonly [cause: RegExp, isPlanned: boolean, act: (scene: 
     [/^step-down: tired$/, true, ({ a }) => a.call(() => candidacyOf(a).stepDown('tired'))],
     [/^pause by alice$/, true, ({ a }) => a.call((runtime) => runtime.pause('alice'))],
     [/^vanished$/, false, ({ a }) => a.crash(Infinity)],
-    [/^event loop blocked: .* \d+ ms/, false, ({ a }) => a.life.process.pause(6_000)],
-    [/^etcd unreachable: /, false, ({ a }) => a.network.disturb(() => lost, 6_000)],
     [
-      /^revoked in etcd: /,
+      /^event loop blocked: the process stalled for \d+ ms or more$/,
+      false,
+      ({ a }) => a.life.process.pause(6_000),
+    ],
+    [
+      /^etcd unreachable: a renewal got no answer for \d+ ms$/,
+      false,
+      ({ a }) => a.network.disturb(() => lost, 6_000),
+    ],
+    [
+      /^revoked in etcd: the (lease|leader's key) was gone$/,
       false,
       ({ world: { etcd, lines } }) => {
         const { leaseId } = lines.of(election)[0]!;
@@ -74,6 +83,74 @@ test('P16.2: a planned change is not counted although its cause is recorded afte
   await untilLeads(world, b);
   await world.run(10_000);
   assert.equal(b.unplannedCount, 0);
+});
+
+describe('P16.2: just before an outage of etcd', () => {
+  /** The former leader gets back to etcd `lateMs` after its successor. */
+  async function afterOutage(act: (scene: Scene) => unknown, lateMs: number) {
+    const lines: string[] = [];
+    const scene = await threeInLine({ ttlSeconds: 15, log: (_, line) => lines.push(line) });
+    const { a, b, world } = scene;
+    await world.run(2_000);
+    act(scene);
+    await untilLeads(world, b, 20_000);
+    a.network.disturb(() => lost, 8_000 + lateMs);
+    world.etcd.stop(8_000);
+    await world.run(60_000);
+    const [first] = await historyAt(world, b);
+    const logged = lines.find((line) => line.includes('took over')) ?? '';
+    return { count: b.unplannedCount, logged, summary: first?.end?.summary ?? '' };
+  }
+
+  const stepDown = ({ a }: Scene) => a.call(() => candidacyOf(a).stepDown());
+  const unknown = /^unknown: the leader did not crash/;
+  const changes: Record<string, readonly [(scene: Scene) => unknown, number, RegExp, number]> = {
+    'a step-down': [stepDown, 8_000, /^step-down$/, 0],
+    'a step-down of a leader that stays cut off': [stepDown, 100_000, unknown, 0],
+    'a step-down whose cause comes after the wait': [stepDown, 35_000, /^step-down$/, 0],
+    'a pause': [({ a }) => a.call((runtime) => runtime.pause()), 8_000, /^pause$/, 0],
+    'a shutdown': [
+      ({ a }) => {
+        a.network.disturb((call) => (writesHistory(call) ? lost : {}));
+        a.call((runtime) => runtime.close(undefined, planned));
+      },
+      0,
+      unknown,
+      0,
+    ],
+    'a failed check': [
+      ({ a }) => candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'no disk')),
+      8_000,
+      /^failed check: no disk$/,
+      1,
+    ],
+    'a crash': [({ a }) => a.crash(Infinity), 0, /^vanished$/, 1],
+    'a loss of etcd': [({ a }) => a.network.disturb(() => lost), 100_000, /^vanished$/, 1],
+  };
+  for (const [name, [act, lateMs, expected, unplanned]] of Object.entries(changes)) {
+    test(`${name} is recorded as ${expected.source}, and counts ${unplanned}`, async () => {
+      const { count, logged, summary } = await afterOutage(act, lateMs);
+      assert.match(summary, expected);
+      assert.equal(count, unplanned);
+      assert.match(logged, /took over/);
+      assert.equal(logged.includes('vanished'), summary === 'vanished');
+    });
+  }
+});
+
+test('P16.2: the detail of a failed check does not repeat its cause', async () => {
+  const world = new World();
+  let isSick = false;
+  const a = await join(world, 'a', {
+    health: () => {
+      if (isSick) throw new Error('no disk');
+      return true;
+    },
+  });
+  await untilLeads(world, a);
+  isSick = true;
+  await world.run(5_000);
+  assert.deepEqual(await causesAt(world, a), ['a: failed check: no disk']);
 });
 
 describe('P16.2: without a history that can be read', () => {

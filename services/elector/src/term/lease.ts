@@ -21,22 +21,35 @@ import { ElectorError } from '../errors.ts';
 import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
 import type { Cause, CauseCode } from './cause.ts';
 
-/** Why a ticket (an attempt to lead) ended: its wording in the log, and its cause in the history. */
+type Wording = readonly [text: string, code: CauseCode, detail?: string];
+
+/**
+ * Why a ticket (an attempt to lead) ended: its wording in the log, its cause in the history, and a detail if that
+ * cause stands for several endings.
+ */
 const endings = {
   deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
-  'lease-lost': ['etcd no longer knows the lease', 'revoked'],
-  'key-lost': ['the key is gone from etcd', 'revoked'],
-  'key-stays': ['the lease was given up because deleting old keys kept failing', 'etcd-refused'],
-  'set-aside': ['etcd refuses this election', 'etcd-refused'],
+  'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],
+  'key-lost': ['the key is gone from etcd', 'revoked', "the leader's key was gone"],
+  'key-stays': [
+    'the lease was given up because deleting old keys kept failing',
+    'etcd-refused',
+    'old keys could not be deleted, so the leader gave up its lease',
+  ],
+  'set-aside': [
+    'etcd refuses this election',
+    'etcd-refused',
+    "the election's keys could not be read or written",
+  ],
   'history-lost': ["etcd's history was lost", 'etcd-restored'],
   'lineage-raised': ['the lineage was raised', 'etcd-restored'],
-  succeeded: ['a successor leads', 'revoked'],
+  succeeded: ['a successor leads', 'revoked', 'a successor was already leading'],
   unhealthy: ['unhealthy', 'failed-check'],
   'stepped-down': ['stepped down', 'step-down'],
   paused: ['the elector is paused', 'pause'],
   refused: ['the cluster refuses the elector', 'cluster-refused'],
   closing: ['the elector is closing', 'shutdown'],
-} as const satisfies Readonly<Record<string, readonly [string, CauseCode]>>;
+} as const satisfies Readonly<Record<string, Wording>>;
 
 export type Ending = keyof typeof endings;
 
@@ -281,10 +294,8 @@ export class Ticket {
 
   #causeOf(ending: Ending, detail: string): Cause {
     if (ending === 'deadline') return this.lease.whyLate();
-    const [text, code] = endings[ending];
-    // These causes stand for several endings each.
-    const isVague = code === 'revoked' || code === 'etcd-refused';
-    return { code, detail: isVague ? text : detail };
+    const [, code, fixed]: Wording = endings[ending];
+    return { code, detail: fixed ?? detail };
   }
 }
 
