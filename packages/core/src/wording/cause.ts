@@ -30,6 +30,8 @@ function reword(label: string, blocked: string | undefined, rest: string): strin
     .replace(repetition, '$1$2')
     .replace(/^etcd was slow: its/, 'the')
     .replace(/^etcd refuses this election$/, "the election's keys could not be read or written");
-  const main = detail === '' ? label : `${label}: ${detail}`;
+  // The text of an error begins with the endpoint: "etcd at http://…".
+  const main =
+    detail === '' ? label : `${label}: ${detail}`.replace(/^([^:]+): etcd at /, '$1 at ');
   return blocked === undefined ? main : `${main}; also, the process was ${blocked}`;
 }

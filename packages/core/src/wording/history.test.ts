@@ -36,6 +36,8 @@ test('a stored cause names the main party first, and once', () => {
   const blocked = 'this process was blocked for 1747 ms or more';
   const also = 'also, the process was blocked for 1.7 s or more';
   const causes = {
+    'etcd unreachable: etcd was unreachable (etcd at http://e: x)':
+      'etcd unreachable at http://e: x',
     'etcd unreachable': 'etcd unreachable',
     'etcd unreachable: etcd was unreachable (no route (x))': 'etcd unreachable: no route (x)',
     'etcd unreachable: etcd was unreachable (cut sho': 'etcd unreachable: cut sho',

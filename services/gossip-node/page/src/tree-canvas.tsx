@@ -60,7 +60,7 @@ export function TreeCanvas(props: TreeCanvasProps): VNode {
       <canvas
         ref={canvas}
         role="img"
-        aria-label={`${dots.length} members, arranged by the path of the news. The table has the same data.`}
+        aria-label={`${dots.length} members, arranged by the path of the update. The table has the same data.`}
         onPointerMove={point}
         onPointerDown={point}
         // Only a mouse hides the details when it leaves. A finger leaves right after a tap, and the

@@ -270,7 +270,7 @@ export class TreePainter {
       context.strokeText(name, x, y);
       context.fillText(name, x, y);
     };
-    const taken = isNamed ? [...places.values()] : [];
+    const taken = isNamed ? [...places.values()] : [this.#centre];
     const leader = this.#scene.dots.find(({ ring }) => ring === 0);
     if (leader !== undefined) {
       context.font = `600 13px ${font}`;

@@ -62,7 +62,7 @@ export function TreePanel({ members, roles, query, facts }: TreePanelProps): VNo
         {census !== undefined && !isOld && (
           <p class="wave">
             {waveMs === undefined ? (
-              `The news travelled: ${describeWave(wave)}`
+              `The update spread: ${describeWave(wave)}`
             ) : (
               <span aria-hidden="true">{describeReplay(wave, waveMs)}</span>
             )}

@@ -163,6 +163,26 @@ describe('the timeline', () => {
     ]);
   });
 
+  test('does not blame the loss of a member for an end after which it has led again', () => {
+    const timeline = start();
+    timeline.applied(leads(1_000, 'a', 1n));
+    timeline.applied(leads(6_000, 'a', 2n));
+    timeline.memberChanged(view('a', dead), view('a'), 7_000);
+    const blamed = timeline.events(10_000).filter(({ cause }) => cause !== undefined);
+    assert.deepEqual(
+      blamed.map(({ kind, epoch }) => [kind, epoch]),
+      [['expired', '2']],
+    );
+  });
+
+  test('does not take a late retraction for the return of its leader', () => {
+    const timeline = start();
+    timeline.applied(leads(1_000, 'a', 1n));
+    timeline.applied(leads(5_000, 'a', 1n, 0));
+    const kinds = timeline.events(6_000).map(({ kind }) => kind);
+    assert.deepEqual(kinds, ['leader', 'expired']);
+  });
+
   test('has the time since the former leader was heard, which vouching does not shorten', () => {
     const timeline = start();
     timeline.applied(claim(1_000, 'a', 1n));

@@ -148,6 +148,8 @@ export class Timeline {
       before.untilMs = untilMs;
       return;
     }
+    // A late retraction is a record that has already expired, so its leader has not returned.
+    if (isSameEpoch && untilMs <= appliedAtMs) return;
     const leaderId = record.leader.id;
     const sinceMs = isSameEpoch ? before.sinceMs : issuedMs;
     const isFirstRecord =
@@ -212,12 +214,16 @@ export class Timeline {
 
   /**
    * If this member's leadership ended a moment ago, adds the cause to the event that recorded the
-   * end.
+   * end. If the member has led again since then, its loss does not explain that end.
    */
   #explain(nodeId: string, cause: string, nowMs: number): void {
-    for (const entry of this.#entries) {
-      const isRecent = nowMs - entry.atMs <= causeGapMsMax;
-      if (entry.endedLeaderId !== nodeId || !isRecent || entry.event.cause !== undefined) continue;
+    const ledAgain = new Set<string | undefined>();
+    for (const entry of this.#entries.toReversed()) {
+      if (nowMs - entry.atMs > causeGapMsMax) return;
+      const { election, kind, leaderId } = entry.event;
+      if (kind === 'leader' && leaderId === nodeId) ledAgain.add(election);
+      if (entry.endedLeaderId !== nodeId || ledAgain.has(election)) continue;
+      if (entry.event.cause !== undefined) continue;
       entry.event = { ...entry.event, cause };
     }
   }
