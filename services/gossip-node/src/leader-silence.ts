@@ -9,8 +9,8 @@ export class LeaderSilence {
   #leader: { readonly id: NodeId; readonly version: Version } | undefined;
   /** When the last leader issued its last own record. Undefined if this member has seen none. */
   #heardMs: number | undefined;
-  /** When the last own record that names that leader expires. */
-  #claimedUntilMs = -Infinity;
+  /** From when that leader counts as silent. Infinite if it has retracted its record in time. */
+  #silentFromMs = -Infinity;
   #isVouchedFor = false;
   /** When the last record expires. Undefined before the first one. */
   #validUntilMs: number | undefined;
@@ -23,9 +23,9 @@ export class LeaderSilence {
     return this.#heardMs === undefined ? undefined : Math.round(nowMs - this.#heardMs);
   }
 
-  /** Whether the last leader's own record was still valid at this time. */
-  wasPresentAt(atMs: number): boolean {
-    return atMs < this.#claimedUntilMs;
+  /** Whether the last leader's own record has expired, or another elector had to vouch for it. */
+  isSilent(nowMs: number): boolean {
+    return nowMs >= this.#silentFromMs;
   }
 
   /**
@@ -49,7 +49,7 @@ export class LeaderSilence {
     if (!isSame && record.kind === 'leader') {
       this.#leader = { id: record.leader.id, version: record.version };
       this.#heardMs = undefined;
-      this.#claimedUntilMs = -Infinity;
+      this.#silentFromMs = -Infinity;
     }
     const issuedMs = appliedAtMs - ageAtApplyMs;
     const validityMs = record.kind === 'leader' ? record.validityMs : 0;
@@ -57,8 +57,12 @@ export class LeaderSilence {
     const isOwn = record.issuer === this.#leader?.id;
     // A leader that retracts its record in time has led until then. One that does so late was blocked or has restarted.
     const isTimely = isSame && !hasExpired && !this.#isVouchedFor;
-    if (isOwn && (validityMs > 0 || isTimely)) this.#heardMs = issuedMs;
-    if (isOwn && validityMs > 0) this.#claimedUntilMs = issuedMs + validityMs;
+    if (isOwn && (validityMs > 0 || isTimely)) {
+      this.#heardMs = issuedMs;
+      this.#silentFromMs = validityMs > 0 ? issuedMs + validityMs : Infinity;
+    } else if (validityMs > 0) {
+      this.#silentFromMs = Math.min(this.#silentFromMs, issuedMs);
+    }
     this.#isVouchedFor = !isOwn;
     this.#validUntilMs = Math.max(appliedAtMs, issuedMs + validityMs);
   }

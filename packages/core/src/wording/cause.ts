@@ -6,11 +6,17 @@
 import { formatSpan } from './time.ts';
 
 const lostLease =
-  /^(etcd unreachable|refused by etcd|event loop blocked): (?:this process was (blocked for \d+ ms or more)(?:, and |$))?(.*)$/s;
+  /^(etcd unreachable|refused by etcd|revoked in etcd|event loop blocked): (?:this process was (blocked for \d+ ms or more)(?:, and |$))?(.*)$/s;
 
 /** Details that begin by repeating their label. One that was cut short has lost its closing bracket. */
 const repetition =
   /^etcd (?:was unreachable|refused) \((.*?)\)?$|^etcd was slow or unreachable: (.*)$/s;
+
+const rewordings = new Map([
+  ['etcd refuses this election', "the election's keys could not be read or written"],
+  ['etcd no longer knows the lease', 'the lease was gone'],
+  ['the key is gone from etcd', "the leader's key was gone"],
+]);
 
 export function formatCause(summary: string): string {
   const [, label, blocked, rest = ''] = lostLease.exec(summary) ?? [];
@@ -26,10 +32,9 @@ function reword(label: string, blocked: string | undefined, rest: string): strin
   if (label === 'event loop blocked' && blocked !== undefined) {
     return rest === '' ? `event loop ${blocked}` : `event loop ${blocked}; also, ${rest}`;
   }
-  const detail = rest
+  const detail = (rewordings.get(rest) ?? rest)
     .replace(repetition, '$1$2')
-    .replace(/^etcd was slow: its/, 'the')
-    .replace(/^etcd refuses this election$/, "the election's keys could not be read or written");
+    .replace(/^etcd was slow: its/, 'the');
   // The text of an error begins with the endpoint: "etcd at http://…".
   const main =
     detail === '' ? label : `${label}: ${detail}`.replace(/^([^:]+): etcd at /, '$1 at ');

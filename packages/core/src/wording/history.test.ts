@@ -38,6 +38,7 @@ test('a stored cause names the main party first, and once', () => {
   const causes = {
     'etcd unreachable: etcd was unreachable (etcd at http://e: x)':
       'etcd unreachable at http://e: x',
+    'revoked in etcd: etcd no longer knows the lease': 'revoked in etcd: the lease was gone',
     'etcd unreachable': 'etcd unreachable',
     'etcd unreachable: etcd was unreachable (no route (x))': 'etcd unreachable: no route (x)',
     'etcd unreachable: etcd was unreachable (cut sho': 'etcd unreachable: cut sho',

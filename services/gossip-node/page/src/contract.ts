@@ -105,8 +105,8 @@ export interface PastEvent {
   /** Counts from the former leader's last own record. */
   readonly unheardMs?: number;
   /**
-   * Set if the former leadership ended before its leader's own record expired, as in a hand-over. `unheardMs` then
-   * includes the ordinary time between two renewals, which is no outage.
+   * Set if the former leader retracted its record, or was succeeded, before it fell silent, as in a hand-over.
+   * `unheardMs` can then include the ordinary time between two renewals, which is no outage.
    */
   readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when the node learnt of it. */

@@ -174,7 +174,7 @@ function KnowledgeSummary({
           {knowing.toLocaleString('en')} of {counted(all, 'member')} know {news}
         </strong>
       ) : (
-        <p>The last news was {news}.</p>
+        <p>The last update was {news}.</p>
       )}
       {reasons.map((reason) => {
         const names = missing.filter(({ why }) => why === reason).map(({ id }) => id);

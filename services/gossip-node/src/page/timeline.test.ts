@@ -175,6 +175,15 @@ describe('the timeline', () => {
     );
   });
 
+  test('does not take a crash for a hand-over if a vouched record expires before the own one', () => {
+    const timeline = start();
+    timeline.applied(claim(1_000, 'a', 1n));
+    timeline.applied(claim(3_000, 'a', 1n, { issuer: 'b', validityMs: 960 }));
+    timeline.applied(claim(4_300, 'b', 2n));
+    const { endedInTime, unheardMs } = timeline.events(4_300).at(-1) ?? {};
+    assert.deepEqual([unheardMs, endedInTime], [3_300, undefined]);
+  });
+
   test('does not take a late retraction for the return of its leader', () => {
     const timeline = start();
     timeline.applied(leads(1_000, 'a', 1n));

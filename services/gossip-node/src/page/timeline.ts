@@ -43,7 +43,7 @@ export interface TimelineEvent {
   readonly withoutLeaderMs?: number;
   /** The time since the former leader's last own record. */
   readonly unheardMs?: number;
-  /** Set if the former leadership ended before its leader's own record expired. */
+  /** Set if the former leader retracted its record, or was succeeded, before it fell silent. */
   readonly endedInTime?: true;
   /** Set if this state began earlier, and `at` is only when this member learnt of it. */
   readonly beganEarlier?: true;
@@ -171,8 +171,8 @@ export class Timeline {
       isFirst || endedMs === undefined ? undefined : Math.round(appliedAtMs - endedMs);
     const unheardMs = isSameEpoch ? undefined : this.unheardMs(election, appliedAtMs);
     const beganEarlier = (before === undefined && !sawStart) || undefined;
-    const wasPresent = this.#silences.get(election)?.wasPresentAt(endedMs ?? appliedAtMs);
-    const endedInTime = (!isSameEpoch && wasPresent === true) || undefined;
+    const wasSilent = this.#silences.get(election)?.isSilent(appliedAtMs) ?? true;
+    const endedInTime = (!isSameEpoch && !wasSilent) || undefined;
     const times = { withoutLeaderMs, unheardMs, endedInTime, beganEarlier };
     const event = { ...this.#facts(election), kind: 'leader', ...times } as const;
     this.#add(appliedAtMs, isSameEpoch ? undefined : before?.leaderId, event);
