@@ -85,6 +85,41 @@ test('P16.2: a planned change is not counted although its cause is recorded afte
   assert.equal(b.unplannedCount, 0);
 });
 
+/** Changes what the machine's gossip shows of all other members. */
+function showFacts(
+  { life: { gossip } }: Machine,
+  facts: { status: 'left' } | { suspected: true },
+): void {
+  const list = gossip.members();
+  const members = list.members.map((each) => ({
+    ...each,
+    facts: each.facts && { ...each.facts, ...facts },
+  }));
+  gossip.members = () => ({ ...list, members });
+}
+
+test("P16.2: the successor's own writes do not shorten its wait for a suspected leader's cause", async () => {
+  const { a, b, world } = await threeInLine();
+  showFacts(b, { suspected: true });
+  a.network.disturb((call) => (writesHistory(call) ? { requestMs: 1_000 } : {}));
+  a.call(() => candidacyOf(a).stepDown());
+  await untilLeads(world, b);
+  b.call(() => candidacyOf(b).stepDown(), 500);
+  await world.run(10_000);
+  assert.equal(b.unplannedCount, 0);
+});
+
+test('P16.2: a leader that loses etcd for good is counted, although it retracts its record and still runs', async () => {
+  // The retraction comes before the record's expiry only at some points of the renewer's beat.
+  for (let startMs = 0; startMs < 10_000; startMs += 2_500) {
+    const { a, b, world } = await threeInLine({ ttlSeconds: 30 });
+    await world.run(startMs);
+    a.network.disturb(() => lost);
+    await world.run(70_000);
+    assert.equal(b.unplannedCount, 1);
+  }
+});
+
 describe('P16.2: just before an outage of etcd', () => {
   /** The former leader gets back to etcd `lateMs` after its successor. */
   async function afterOutage(act: (scene: Scene) => unknown, lateMs: number) {
@@ -110,7 +145,8 @@ describe('P16.2: just before an outage of etcd', () => {
     'a step-down whose cause comes after the wait': [stepDown, 35_000, /^step-down$/, 0],
     'a pause': [({ a }) => a.call((runtime) => runtime.pause()), 8_000, /^pause$/, 0],
     'a shutdown': [
-      ({ a }) => {
+      ({ a, b }) => {
+        showFacts(b, { status: 'left' });
         a.network.disturb((call) => (writesHistory(call) ? lost : {}));
         a.call((runtime) => runtime.close(undefined, planned));
       },
@@ -122,6 +158,18 @@ describe('P16.2: just before an outage of etcd', () => {
       ({ a }) => candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'no disk')),
       8_000,
       /^failed check: no disk$/,
+      1,
+    ],
+    'a crash with a last will': [
+      ({ a, b, world: { etcd, lines } }) => {
+        showFacts(b, { suspected: true });
+        a.crash(Infinity);
+        const { leaseId } = lines.of(election)[0]!;
+        lines.take((each) => each.leaseId === leaseId);
+        etcd.revoke(leaseId);
+      },
+      0,
+      /^vanished$/,
       1,
     ],
     'a crash': [({ a }) => a.crash(Infinity), 0, /^vanished$/, 1],
