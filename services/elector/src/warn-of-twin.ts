@@ -17,11 +17,11 @@ export function warnOfTwin(elector: Elector, isNamedByCertificate: boolean, warn
     if (member.hasTwin || inEtcd?.id === id) {
       const problem = `another running elector has the id ${id}, so callers and operators cannot tell them apart`;
       const shared = 'the folder that "herald certs" writes without --elector';
-      if (isNamedByCertificate) warn('keys', `${problem}; give all copies ${shared}`);
-      else warn('id', `${problem}; give each copy its own id, or its own host name`);
+      if (isNamedByCertificate) warn('keys', `${problem}; give all replicas ${shared}`);
+      else warn('id', `${problem}; give each replica its own id, or its own host name`);
     } else if (inEtcd !== undefined) {
       const problem = `elector ${inEtcd.id} also advertises ${member.address}`;
-      warn('advertise', `${problem}; give each copy its own address, or use own-address`);
+      warn('advertise', `${problem}; give each replica its own address, or use own-address`);
     } else return;
     clearInterval(timer);
   };

@@ -97,7 +97,7 @@ export class LeadershipLoops {
     term.idleBecause = problem;
     if (problem === undefined) return;
     this.#warn(
-      `${problem}, but still leads. No other copy does the work until it calls stepDown() or close()`,
+      `${problem}, but still leads. No other replica does the work until it calls stepDown() or close()`,
     );
   }
 

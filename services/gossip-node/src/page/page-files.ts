@@ -37,7 +37,7 @@ const encodings = [
 ] as const;
 
 const notBuilt =
-  'Herald is running, but its page was not built. In a clone of the repository, run: npm run build\n' +
+  'Herald is running, but its web UI was not built. In a clone of the repository, run: npm run build\n' +
   'Everything else works: see /openapi.json\n';
 
 /** Adds `/` and `/assets/…`. Files are read once, at the first request. */
