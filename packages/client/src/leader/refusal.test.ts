@@ -12,7 +12,7 @@ const setBack =
 async function follow(f: Fixture, record: LeaderRecord): Promise<string[]> {
   const troubles: string[] = [];
   f.network.at('a:1').hold(record);
-  f.client.watchLeader({ onTrouble: ({ message }) => troubles.push(message) });
+  f.client.watchLeader({ onTrouble: ({ code, message }) => troubles.push(`${code}: ${message}`) });
   await f.clock.advance(5_000);
   return troubles;
 }
@@ -31,7 +31,8 @@ for (const [name, before, after, code, lineage] of [
   ['a former leader of the same epoch', claim(2, { renewal: 90 }), claim(2), 'EXPIRED', 1],
   ['a later lineage', { ...claim(2), version: version(2, 2, 0, 3) }, claim(9), 'EXPIRED', 4],
 ] as const) {
-  test(`a client that knows ${name} from a lost etcd names the cause and the remedy`, async () => {
+  test(`a client that knows ${name} from a lost etcd names the cause and the remedy`, async (t) => {
+    const emitWarning = t.mock.method(process, 'emitWarning', () => undefined);
     await using f = fixture({ seeds: ['a:1'], timeoutMs: 5_000 });
     const troubles = await follow(f, before);
     f.network.at('a:1').hold(after);
@@ -46,7 +47,9 @@ for (const [name, before, after, code, lineage] of [
       setBack,
     );
     assert.match(await failure(f, f.client.fetch('/')), setBack);
-    assert.equal(troubles.filter((each) => setBack.test(each)).length, 1);
+    assert.equal(troubles.filter((each) => each.startsWith(code)).length, 1);
+    const warnings = emitWarning.mock.calls.map(({ arguments: [text] }) => String(text));
+    assert.equal([...troubles, ...warnings].filter((each) => setBack.test(each)).length, 1);
 
     f.network.at('a:1').hold({ ...vacancy(2), version: version(2, 3, 0, lineage) });
     assert.match(await failure(f, f.client.getLeader()), /nobody leads .*members\)$/);

@@ -7,7 +7,7 @@ import { anyLeader, shortfall } from '../leader/belief.ts';
 import { PendingCall } from '../call/call.ts';
 import type { CancelTimer } from '../base/clock.ts';
 import { warn } from '../base/warn.ts';
-import type { HeraldClientError } from '../errors.ts';
+import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
 import { harmless } from '../hooks.ts';
 import type { Followed } from './followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
@@ -15,13 +15,16 @@ import { TimeLimit } from '../call/time-limit.ts';
 /** Longer than a first connection or a change of leader usually takes. */
 const patienceMs = 2_000;
 
-/** Reports each kind of trouble once, if two checks in a row find no current leader. */
+/**
+ * Reports each code once, if two checks in a row find no current leader. A lost etcd often shows only after its code
+ * was reported. Waiting does not cure it, so it then becomes a process warning.
+ */
 export function reportTrouble(
   followed: Followed,
   onTrouble: (error: HeraldClientError) => void,
 ): CancelTimer {
   const { belief, parts } = followed;
-  const reported = new Set<string>();
+  const reported = new Set<ClientErrorCode | 'set-back'>();
   let wasLeaderless = false;
   let cancel: CancelTimer;
   const check = (): void => {
@@ -31,10 +34,11 @@ export function reportTrouble(
     wasLeaderless = isLeaderless;
     if (!isLeaderless) reported.clear();
     if (error === undefined) return;
-    const kind = `${error.code} ${String(belief.refusal?.kind === 'set-back')}`;
-    if (reported.has(kind)) return;
-    reported.add(kind);
-    harmless('onTrouble', onTrouble)(error);
+    const isSetBack = belief.refusal?.kind === 'set-back';
+    if (!reported.has(error.code)) harmless('onTrouble', onTrouble)(error);
+    else if (isSetBack && !reported.has('set-back')) warnOf(error);
+    reported.add(error.code);
+    if (isSetBack) reported.add('set-back');
   };
   check();
   return () => {
@@ -49,9 +53,12 @@ export function warnOfSilence(followed: Followed): CancelTimer {
   return followed.parts.clock.startTimer(patienceMs, () => {
     if (followed.belief.known !== undefined || warnedOf.has(followed)) return;
     warnedOf.add(followed);
-    const { code, message } = troubleOf(followed);
-    warn(`watchLeader keeps trying: ${code}: ${message}`);
+    warnOf(troubleOf(followed));
   });
+}
+
+function warnOf({ code, message }: HeraldClientError): void {
+  warn(`watchLeader keeps trying: ${code}: ${message}`);
 }
 
 /** The error that `getLeader` would throw after waiting for `patienceMs`. */
