@@ -967,6 +967,7 @@ test('bad command lines end with 2, and name what is wrong', async () => {
       ['leader', 'payments', '--verify', 'true'],
       /true: is not expected here; the election is already given as payments/,
     ],
+    [['status', '--insecure', 'false'], /false: is not expected here/],
     [['leader', 'two words'], /--election.*must start with a letter or digit/],
     [['help', 'leadr'], /leadr is not a command; did you mean leader\?/],
     [['leader', '--join', 'nonsense', '--election', 'payments'], /--join.*must be host:port/],

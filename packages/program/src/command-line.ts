@@ -113,7 +113,12 @@ function takeArgument(
   operands: readonly string[],
   given: SplitArguments['given'],
 ): readonly OptionProblem[] {
-  if (!given.has(flag) && operands.length > 0) given.set(flag, operands.slice(0, 1));
+  const [first] = operands;
+  if (!given.has(flag) && first !== undefined) {
+    // In `--insecure false`, the word was meant for the switch, which would then be on.
+    if (/^(?:true|false)$/i.test(first)) return operands.map(describeOperand);
+    given.set(flag, [first]);
+  }
   const value = given.get(flag)?.at(-1) ?? '';
   const message = `is not expected here; the ${flag.slice('--'.length)} is already given as ${quoteGiven(value)}`;
   return operands
