@@ -7,10 +7,10 @@
  *
  * Rule P16.2: Each leader records its own start, and its end with the cause. Without that start its cause is unknown.
  * Without that end it counts as vanished, unless gossip shows that it gave up in time and did not crash. Its successor
- * then waits longer, and finally records the cause as unknown. The successor counts the change as unplanned unless the
- * cause is a shutdown, a step-down, a pause or the exit code 0. If the cause is unknown, or the history cannot be read,
- * it counts the change if gossip shows a crash: the leader's record has expired, or its member is gone without having
- * left.
+ * then waits longer, and finally records the cause as unknown, unless it had to wait for the lease to end. The
+ * successor counts the change as unplanned unless the cause is a shutdown, a step-down, a pause or the exit code 0. If
+ * the cause is unknown, or the history cannot be read, it counts the change if gossip shows a crash: the leader's record
+ * has expired, or its member is gone without having left.
  *
  * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change, in batches, and only
  * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
@@ -80,6 +80,11 @@ interface Takeover {
   readonly seen: LiveSighting | undefined;
   /** Whether the predecessor's last record expired before anybody reported its end. */
   readonly hasExpired: boolean;
+  /**
+   * Whether this leadership began before that record would have expired. Otherwise the predecessor could not release
+   * its key, and its retraction may as well stand for a failed check or a crashed command.
+   */
+  readonly isPrompt: boolean;
   /** How many waits for the predecessor's cause have begun. Only a read begins one, so an outage uses up none. */
   waits: number;
   /** When the current wait ends. */
@@ -124,7 +129,8 @@ export class HistoryWriter implements LeadershipRecorder {
     this.#entries.set(ticket, entry);
     const notes = this.#note(election, entry);
     const hasExpired = (seen?.goneMs ?? gossip.nowMs()) >= (seen?.validUntilMs ?? Infinity);
-    const open = { entry, seen, hasExpired, waits: 0, untilMs: clock.nowMs() };
+    const isPrompt = gossip.nowMs() < (seen?.validUntilMs ?? Infinity);
+    const open = { entry, seen, hasExpired, isPrompt, waits: 0, untilMs: clock.nowMs() };
     notes.unexplained = [...notes.unexplained, open].slice(-limits.leadershipsMax);
     return former?.id;
   }
@@ -280,7 +286,7 @@ export class HistoryWriter implements LeadershipRecorder {
       }
       let cause = causeOf(former);
       if (former.beganMs === undefined && fate === 'crashed') cause = { code: 'vanished' };
-      if (open !== undefined && (fate === 'runs' || fate === 'left')) {
+      if (open !== undefined && takeover.isPrompt && (fate === 'runs' || fate === 'left')) {
         cause = unrecorded;
         const end = { cause, earliestMs: heardMs ?? goneMs, atMs: goneMs };
         notes.unwritten = mergeEntries(notes.unwritten, [withEnd(open, end)]);

@@ -172,6 +172,15 @@ describe('P16.2: just before an outage of etcd', () => {
       /^vanished$/,
       1,
     ],
+    'a failed check of a leader that is already cut off': [
+      ({ a }) => {
+        a.network.disturb(() => lost);
+        candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'no disk'));
+      },
+      100_000,
+      /^vanished$/,
+      1,
+    ],
     'a crash': [({ a }) => a.crash(Infinity), 0, /^vanished$/, 1],
     'a loss of etcd': [({ a }) => a.network.disturb(() => lost), 100_000, /^vanished$/, 1],
   };
