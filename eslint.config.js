@@ -55,7 +55,7 @@ const arrows = layers.flatMap((layer, level) =>
       patterns.push({ regex: '^etcd3', message: `${name} does not speak to etcd.` });
     }
     return {
-      files: [`**/${name}/src/**/*.{ts,tsx}`],
+      files: [`**/${name}/{src,simulation}/**/*.{ts,tsx}`],
       rules: { '@typescript-eslint/no-restricted-imports': ['error', { patterns }] },
     };
   }),
@@ -72,7 +72,7 @@ const rooms = {
 /**
  * Imports within a package go one way too, including imports of types. Each entry is a folder or a file of `src/`. It
  * may import only itself and the entries of earlier lines, so it cannot import an entry of its own line, or anything
- * that is not listed. Folders that are not shipped, such as `simulation`, are left out and may import every entry.
+ * that is not listed. `test-support` is not shipped, and may import every entry.
  */
 const floors = {
   'packages/client': [
@@ -132,7 +132,7 @@ const floorZones = (folder) =>
  */
 const innerImports = Object.keys({ ...rooms, ...floors }).map((folder) => ({
   files: [`${folder}/src/**/*.ts`],
-  ignores: ['**/*.test.ts', '**/testing/**'],
+  ignores: ['**/*.test.ts', '**/test-support/**'],
   rules: {
     'import-x/no-restricted-paths': [
       'error',
@@ -207,7 +207,7 @@ export default defineConfig([
     '**/coverage/',
     'examples/testing/',
     'scripts/pages/',
-    'scripts/projects/',
+    'integration-tests/packaging/projects/',
   ]),
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   {
@@ -265,14 +265,14 @@ export default defineConfig([
   ...arrows,
   ...innerImports,
   {
-    files: ['**/src/**/*.{ts,tsx}'],
+    files: ['**/{src,simulation}/**/*.{ts,tsx}'],
     ignores: ['**/*.test.ts', '**/test-support/**'],
     rules: { 'import-x/no-extraneous-dependencies': ['error', { includeTypes: true }] },
   },
   {
     // A signal is passed on, and another file may combine it. So code that is shipped has no such signal at all.
     files: ['{packages,services}/*/src/**/*.ts'],
-    ignores: ['**/*.test.ts', '**/{test-support,testing}/**'],
+    ignores: ['**/*.test.ts', '**/test-support/**'],
     rules: {
       'no-restricted-syntax': [
         'error',
@@ -317,7 +317,7 @@ export default defineConfig([
   {
     files: [
       'packages/{testbed,wire,member,client,program,certs,lab}/src/**/*.ts',
-      'services/*/src/**/*.ts',
+      'services/*/{src,simulation}/**/*.ts',
       'bench/src/**/*.ts',
     ],
     rules: { 'no-restricted-properties': ['error', noWallClock] },

@@ -19,12 +19,13 @@ function circleFrom(file, way, isDone) {
 }
 
 const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
-for (const folder of workspaces.filter((path) => existsSync(`${path}/src`))) {
+const folders = [...workspaces.map((path) => `${path}/src`), 'services/elector/simulation'];
+for (const folder of folders.filter(existsSync)) {
   test(`the files of ${folder} have no import cycle`, () => {
     const isDone = new Set();
-    for (const name of readdirSync(`${folder}/src`, { recursive: true })) {
+    for (const name of readdirSync(folder, { recursive: true })) {
       if (!/\.tsx?$/.test(name)) continue;
-      assert.equal(circleFrom(join(folder, 'src', name), [], isDone)?.join('\n  -> '), undefined);
+      assert.equal(circleFrom(join(folder, name), [], isDone)?.join('\n  -> '), undefined);
     }
   });
 }

@@ -15,6 +15,7 @@ import { createInterface } from 'node:readline';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import ts from 'typescript';
 import { mutate, mutations } from './mutations.mjs';
+import { built } from './test-files.mjs';
 
 /** A test file that takes longer hangs. Tests that wait for a condition give up after a minute. */
 const TIMEOUT_MS = 5 * 60_000;
@@ -87,8 +88,8 @@ function lineOf({ verdict, rule, name, detail }) {
   return `${verdict.padEnd(8)} ${rule.padEnd(5)} ${name}\n${' '.repeat(15)}${detail}`;
 }
 
-function built(path) {
-  return join(copy, path.replace('/src/', '/dist/').replace(/\.ts$/, '.js'));
+function inCopy(path) {
+  return join(copy, built(path));
 }
 
 /** As the build does, for one file. */
@@ -123,11 +124,11 @@ function copyTree() {
 
 /** A failure is a kill only if the mutant loads, and the same test file passes without it. */
 async function judge({ file, code, tests, harmless }) {
-  const original = fs.readFileSync(built(file));
-  fs.writeFileSync(built(file), code);
-  const loads = spawnSync(process.execPath, [built(file)], { stdio: 'ignore' }).status === 0;
+  const original = fs.readFileSync(inCopy(file));
+  fs.writeFileSync(inCopy(file), code);
+  const loads = spawnSync(process.execPath, [inCopy(file)], { stdio: 'ignore' }).status === 0;
   const failure = loads ? await firstFailure(tests) : undefined;
-  fs.writeFileSync(built(file), original);
+  fs.writeFileSync(inCopy(file), original);
 
   if (!loads) return { verdict: 'invalid', detail: `${file} does not load` };
   if (failure === undefined) return { verdict: 'survived', detail: harmless ?? 'NEEDS A TEST' };
@@ -150,7 +151,7 @@ async function firstFailure(tests) {
 
 /** The testbed's watchdog ends what a test file has started when that is killed. */
 async function runUntilFailure(test) {
-  running = spawn(process.execPath, ['--test-reporter=tap', built(test)], {
+  running = spawn(process.execPath, ['--test-reporter=tap', inCopy(test)], {
     cwd: copy,
     // Tests shall start the program of the copy.
     env: { ...process.env, HERALD_TEST_PROGRAM: undefined, NODE_EXTRA_CA_CERTS: undefined },

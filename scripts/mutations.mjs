@@ -1,22 +1,39 @@
 /**
- * The edits of `npm run mutate`, which are listed in `mutations/`.
- * Each breaks one rule of docs/SPEC.md: [rule, name, text, replacement]. The text occurs exactly
- * once in its file. A fifth entry says why an edit that survives breaks no promise.
+ * The edits of `npm run mutate`. Each source folder lists its own in a file `mutations.mjs`:
  *
- * The mutation test is a list of edits, each with the promise that it breaks. Each run of the tests takes seconds, and
- * a list says which rules are covered. Refused: StrykerJS, with thousands of mutants.
+ *   { file: 'lease.ts', tests: ['./lease'], edits: [[rule, name, text, replacement]] }
+ *
+ * An edit breaks one numbered rule, and its text occurs exactly once in the file. A fifth entry says why an edit that
+ * survives breaks no promise. `tests` are fast test files without their ending, in the order in which they are run. A path
+ * that does not begin with a dot starts at the root of the repository.
+ *
+ * A list says which rules are covered, and each of its edits takes seconds. Refused: a mechanical tool in CI, because its
+ * thousands of mutants take hours.
  */
 import { readFileSync } from 'node:fs';
-import { campaign } from './mutations/campaign.mjs';
-import { client } from './mutations/client.mjs';
-import { gossip } from './mutations/gossip.mjs';
-import { handOver } from './mutations/hand-over.mjs';
-import { history } from './mutations/history.mjs';
-import { jobs } from './mutations/jobs.mjs';
-import { tools } from './mutations/tools.mjs';
-import { wiring } from './mutations/wiring.mjs';
+import { dirname, join, resolve } from 'node:path';
+import { sourceFiles } from './test-files.mjs';
 
-export const mutations = [campaign, client, gossip, handOver, history, jobs, tools, wiring].flat();
+const listFiles = sourceFiles().filter((path) => /\/src\/(.+\/)?mutations\.mjs$/.test(path));
+
+export const mutations = (await Promise.all(listFiles.map(readList))).flat();
+
+async function readList(path) {
+  const folder = dirname(path);
+  const { lists } = await import(resolve(path));
+  const testPath = (name) => `${name.startsWith('.') ? join(folder, name) : name}.test.ts`;
+  return lists.flatMap(({ edits, file, tests }) => {
+    const paths = { file: join(folder, file), tests: tests.map(testPath) };
+    return edits.map(([rule, name, from, to, harmless]) => ({
+      rule,
+      name,
+      from,
+      to,
+      harmless,
+      ...paths,
+    }));
+  });
+}
 
 /** @returns the source of the file with the edit */
 export function mutate({ rule, name, file, from, to }) {
@@ -24,6 +41,6 @@ export function mutate({ rule, name, file, from, to }) {
   if (parts.length === 2) return parts.join(to);
   throw new Error(
     `the text of the edit "${rule} ${name}" occurs ${parts.length - 1} times in ${file}, and must occur once: ` +
-      'adapt it in scripts/mutations/',
+      `adapt it in ${dirname(file)}/mutations.mjs`,
   );
 }

@@ -1,9 +1,9 @@
 /** The edits of `npm run mutate` still match the code, and cover the rules. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { mutate, mutations } from './mutations.mjs';
+import { sourceFiles } from './test-files.mjs';
 
 test('the text of each edit occurs once in its file, and its tests are fast ones that exist', () => {
   for (const mutation of mutations) {
@@ -27,12 +27,7 @@ const exempt = {
   K9: 'Its test builds the last release, which only a slow test can do.',
 };
 
-const sources = ['packages', 'services', '.']
-  .flatMap((top) => readdirSync(top).map((name) => join(top, name, 'src')))
-  .concat('services/gossip-node/page/src')
-  .filter((folder) => existsSync(folder))
-  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-  .filter((path) => path.endsWith('.ts'));
+const sources = sourceFiles().filter((path) => path.endsWith('.ts'));
 
 test('each rule has an edit or is exempt, and each edit names a rule', () => {
   const items = readFileSync('docs/SPEC.md', 'utf8').match(/^- .*/gm);

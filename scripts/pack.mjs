@@ -38,7 +38,7 @@ const OUT = 'dist-packages';
 
 /** The folders of a package that are needed at run time, and the files in them that are not. */
 const run = ['bin', 'dist', 'generated'];
-const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|testing|simulation|fixtures|stamp)$/;
+const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|simulation|stamp)$/;
 
 /**
  * Matches imports of this repository's packages. They must be rewritten, because these names do not resolve inside a

@@ -10,7 +10,7 @@ import { electorLimits } from '@herald/elector/command';
 import { formatDurationMs, processLimits } from '@herald/program';
 import { certificatesMax, keyFileBytesMax, trustedKeysMax } from '@herald/wire';
 import { format } from 'prettier';
-import { showCluster } from '../integration-tests/dist/support/shown-cluster.js';
+import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
 import { createProgram } from '../packages/cli/dist/program.js';
 import { flagName, valueName } from '../packages/program/dist/command.js';
 import { peerLimits } from '../packages/member/dist/admission.js';

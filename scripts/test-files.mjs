@@ -1,4 +1,4 @@
-/** Finds the test files, and assigns each to one script in `.ci/`. */
+/** Finds the source and test files, and assigns each test file to one script in `.ci/`. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -16,15 +16,15 @@ const SLOW_TESTS = {
     '/first-screen.',
     '/upgrade-older.',
     '/earlier-elector.',
-    'scripts/from-git.',
-    'scripts/projects.',
-    'scripts/testing-page-runners.',
-    'scripts/node-versions.',
+    '/packaging/from-git.',
+    '/packaging/projects.',
+    '/manual/testing-page-runners.',
+    '/packaging/node-versions.',
   ],
 };
 
 /** These take minutes. They start first, so that none is left to run alone at the end. */
-const LONGEST = ['scripts/published.', '/fault-matrix.', '/faults/status/', '/src/day/'];
+const LONGEST = ['/manual/published.', '/fault-matrix.', '/faults/status/', '/src/day/'];
 
 export const ciScripts = ['run', ...Object.keys(SLOW_TESTS)];
 
@@ -33,15 +33,37 @@ export function ciScriptOf(path) {
   return Object.keys(SLOW_TESTS).find((name) => hasAny(path, SLOW_TESTS[name])) ?? 'run';
 }
 
-/** All test files, in the order in which they start. Folders with real processes go first. */
-export function testFiles() {
+/** The folders with code and tests that are no workspace's `src`. */
+const OTHER_FOLDERS = [
+  'services/elector/simulation',
+  'integration-tests/manual',
+  'integration-tests/packaging',
+  'scripts',
+];
+
+/** The paths in all folders with code and tests. Folders with real processes go first. */
+export function sourceFiles() {
   const { workspaces } = JSON.parse(readFileSync('package.json', 'utf8'));
   const folders = new Set(['integration-tests', 'services/elector', ...workspaces.toReversed()]);
+  return [...Array.from(folders, (folder) => join(folder, 'src')), ...OTHER_FOLDERS].flatMap(
+    (folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)),
+  );
+}
+
+/** All test files, in the order in which they start. */
+export function testFiles() {
   const isLong = (path) => path.includes('.slow.') && hasAny(path, LONGEST);
-  return [...Array.from(folders, (folder) => join(folder, 'src')), 'scripts']
-    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
+  return sourceFiles()
     .filter((path) => /\.test\.(ts|mjs)$/.test(path))
     .sort((a, b) => isLong(b) - isLong(a));
+}
+
+/** The file that the build makes of a source file. */
+export function built(path) {
+  return path
+    .replace('/src/', '/dist/')
+    .replace('/elector/simulation/', '/elector/dist/simulation/')
+    .replace(/\.ts$/, '.js');
 }
 
 export function hasAny(path, parts) {

@@ -20,7 +20,7 @@ import { run } from 'node:test';
 import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
-import { ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
+import { built, ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
 import { TestSummary } from './test-summary.mjs';
 
 /**
@@ -40,7 +40,7 @@ const GROUPS = [
   elector('campaign', 'term', 'hand-over', 'guard', 'http'),
   elector('command', 'etcd'),
   elector('.', 'jobs'),
-  elector('history', 'lineage', 'simulation'),
+  [...elector('history', 'lineage'), 'services/elector/simulation'],
   ['packages/member', 'services/gossip-node'],
   elector('last-will', 'run'),
   ['packages/cli', 'packages/certs', 'packages/lab', 'bench'],
@@ -113,10 +113,6 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 // A run that does not reach its summary has failed.
 process.exitCode = 1;
 Readable.from(results()).compose(new spec()).pipe(process.stdout);
-
-function built(path) {
-  return path.replace('/src/', '/dist/').replace(/\.ts$/, '.js');
-}
 
 /** One file for each process to start. */
 function entriesOf(paths) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import type { BenchReport } from './benchmark.ts';
 import { program } from './program.ts';

@@ -9,7 +9,7 @@ import type { Census } from '@herald/page';
 import { createLogger } from '@herald/program/log';
 import { Controls, labNames, LabPage, startLab } from '@herald/lab';
 import type { Lab } from '@herald/lab';
-import { howToGetBrowser, launchBrowser } from '@herald/lab/testing';
+import { howToGetBrowser, launchBrowser } from '@herald/lab/test-support';
 import { drawWave } from './draw-wave.ts';
 
 const timeoutMs = 60_000;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { howToGetBrowser, launchBrowser } from '@herald/lab/testing';
+import { howToGetBrowser, launchBrowser } from '@herald/lab/test-support';
 import { eventually, runProgram, startProgram, temporaryFolder } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import { ownBuild } from '../deploy/earlier-build.ts';

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryFolder } from '@herald/testbed';
-import { showCluster } from '../support/shown-cluster.ts';
+import { showCluster } from '../test-support/shown-cluster.ts';
 import { deployFolder, runTool, whyMissing } from './tools.ts';
 
 test('promtool finds no fault in metrics, alerts and dashboard', async (t) => {

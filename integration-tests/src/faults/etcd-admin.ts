@@ -1,6 +1,6 @@
 /** Administrative operations on the etcd of a fault cluster: filling, compacting and clearing it. */
 import type { EtcdServer } from '@herald/testbed';
-import { connectEtcdPersistently, noSpace } from '../fixtures/etcd-client.ts';
+import { connectEtcdPersistently, noSpace } from '../test-support/programs/etcd-client.ts';
 
 /** Below the 1.5 MiB that etcd takes in one request. */
 const ballastBytes = 1024 * 1024;

@@ -9,8 +9,8 @@
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { clusterKinds } from '../support/cluster.ts';
-import type { Cluster, ClusterKind } from '../support/cluster.ts';
+import { clusterKinds } from '../test-support/cluster.ts';
+import type { Cluster, ClusterKind } from '../test-support/cluster.ts';
 import { runRow } from './fault-row.ts';
 import { faultRows } from './fault-rows.ts';
 import { makeRows } from './make-rows.ts';

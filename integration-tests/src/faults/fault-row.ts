@@ -5,11 +5,11 @@
  */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
-import { election } from '../support/cluster.ts';
-import type { Cluster, ClusterKind, ElectorTraits } from '../support/cluster.ts';
-import { longestVacancyMs } from '../support/leaderships.ts';
-import type { TestProcess } from '../support/test-process.ts';
-import type { Verdict } from '../support/witness.ts';
+import { election } from '../test-support/cluster.ts';
+import type { Cluster, ClusterKind, ElectorTraits } from '../test-support/cluster.ts';
+import { longestVacancyMs } from '../test-support/leaderships.ts';
+import type { TestProcess } from '../test-support/test-process.ts';
+import type { Verdict } from '../test-support/witness.ts';
 
 const writesBeforeMin = 10;
 

@@ -1,7 +1,7 @@
 /** Registers rows of the fault matrix as tests that run one after another on one cluster. */
 import { after, afterEach, before, describe, it } from 'node:test';
-import { Cluster } from '../support/cluster.ts';
-import type { ClusterOptions } from '../support/cluster.ts';
+import { Cluster } from '../test-support/cluster.ts';
+import type { ClusterOptions } from '../test-support/cluster.ts';
 import { assertPromisesHeld, runRow } from './fault-row.ts';
 import type { FaultRow } from './fault-row.ts';
 

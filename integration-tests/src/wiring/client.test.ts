@@ -11,7 +11,7 @@ import { CertificateAuthority } from '@herald/certs';
 import { createClient } from '@herald/client';
 import { splitAddress } from '@herald/core';
 import { eventually, patienceMs, TcpProxy } from '@herald/testbed';
-import { ask, keeperOf, leaderRecord, startMember } from '../support/tls-party.ts';
+import { ask, keeperOf, leaderRecord, startMember } from '../test-support/tls-party.ts';
 
 const election = 'payments';
 

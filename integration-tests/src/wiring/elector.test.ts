@@ -13,9 +13,9 @@ import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { channelOptions, generateKeyPair, NodeClient } from '@herald/wire';
 import { Registry } from 'prom-client';
-import { TemporaryCertificates } from '../support/temporary-certificates.ts';
-import type { Issued } from '../support/temporary-certificates.ts';
-import { keeperOf, leaderRecord, startMember, tlsCluster } from '../support/tls-party.ts';
+import { TemporaryCertificates } from '../test-support/temporary-certificates.ts';
+import type { Issued } from '../test-support/temporary-certificates.ts';
+import { keeperOf, leaderRecord, startMember, tlsCluster } from '../test-support/tls-party.ts';
 
 async function listen(t: TestContext, server: Server): Promise<string> {
   await once(server.listen(0, '127.0.0.1'), 'listening');

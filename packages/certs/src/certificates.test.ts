@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { parseClusterName, parseNodeId } from '@herald/core';
-import { heraldWith, runHere } from '@herald/program/testing';
+import { heraldWith, runHere } from '@herald/program/test-support';
 import { parseSigningKey, parseTrustedKeys, TlsKeeper, trustedKeysMax } from '@herald/wire';
 import { certsCommand } from './certs.ts';
 import { writeClusterKeys } from './cluster-keys.ts';

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { startLab } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import { exitCodes } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { eventually, takeFreePorts } from '@herald/testbed';
 import type { EndedProgram } from '@herald/testbed';
 import { createProgram } from './program.ts';

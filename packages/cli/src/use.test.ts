@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { createProgram } from './program.ts';
 import { withRemembered } from './remembered.ts';
 

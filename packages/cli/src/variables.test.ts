@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import type { Environment } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import { createProgram } from './program.ts';
 import { variables } from './variables.ts';

@@ -16,7 +16,7 @@ import { Admission, hostOf, peerLimits } from './admission.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { MemberLogger } from './options.ts';
 import { silentLogger } from './options.ts';
-import { portOf, startMember } from './testing.ts';
+import { portOf, startMember } from './test-support/members.ts';
 
 /** The part of a socket that `Admission` uses. */
 class FakeSocket extends EventEmitter {

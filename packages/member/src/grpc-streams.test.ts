@@ -7,7 +7,7 @@ import { Batches, encodeRecord, pushesProtocol } from '@herald/wire';
 import type { SentMessage } from '@herald/wire';
 import { acceptedStream } from './grpc-streams.ts';
 import { LinkStream } from './link-stream.ts';
-import { leaderRecord } from './testing.ts';
+import { leaderRecord } from './test-support/members.ts';
 
 it('P3.4: the pushes that arrive while a message is being written share the next message', async () => {
   const written: SentMessage[] = [];

@@ -11,7 +11,7 @@ import { eventually } from '@herald/testbed';
 import { tlsTroubleIn } from '@herald/wire';
 import { JoinLog } from './join-log.ts';
 import { silentLogger } from './options.ts';
-import { startMember } from './testing.ts';
+import { startMember } from './test-support/members.ts';
 
 /** Collects the log lines about joining. */
 function keptLog() {

@@ -6,7 +6,7 @@ import { Batches, encodeRecord, gossipService, pushesProtocol } from '@herald/wi
 import type { IncomingFrame, ReceivedMessage, SentMessage } from '@herald/wire';
 import { LinkStream, closeGraceMs, controlQueueMax } from './link-stream.ts';
 import type { FrameStream } from './link-stream.ts';
-import { leaderRecord } from './testing.ts';
+import { leaderRecord } from './test-support/members.ts';
 
 class BlockableStream implements FrameStream {
   readonly written: SentMessage[] = [];

@@ -5,7 +5,7 @@ import type { Address, Contact, MemberView, NodeId, Role } from '@herald/core';
 import { nodeService } from '@herald/wire';
 import type { MemberList } from '@herald/wire';
 import { MemberLists } from './member-list.ts';
-import { testCluster } from './testing.ts';
+import { testCluster } from './test-support/members.ts';
 
 function contactOf(index: number, role: Role = 'node'): Contact {
   const digits = String(index).padStart(4, '0');

@@ -16,7 +16,13 @@ import { GossipClient, channelOptions } from '@herald/wire';
 import type { IncomingFrame, LeaderAnswer } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { Member } from './member.ts';
-import { leaderRecord, portOf, startMember, testCluster, testElection } from './testing.ts';
+import {
+  leaderRecord,
+  portOf,
+  startMember,
+  testCluster,
+  testElection,
+} from './test-support/members.ts';
 
 function epochOf(member: Member): bigint | undefined {
   return member.leader(testElection)?.sealed.record.version.epoch;

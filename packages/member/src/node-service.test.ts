@@ -15,7 +15,13 @@ import type { Member } from './member.ts';
 import { nodeServiceHandlers, watchSilenceMs } from './node-service.ts';
 import type { NodeServiceOptions } from './node-service.ts';
 import type { MemberOptions } from './create-member.ts';
-import { leaderRecord, portOf, startMember, testCluster, testElection } from './testing.ts';
+import {
+  leaderRecord,
+  portOf,
+  startMember,
+  testCluster,
+  testElection,
+} from './test-support/members.ts';
 
 const anyAddress = parseAddress('127.0.0.1:1');
 

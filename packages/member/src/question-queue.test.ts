@@ -10,7 +10,7 @@ import { addNodeService, answerFieldsOf, channelOptions, NodeClient } from '@her
 import type { LeaderAnswer } from '@herald/wire';
 import { silentLogger } from './options.ts';
 import { questionLimits, QuestionQueue } from './question-queue.ts';
-import { testCluster, testElection } from './testing.ts';
+import { testCluster, testElection } from './test-support/members.ts';
 
 const { handful, perTurn, waitMsMax } = questionLimits;
 const request = { election: testElection, minVersion: undefined };

@@ -29,7 +29,7 @@ import type {
   TrustSet,
 } from '@herald/wire';
 import type { Member } from './member.ts';
-import { leaderRecord, startMember, testCluster, testElection } from './testing.ts';
+import { leaderRecord, startMember, testCluster, testElection } from './test-support/members.ts';
 
 const [oldKey, newKey, strange] = [generateKeyPair(), generateKeyPair(), generateKeyPair()];
 

@@ -4,7 +4,7 @@ import { parseElectionName } from '@herald/core';
 import type { Census, ElectionName } from '@herald/core';
 import { MemberError } from './errors.ts';
 import { SharedCounts } from './shared-counts.ts';
-import { leaderRecord, testElection } from './testing.ts';
+import { leaderRecord, testElection } from './test-support/members.ts';
 
 const { version } = leaderRecord(7);
 

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { quickTuning, startMember } from './testing.ts';
+import { quickTuning, startMember } from './test-support/members.ts';
 
 test('P6: dialling a frozen member leaves no connection open', async () => {
   // The kernel accepts connections for a frozen process, which never answers.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { LeaderAnswer } from '@herald/wire';
-import { testElection } from './testing.ts';
+import { testElection } from './test-support/members.ts';
 import { Watchers } from './watchers.ts';
 
 /** Watches of a member whose answers are all different. */

@@ -10,10 +10,10 @@ import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { eventually, needsLinux, startProgram, temporaryFolder } from '@herald/testbed';
 import type { EndedProgram, Output, Program } from '@herald/testbed';
-import { sampleCommand } from './fixtures/sample-command.ts';
+import { sampleCommand } from './test-support/sample-command.ts';
 import { programOf } from './run-program.ts';
 import type { Environment } from './command.ts';
-import { ProgramHere } from './testing.ts';
+import { ProgramHere } from './test-support/run-here.ts';
 
 interface RunOptions {
   readonly env?: Environment;
@@ -32,7 +32,7 @@ async function run(argv: readonly string[], options: RunOptions = {}): Promise<E
   return here;
 }
 
-const script = fileURLToPath(new URL('./fixtures/sample-process.js', import.meta.url));
+const script = fileURLToPath(new URL('./test-support/sample-process.js', import.meta.url));
 
 /** The sample as a process. */
 function startSample(...argv: readonly string[]): Program {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import { BrokenPromise } from './checks/broken-promise.ts';
 import { programWith } from './program.ts';

@@ -12,7 +12,7 @@ import type { Elector } from './elector.ts';
 import { newsMs } from './hand-over/linger.ts';
 import { fence } from './guard/fence.ts';
 
-const leadingProgram = fileURLToPath(new URL('./testing/leading-program.js', import.meta.url));
+const leadingProgram = fileURLToPath(new URL('./test-support/leading-program.js', import.meta.url));
 const elections = { payments: '10.0.0.7:8080' };
 
 test('a state folder that cannot be used is reported at the start, also without a logger', async () => {

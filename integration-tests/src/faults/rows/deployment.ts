@@ -1,7 +1,7 @@
 /** A deployment, seen from outside (P12): no work overlaps or is cut off, and no call fails. */
 import assert from 'node:assert/strict';
-import type { Cluster, ElectorTraits } from '../../support/cluster.ts';
-import type { TestProcess } from '../../support/test-process.ts';
+import type { Cluster, ElectorTraits } from '../../test-support/cluster.ts';
+import type { TestProcess } from '../../test-support/test-process.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 

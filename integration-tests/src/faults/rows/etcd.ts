@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { EtcdMember } from '@herald/testbed';
-import type { SeenLeadership } from '../../fixtures/protocol.ts';
+import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
 import { fillUp, makeRoom, writeAndForget } from '../etcd-admin.ts';
-import { ttlMs } from '../../support/cluster.ts';
-import type { Cluster } from '../../support/cluster.ts';
+import { ttlMs } from '../../test-support/cluster.ts';
+import type { Cluster } from '../../test-support/cluster.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 

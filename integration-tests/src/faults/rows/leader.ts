@@ -1,8 +1,8 @@
 /** Faults of the leader alone. */
 import assert from 'node:assert/strict';
-import { ttlMs } from '../../support/cluster.ts';
-import type { Cluster } from '../../support/cluster.ts';
-import type { TestProcess } from '../../support/test-process.ts';
+import { ttlMs } from '../../test-support/cluster.ts';
+import type { Cluster } from '../../test-support/cluster.ts';
+import type { TestProcess } from '../../test-support/test-process.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 

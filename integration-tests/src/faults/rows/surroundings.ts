@@ -1,9 +1,9 @@
 /** Faults of the network and of the clocks. */
 import assert from 'node:assert/strict';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { SeenLeadership } from '../../fixtures/protocol.ts';
-import { ttlMs } from '../../support/cluster.ts';
-import type { Cluster } from '../../support/cluster.ts';
+import type { SeenLeadership } from '../../test-support/programs/protocol.ts';
+import { ttlMs } from '../../test-support/cluster.ts';
+import type { Cluster } from '../../test-support/cluster.ts';
 import { recoveryFrom } from '../fault-row.ts';
 import type { FaultRow } from '../fault-row.ts';
 

@@ -3,7 +3,7 @@
  * warm-up, and the growth is the rise of that line from the first reading to the last. Growth counts if it exceeds both
  * the normal variation of a Node process (`floor`) and three standard errors.
  */
-import type { HeldResources } from '../../fixtures/process-usage.ts';
+import type { HeldResources } from '../../test-support/programs/process-usage.ts';
 
 /** The first third of the readings is ignored, because code is compiled, caches fill and links form during it. */
 const warmUpShare = 1 / 3;

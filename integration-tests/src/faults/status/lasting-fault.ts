@@ -1,7 +1,7 @@
 /** A row of the test of `herald status`: a fault that stays until an operator acts, and the cause that must be reported. */
 import assert from 'node:assert/strict';
 import { eventually, runHerald } from '@herald/testbed';
-import type { Cluster } from '../../support/cluster.ts';
+import type { Cluster } from '../../test-support/cluster.ts';
 
 /** A busy machine can take long to start a command, and each look waits for the members that are away. */
 const patience = { timeoutMs: 120_000, pollMs: 500 };

@@ -1,5 +1,5 @@
 /** The faults of the matrix that last, without the step that undoes them. */
-import type { Cluster } from '../../support/cluster.ts';
+import type { Cluster } from '../../test-support/cluster.ts';
 import { fillUp, makeRoom } from '../etcd-admin.ts';
 import { raiseLineage, restoreFromBackup } from '../rows/etcd.ts';
 import { through } from './lasting-fault.ts';

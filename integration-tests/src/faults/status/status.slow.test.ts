@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../test-support/cluster.ts';
 import { faultRows } from '../fault-rows.ts';
 import { through, untilReported, untilWell } from './lasting-fault.ts';
 import type { LastingFault } from './lasting-fault.ts';

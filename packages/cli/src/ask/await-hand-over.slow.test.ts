@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { createElector } from '@herald/elector';
 import type { Elector } from '@herald/elector';
 import { exitCodes } from '@herald/program';
-import { ProgramHere, runHere } from '@herald/program/testing';
+import { ProgramHere, runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { createElector } from '@herald/elector';
 import { exitCodes } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { createClient, createOperator } from '@herald/client';
 import { createElector } from '@herald/elector';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd, takeFreePorts, TcpBalancer } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';

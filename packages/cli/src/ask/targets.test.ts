@@ -7,7 +7,7 @@ import { MemoryNetwork, systemClock } from '@herald/client';
 import type { OperatorTransport, Transport } from '@herald/client';
 import { parseAddress, parseClusterName, parseElectionName, parseNodeId } from '@herald/core';
 import type { Environment } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { temporaryFolder } from '@herald/testbed';
 import type { JobInfo, MemberInfo } from '@herald/wire';
 import { createProgram } from '../program.ts';

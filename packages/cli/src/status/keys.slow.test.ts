@@ -9,7 +9,7 @@ import { parseClusterName } from '@herald/core';
 import { createElector } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import {
   eventually,
   patienceMs,

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { createElector } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
-import { runHere } from '@herald/program/testing';
+import { runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EndedProgram, EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';

@@ -5,7 +5,7 @@
  * Both runtimes also send a request again by themselves if a reused connection breaks: Deno with
  * any method, and Bun with the idempotent methods of HTTP. After a crash they then report a refused
  * connection for a request that ran. So a request that must not run twice gets a new connection
- * (P5.5). `scripts/runtimes.slow.test.mjs` tests all of this on the real runtimes.
+ * (P5.5). `integration-tests/packaging/runtimes.slow.test.mjs` tests all of this on the real runtimes.
  */
 import type { LeaderRequest } from './request.ts';
 

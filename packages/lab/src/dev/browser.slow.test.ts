@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import type { Route } from 'playwright-core';
 import { createLogger } from '@herald/program/log';
 import { startLab } from '../lab.ts';
-import { howToGetBrowser, launchBrowser } from '../testing/browser.ts';
+import { howToGetBrowser, launchBrowser } from '../test-support/browser.ts';
 import { Controls } from './controls.ts';
 import { LabPage } from './page.ts';
 

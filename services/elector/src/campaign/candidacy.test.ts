@@ -15,11 +15,11 @@ import {
 import type { EtcdServer } from '@herald/testbed';
 import type { Candidacy } from '../candidacy.ts';
 import { noMeter } from '../report/meter.ts';
-import { cluster, election, newContestant } from '../testing/contest.ts';
-import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
-import { startRefusingMember } from '../testing/refusing-member.ts';
-import { checkOneLeader } from '../testing/watchful.ts';
+import { cluster, election, newContestant } from '../test-support/contest.ts';
+import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { startRefusingMember } from '../test-support/refusing-member.ts';
+import { checkOneLeader } from '../test-support/watchful.ts';
 
 let etcd: EtcdServer;
 let prefixCount = 0;

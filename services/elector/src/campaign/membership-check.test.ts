@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { eventually, startEtcd } from '@herald/testbed';
-import { newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { MembershipCheck } from './membership-check.ts';
 
 test('P1: a refusal counts for some seconds after the start, and no newcomer ends a leadership later', () => {

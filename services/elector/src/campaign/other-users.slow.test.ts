@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import { eventually, startEtcd } from '@herald/testbed';
 import { Etcd } from '../etcd/etcd.ts';
-import { cluster, newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { cluster, newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 
 const reports = parseElectionName('reports');
 const megabyte = 'x'.repeat(1_000_000);

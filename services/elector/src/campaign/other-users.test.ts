@@ -6,8 +6,8 @@ import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { fromBytes } from '../etcd/bytes.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { cluster, election, newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { cluster, election, newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { readProposal } from './candidate.ts';
 
 let server: EtcdServer;

@@ -4,10 +4,10 @@ import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { etcdctl, eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import { cluster, election, newContestant } from '../testing/contest.ts';
-import type { Contestant, ContestantOptions } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
-import { checkOneLeader } from '../testing/watchful.ts';
+import { cluster, election, newContestant } from '../test-support/contest.ts';
+import type { Contestant, ContestantOptions } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { checkOneLeader } from '../test-support/watchful.ts';
 
 describe('an elector that is paused', { concurrency: 4 }, () => {
   let etcd: EtcdServer;

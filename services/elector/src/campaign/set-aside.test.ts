@@ -6,8 +6,8 @@ import { etcdctl, eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
-import { cluster, election, newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { cluster, election, newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { findPlan } from './read-plan.ts';
 
 let server: EtcdServer;

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { monotonicNowMs } from '@herald/program/clock';
-import { heraldWith, ProgramHere } from '@herald/program/testing';
+import { heraldWith, ProgramHere } from '@herald/program/test-support';
 import { eventually, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { ElectorClient } from '@herald/wire';

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
-import { heraldWith, ProgramHere } from '@herald/program/testing';
+import { heraldWith, ProgramHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { healthOf } from '../campaign/health.ts';

@@ -5,9 +5,9 @@ import { parseNodeId } from '@herald/core';
 import { eventually, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { isElectorError } from '../errors.ts';
-import { newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
-import { startRefusingMember } from '../testing/refusing-member.ts';
+import { newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { startRefusingMember } from '../test-support/refusing-member.ts';
 import { Etcd } from './etcd.ts';
 
 /** As etcd 3.6 sends it. Up to 3.5 the code is 14. */

@@ -31,7 +31,7 @@ import { callerMetadata, encodeRecord, readNotLeader } from '@herald/wire';
 import type { Caller } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import { ElectorError } from '../errors.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import type { GuardInterceptorOptions } from './interceptor.ts';
 import { leaderGuard } from './leader-guard.ts';
 import type { GuardedElector } from './leader-guard.ts';

@@ -6,10 +6,10 @@ import { after, before, describe, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import { cluster, election, newContestant } from '../testing/contest.ts';
-import type { Contestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
-import { checkOneLeader } from '../testing/watchful.ts';
+import { cluster, election, newContestant } from '../test-support/contest.ts';
+import type { Contestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { checkOneLeader } from '../test-support/watchful.ts';
 
 describe('a leadership that is handed over', { concurrency: 4 }, () => {
   let etcd: EtcdServer;

@@ -4,7 +4,7 @@ import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
 import { Clock, processClock } from '../time/clock.ts';
 import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 
 const election = parseElectionName('payments');
 const id = parseNodeId('b');

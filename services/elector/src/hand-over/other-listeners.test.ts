@@ -1,6 +1,6 @@
 /**
  * Which listeners leave the end of the process to Herald. `signals.slow.test.ts` and
- * `scripts/runtimes.slow.test.mjs` have real programs.
+ * `integration-tests/packaging/runtimes.slow.test.mjs` have real programs.
  */
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';

@@ -12,7 +12,7 @@ import {
 } from '@herald/testbed';
 import type { EtcdServer, Program, ProgramExit } from '@herald/testbed';
 
-const script = fileURLToPath(new URL('../testing/signalled-program.js', import.meta.url));
+const script = fileURLToPath(new URL('../test-support/signalled-program.js', import.meta.url));
 
 const container = ['unshare', '--user', '--map-root-user', '--pid', '--fork', '--kill-child'];
 const skip =

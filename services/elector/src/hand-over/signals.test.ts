@@ -5,7 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { startEtcd, startHerald, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 
-const signalledProgram = fileURLToPath(new URL('../testing/signalled-program.js', import.meta.url));
+const signalledProgram = fileURLToPath(
+  new URL('../test-support/signalled-program.js', import.meta.url),
+);
 
 describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
   let etcd: EtcdServer;

@@ -8,7 +8,7 @@ import { parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { startOperationsServer } from '@herald/program/http';
 import { patienceMs } from '@herald/testbed';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { addLeaderRoute } from './leader-route.ts';
 import type { AskedCandidacy } from './leader-route.ts';
 

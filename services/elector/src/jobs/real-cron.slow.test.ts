@@ -4,7 +4,7 @@ import { copyFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { heraldProgram, runHerald, startEtcd, temporaryFolder } from '@herald/testbed';
-import { startCron, whyNoCron } from '../testing/real-cron.ts';
+import { startCron, whyNoCron } from '../test-support/real-cron.ts';
 import { Schedule } from './schedule.ts';
 
 const skip = whyNoCron() ?? false;

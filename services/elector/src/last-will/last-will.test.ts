@@ -11,7 +11,9 @@ import type { EtcdServer, Program } from '@herald/testbed';
 import { createElector } from '../create-elector.ts';
 import type { Elector } from '../elector.ts';
 
-const leadingProgram = fileURLToPath(new URL('../testing/leading-program.js', import.meta.url));
+const leadingProgram = fileURLToPath(
+  new URL('../test-support/leading-program.js', import.meta.url),
+);
 
 /** Far above what a guardian takes on a busy machine, and far below what is left of a lease of 60 s. */
 const atOnceMsMax = 30_000;

@@ -8,9 +8,9 @@ import { describe, test } from 'node:test';
 import { compareVersions, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
-import { election } from '../testing/contest.ts';
-import { order, Scene } from '../testing/history-scene.ts';
-import { checkOneLeader } from '../testing/watchful.ts';
+import { election } from '../test-support/contest.ts';
+import { order, Scene } from '../test-support/history-scene.ts';
+import { checkOneLeader } from '../test-support/watchful.ts';
 
 const claimOf = (lineage: number, epoch: bigint): LeaderRecord => ({
   kind: 'leader',

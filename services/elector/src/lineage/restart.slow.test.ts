@@ -10,8 +10,8 @@ import { after, before, describe, test } from 'node:test';
 import { eventually } from '@herald/testbed';
 import { compareTokens } from '../guard/fence.ts';
 import type { FencingToken } from '../guard/fence.ts';
-import type { Contestant } from '../testing/contest.ts';
-import { order, Scene } from '../testing/history-scene.ts';
+import type { Contestant } from '../test-support/contest.ts';
+import { order, Scene } from '../test-support/history-scene.ts';
 
 let folder: string;
 before(async () => {

@@ -7,7 +7,7 @@ import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/fence.ts';
 import type { FencingToken } from '../guard/fence.ts';
-import { order, Scene } from '../testing/history-scene.ts';
+import { order, Scene } from '../test-support/history-scene.ts';
 
 const markKey = 'herald/test/.lineage';
 

@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test';
 import { eventually } from '@herald/testbed';
 import { Etcd } from '../etcd/etcd.ts';
 import type { KeysRead } from '../etcd/etcd.ts';
-import { order, Scene } from '../testing/history-scene.ts';
+import { order, Scene } from '../test-support/history-scene.ts';
 import { readMark } from './judge.ts';
 
 const markKey = 'herald/test/.lineage';

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { eventually, processRuns, temporaryFolder } from '@herald/testbed';
-import { RunScene, skip as notLinux } from '../testing/run-scene.ts';
+import { RunScene, skip as notLinux } from '../test-support/run-scene.ts';
 
 const isInstalled = spawnSync('sh', ['-c', 'command -v celery']).status === 0;
 const skip = notLinux || (!isInstalled && 'Celery is not installed');

@@ -14,7 +14,7 @@ import {
   RunScene,
   shell,
   skip,
-} from '../testing/run-scene.ts';
+} from '../test-support/run-scene.ts';
 
 async function startService(status: number) {
   let count = 0;

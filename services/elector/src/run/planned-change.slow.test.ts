@@ -7,7 +7,7 @@ import { parseElectionName } from '@herald/core';
 import { eventually, processRuns, startHerald } from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import { formatJob, jobKey, readJob } from '../jobs/record.ts';
-import { RunScene, skip } from '../testing/run-scene.ts';
+import { RunScene, skip } from '../test-support/run-scene.ts';
 
 const schedule = '0 0 1 1 *';
 const record = formatJob({ schedule, timezone: 'UTC', lineage: 0, sinceMs: 0, runs: [] });

@@ -18,7 +18,7 @@ import {
   RunScene,
   shell,
   skip,
-} from '../testing/run-scene.ts';
+} from '../test-support/run-scene.ts';
 
 describe('P1: a command runs only while it leads', { skip, concurrency: 2 }, () => {
   let scene: RunScene;

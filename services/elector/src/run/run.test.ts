@@ -15,7 +15,7 @@ import {
   shell,
   skip,
   stubborn,
-} from '../testing/run-scene.ts';
+} from '../test-support/run-scene.ts';
 
 describe('P1: a command runs only while it leads', { concurrency: 2 }, () => {
   let scene: RunScene;

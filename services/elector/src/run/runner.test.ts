@@ -13,8 +13,8 @@ import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/tes
 import type { EtcdServer } from '@herald/testbed';
 import type { GuardedGroup } from '../last-will/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
-import { newContestant } from '../testing/contest.ts';
-import { MemoryGossip } from '../testing/memory-gossip.ts';
+import { newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
 import { CommandCheck } from './command-check.ts';
 import { Runner } from './runner.ts';
 import type { RunnerOptions } from './runner.ts';

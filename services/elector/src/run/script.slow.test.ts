@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { eventually, runProgram, startHerald } from '@herald/testbed';
 import { jobKey, readJob } from '../jobs/index.ts';
-import { RunScene, skip } from '../testing/run-scene.ts';
+import { RunScene, skip } from '../test-support/run-scene.ts';
 
 describe('a script behind Herald', { skip, concurrency: 2 }, () => {
   let scene: RunScene;

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { credentials, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
-import { heraldWith, runHere } from '@herald/program/testing';
+import { heraldWith, runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, runHerald, startHerald } from '@herald/testbed';
 import type { EndedProgram } from '@herald/testbed';
 import { channelOptions, NodeClient } from '@herald/wire';

@@ -7,7 +7,7 @@ import { createLogger } from '@herald/program/log';
 import { EventStreams, startOperationsServer } from '@herald/program/http';
 import { eventually, patienceMs } from '@herald/testbed';
 import { createGossipNode } from '../gossip-node.ts';
-import { DescribedServer } from '../testing/described-server.ts';
+import { DescribedServer } from '../test-support/described-server.ts';
 import { redirectTarget } from './leader-routes.ts';
 import { addNodeRoutes } from '../node-routes.ts';
 

@@ -1,0 +1,33 @@
+/** For tests that install Herald: an empty folder that is removed after the tests, projects in it, and a trial run. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { startEtcd } from '@herald/testbed';
+import { execute } from '../../scripts/documents.mjs';
+
+export const scratch = mkdtempSync(join(tmpdir(), 'herald-published-'));
+after(() => rmSync(scratch, { recursive: true, force: true }));
+
+/** A project in an empty folder, with these installed. */
+export async function project(name, ...installed) {
+  const cwd = join(scratch, name);
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ name, type: 'module' }));
+  await execute('npm', ['install', '--prefer-offline', '--no-audit', ...installed], { cwd });
+  return cwd;
+}
+
+/** Checks that `herald run` wins an election, and passes the leadership to its command. */
+export async function runsJob(program) {
+  const etcd = await startEtcd();
+  const options = ['--insecure', '--listen', '127.0.0.1:0', '--id', 'a', '--no-wait'];
+  const command = ['--', 'sh', '-c', 'echo "epoch $HERALD_EPOCH"'];
+  const words = ['run', '--etcd', etcd.endpoint, '--election', 'nightly', ...options, ...command];
+  try {
+    assert.match((await execute(program, words)).stdout, /^epoch \d+$/m);
+  } finally {
+    await etcd[Symbol.asyncDispose]();
+  }
+}

@@ -1,0 +1,59 @@
+/** Runs the tests of the published packages on the oldest supported Node and on the newest. */
+import assert from 'node:assert/strict';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { execute } from '../../scripts/documents.mjs';
+
+const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
+const versions = { oldest: `${engines.node.replace('>=', '')}.0`, newest: 'latest' };
+
+const files = ['core', 'wire', 'member', 'client', 'program']
+  .map((name) => `packages/${name}/dist`)
+  .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
+  .filter((path) => path.endsWith('.test.js') && !/\.(slow|timing)\./.test(path));
+
+const [undici] = /(?<=npm install )undici@\d+/.exec(
+  readFileSync('packages/client/README.md', 'utf8'),
+);
+const dispatch = `
+  const server = require('node:http').createServer((_, answer) => answer.end('ok'));
+  server.listen(0, '127.0.0.1', async () => {
+    const dispatcher = new (require('undici').Agent)();
+    const response = await fetch('http://127.0.0.1:' + server.address().port, { dispatcher });
+    process.stdout.write(await response.text(), () => process.exit());
+  });`;
+
+describe('tests of what is published', () => {
+  const home = mkdtempSync(join(tmpdir(), 'herald-node-'));
+  after(() => rmSync(home, { recursive: true, force: true }));
+
+  before(async () => {
+    writeFileSync(join(home, 'package.json'), '{}');
+    const name = `node-${process.platform}-${process.arch}`;
+    const wanted = Object.entries(versions).map(([as, version]) => `${as}@npm:${name}@${version}`);
+    const words = ['install', '--prefer-offline', '--no-audit', ...wanted, undici];
+    await execute('npm', words, { cwd: home });
+  });
+
+  for (const [name, version] of Object.entries(versions)) {
+    it(`${undici}, which the client's README advises, is a dispatcher for the ${name} Node`, async () => {
+      const node = join(home, 'node_modules', name, 'bin/node');
+      assert.equal((await execute(node, ['-e', dispatch], { cwd: home })).stdout, 'ok');
+    });
+
+    it(`pass on the ${name} Node, ${version}`, async () => {
+      const node = join(home, 'node_modules', name, 'bin/node');
+      // With this variable set, the nested runner would report to the outer one.
+      const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+      const options = { env, maxBuffer: 2 ** 28 };
+      // This reporter repeats the failures at its end.
+      const words = ['--test', '--test-reporter=spec', ...files];
+      const { stdout } = await execute(node, words, options).catch((error) =>
+        assert.fail(/failing tests:[^]*/.exec(error.stdout)?.[0] ?? error),
+      );
+      assert.match(stdout, /^. fail 0$/m);
+    });
+  }
+});

@@ -1,0 +1,258 @@
+/**
+ * Tests the packages in typical user projects. Each project installs the tarballs, leads on a real etcd, and asks the
+ * client for the leader. The files of the projects are in `integration-tests/packaging/projects/`.
+ */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { eventually, startEtcd, takeFreePorts } from '@herald/testbed';
+import { execute } from '../../scripts/documents.mjs';
+import { assemblePackage } from '../../scripts/pack.mjs';
+import { bun, deno, runtimeVersions } from './runtimes.mjs';
+
+const INSTALL_MS = 10 * 60_000;
+/** Shorter than the lease in `lead.cjs`. */
+const RUN_MS = 2 * 60_000;
+
+const toolVersions = [
+  '@arethetypeswrong/cli@0.18.5',
+  '@vercel/ncc@0.45.0',
+  ...runtimeVersions,
+  'esbuild@0.28.2',
+  'jest@30.5.2',
+  'pnpm@10.34.10',
+  'publint@0.3.25',
+  'typescript@5.9.3',
+  'vitest@4.1.12',
+  'yarn@1.22.22',
+];
+
+const scratch = mkdtempSync(join(tmpdir(), 'herald-projects-'));
+
+/** The tools send no reports, look for no updates, and keep their caches in `scratch`. */
+const environment = {
+  ...process.env,
+  BUN_RUNTIME_TRANSPILER_CACHE_PATH: '0',
+  DENO_DIR: join(scratch, 'deno-cache'),
+  DENO_NO_UPDATE_CHECK: '1',
+  DO_NOT_TRACK: '1',
+  NEXT_IGNORE_INCORRECT_LOCKFILE: '1',
+  NEXT_TELEMETRY_DISABLED: '1',
+  NO_COLOR: '1',
+  npm_config_update_notifier: 'false',
+  TMPDIR: scratch,
+  YARN_CACHE_FOLDER: join(scratch, 'yarn-cache'),
+  YARN_DISABLE_SELF_UPDATE_CHECK: 'true',
+};
+
+let etcd, tarballs, tools, shared;
+
+before(async () => {
+  const [herald, client] = [await pack('packages/cli'), await pack('packages/client')];
+  tarballs = { herald, client };
+  [tools, shared] = await Promise.all([
+    install('tools', ...toolVersions),
+    install('shared', herald, client, '@types/node@20.19.43'),
+  ]);
+  etcd = await startEtcd();
+});
+
+after(async () => {
+  await etcd?.[Symbol.asyncDispose]();
+  rmSync(scratch, { recursive: true, force: true });
+});
+
+/** Packs outside of `dist-packages`, which another test rewrites meanwhile. */
+async function pack(source) {
+  const folder = await assemblePackage(source, 'dist/for-projects');
+  const file = await run(scratch, ['npm', 'pack', folder, '--loglevel=error']);
+  return join(scratch, file.trim());
+}
+
+/** Runs a command and returns its output. A failure includes the output, because compilers report there. */
+async function run(cwd, [program, ...words], { env, timeout = INSTALL_MS } = {}) {
+  const options = { cwd, env: { ...environment, ...env }, timeout, killSignal: 'SIGKILL' };
+  const { stdout } = await execute(program, words, options).catch((error) => {
+    error.message += error.stdout;
+    throw error;
+  });
+  return stdout;
+}
+
+/** A CommonJS project, with nothing installed yet. */
+function project(name) {
+  const cwd = join(scratch, name);
+  cpSync('integration-tests/packaging/projects', cwd, { recursive: true });
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ private: true }));
+  return cwd;
+}
+
+async function install(name, ...packages) {
+  const cwd = project(name);
+  const options = ['--prefer-offline', '--no-audit', '--ignore-scripts', '--save-exact'];
+  await run(cwd, ['npm', 'install', ...options, ...packages]);
+  return cwd;
+}
+
+const tool = (name, cwd = tools) => join(cwd, 'node_modules/.bin', name);
+
+/** The variables that `lead.cjs` reads. */
+async function settings(given) {
+  const [port] = await takeFreePorts(1);
+  return { ETCD: etcd.endpoint, ELECTION: randomUUID(), LISTEN: `127.0.0.1:${port}`, ...given };
+}
+
+const LEADS = /^127\.0\.0\.1:8080 leads$/m;
+
+/** Checks that the command becomes the leader, and then exits by itself. */
+async function leads(cwd, command, given) {
+  const env = await settings(given);
+  assert.match(await run(cwd, command, { env, timeout: RUN_MS }), LEADS);
+}
+
+/** Moves a build's output to a folder of its own. For the rest of the test the project is gone, as on a server. */
+function deploy(t, cwd, output) {
+  const server = join(scratch, randomUUID());
+  renameSync(join(cwd, output), server);
+  renameSync(cwd, `${cwd}-gone`);
+  t.after(() => renameSync(`${cwd}-gone`, cwd));
+  return server;
+}
+
+describe('Herald leads in Node', () => {
+  it('as an ES module', () => leads(shared, ['node', 'import.mjs']));
+
+  it('with `require`', () => leads(shared, ['node', 'require.cjs']));
+
+  it('with both in one process, which get the same classes', () =>
+    leads(shared, ['node', 'both.mjs']));
+
+  it('in a worker thread', () => leads(shared, ['node', 'worker.mjs']));
+});
+
+describe('Herald leads in another runtime', () => {
+  it('Bun', () =>
+    leads(shared, [join(tools, 'node_modules', bun, 'bin/bun'), '--no-install', 'import.mjs']));
+
+  it('Deno', () => {
+    const words = ['run', '--allow-all', '--cached-only', 'import.mjs'];
+    return leads(shared, [join(tools, 'node_modules', deno, 'deno'), ...words]);
+  });
+});
+
+describe('Herald leads in a test', () => {
+  const words = ['--no-watchman', `--testTimeout=${RUN_MS}`, 'jest.spec.js'];
+
+  it('of Jest 29, in CommonJS', async () =>
+    leads(shared, [tool('jest', await install('jest-29', 'jest@29.7.0')), ...words]));
+
+  it('of Jest 30, in CommonJS', () => leads(shared, [tool('jest'), ...words]));
+
+  it('of Vitest', () => {
+    const options = ['--globals', `--testTimeout=${RUN_MS}`, '--disableConsoleIntercept'];
+    return leads(shared, [tool('vitest'), 'run', ...options, 'vitest.spec.mjs']);
+  });
+});
+
+describe('Herald has types, and leads, in TypeScript 5', () => {
+  for (const module of ['commonjs', 'node16']) {
+    it(`with \`module: ${module}\``, async () => {
+      const options = ['--module', module, '--target', 'es2021', '--strict', '--skipLibCheck'];
+      await run(shared, [tool('tsc'), ...options, 'typed.ts']);
+      await leads(shared, ['node', 'typed.js']);
+    });
+  }
+});
+
+describe('Herald leads in a bundle', () => {
+  const esbuild = ['--bundle', '--platform=node', '--outfile=out/index.js'];
+  const bundlers = {
+    'esbuild, from CommonJS': ['esbuild', 'require.cjs', ...esbuild],
+    'esbuild, from an ES module and minified': ['esbuild', 'import.mjs', '--minify', ...esbuild],
+    ncc: ['ncc', 'build', 'require.cjs', '--out', 'out'],
+  };
+
+  for (const [name, [bundler, ...words]] of Object.entries(bundlers)) {
+    it(`of ${name}`, async (t) => {
+      await run(shared, [tool(bundler), ...words]);
+      const server = deploy(t, shared, 'out');
+      const command = ['node', bundler === 'ncc' ? 'index.cjs' : 'index.js'];
+      await leads(server, command);
+
+      await t.test('whose last will frees the leadership after a crash', async () => {
+        const ELECTION = randomUUID();
+        const crashed = { signal: 'SIGKILL', killed: false };
+        await assert.rejects(leads(server, command, { ELECTION, CRASH: 'yes' }), crashed);
+        await leads(server, command, { ELECTION });
+      });
+    });
+  }
+
+  it("of Next's standalone output", async (t) => {
+    const next = ['next@16.5.3', 'react@19.3.1', 'react-dom@19.3.1'];
+    const cwd = await install('next', tarballs.herald, ...next);
+    // Next would set up TypeScript for it.
+    rmSync(join(cwd, 'typed.ts'));
+    await run(cwd, [tool('next', cwd), 'build']);
+
+    const [port] = await takeFreePorts(1);
+    const server = spawn('node', ['server.js'], {
+      cwd: deploy(t, cwd, '.next/standalone'),
+      env: { ...environment, ...(await settings({ HOSTNAME: '127.0.0.1', PORT: port })) },
+      stdio: ['ignore', 'ignore', 'inherit'],
+    });
+    const ended = once(server, 'exit');
+    t.after(async () => {
+      server.kill('SIGKILL');
+      await ended;
+    });
+
+    const request = { method: 'POST', signal: AbortSignal.timeout(RUN_MS) };
+    const answer = () => fetch(`http://127.0.0.1:${port}`, request).catch(() => undefined);
+    const response = await eventually('Next answers', answer, { timeoutMs: RUN_MS });
+    assert.match(await response.text(), LEADS);
+  });
+});
+
+describe('Herald leads in a project', () => {
+  for (const version of ['1.10.11', '1.12.6']) {
+    it(`that has grpc-js ${version}`, async () => {
+      const cwd = await install(`grpc-${version}`, `@grpc/grpc-js@${version}`, tarballs.herald);
+      const own = readFileSync(join(cwd, 'node_modules/@grpc/grpc-js/package.json'), 'utf8');
+      assert.equal(JSON.parse(own).version, version);
+      await leads(cwd, ['node', '--require', '@grpc/grpc-js', 'import.mjs']);
+    });
+  }
+
+  it('of Yarn 1, which rejects dependencies that need a later Node', async () => {
+    const cwd = project('yarn');
+    const registry = await run(cwd, ['npm', 'config', 'get', 'registry']);
+    const env = { YARN_REGISTRY: registry.trim() };
+    await run(cwd, [tool('yarn'), 'add', '--non-interactive', tarballs.herald], { env });
+    await leads(cwd, ['node', 'import.mjs']);
+  });
+
+  it('of pnpm', async () => {
+    const cwd = project('pnpm');
+    const folders = ['store', 'cache'].map((name) => `--${name}-dir=${scratch}/pnpm-${name}`);
+    await run(cwd, [tool('pnpm'), 'add', ...folders, tarballs.herald]);
+    await leads(cwd, ['node', 'import.mjs']);
+  });
+});
+
+for (const name of ['herald', 'client']) {
+  describe(`the tarball of ${name}`, () => {
+    it('passes publint', () => run(scratch, [tool('publint'), '--strict', tarballs[name]]));
+
+    it('has the right types for every module resolution', () => {
+      // `herald/program` is the path of the executable, and exports nothing.
+      const options = ['--no-definitely-typed', '--exclude-entrypoints', 'program'];
+      return run(scratch, [tool('attw'), tarballs[name], ...options]);
+    });
+  });
+}

@@ -1,0 +1,114 @@
+/** Electors and clients are given the folder of `herald certs` by its path. */
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { createClient } from '@herald/client';
+import { createElector } from '@herald/elector';
+import { CertificateAuthority } from '@herald/certs';
+import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { generateKeyPair, keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
+import type { KeyFile } from '@herald/wire';
+import { materialOf } from '../test-support/tls-party.ts';
+
+type Texts = { readonly [File in KeyFile]?: string };
+
+describe('P10: a folder of keys', () => {
+  let root: string;
+  let authority: CertificateAuthority;
+  const pair = generateKeyPair();
+
+  before(async () => {
+    root = await mkdtemp(join(tmpdir(), 'herald-keys-'));
+    authority = await CertificateAuthority.create();
+  });
+  after(() => rm(root, { recursive: true, force: true }));
+
+  const write = async (holder: string, texts: Texts): Promise<string> => {
+    const folder = join(root, holder);
+    await mkdir(folder, { recursive: true });
+    for (const [name, text] of Object.entries<string>(texts)) {
+      const path = join(folder, keyFileNames[name as keyof typeof keyFileNames]);
+      // The file is replaced by a rename, as operators should do, so that no reader sees half of it.
+      await writeFile(`${path}.new`, text);
+      await rename(`${path}.new`, path);
+    }
+    return folder;
+  };
+
+  it('is all that an elector and a client need', async () => {
+    const { signingKey, trustedKey: trustedKeys } = pair;
+    const elector = await materialOf(authority, 'herald://prod/elector/a');
+    const client = await materialOf(authority, 'herald://prod/client');
+    const etcd = await startEtcd();
+    try {
+      await using a = await createElector({
+        keys: await write('a', { ...elector, signingKey, trustedKeys }),
+        elections: { payments: '10.0.0.7:8080' },
+        etcd: etcd.endpoints,
+        listen: '127.0.0.1:0',
+      });
+      assert.equal(a.id, 'a');
+      const keys = await write('client', { ...client, trustedKeys });
+      await using asking = createClient({ keys, seeds: [a.address], election: 'payments' });
+      const leader = await asking.getLeader({ timeoutMs: patienceMs });
+      assert.deepEqual([leader.leaderId, leader.address], ['a', '10.0.0.7:8080']);
+      assert.throws(() => createClient({ keys: root, seeds: ['a:1'], election: 'payments' }), {
+        code: 'INVALID_ARGUMENT',
+        message: `keys: ${root} has no ca.pem, cert.pem, cert.key, trusted-keys.pem; give a folder written by "herald certs"`,
+      });
+    } finally {
+      await etcd[Symbol.asyncDispose]();
+    }
+  });
+
+  it('warns when a signing key returns that was removed, and not of a new one', async () => {
+    const material = await materialOf(authority, 'herald://prod/client');
+    const folder = await write('c', { ...material, trustedKeys: pair.trustedKey });
+    const warnings: string[] = [];
+    const party = partyPathsIn(keyPathsIn(folder), folder);
+    using holder = new KeyFiles({ party }, { warn: (text) => warnings.push(text) });
+    const next = generateKeyPair().trustedKey;
+    const counts: number[] = [];
+    for (const trustedKeys of [pair.trustedKey + next, next, pair.trustedKey, pair.trustedKey]) {
+      await write('c', { trustedKeys });
+      holder.reload();
+      counts.push(warnings.length);
+    }
+    assert.deepEqual(counts, [0, 0, 1, 1]);
+    assert.ok(warnings[0]?.startsWith(`the signing key ${pair.keyId} was removed, and is trusted`));
+  });
+
+  it('P7: is reloaded when its files match each other, and ignored while they do not', async () => {
+    const uri = 'herald://prod/elector/b';
+    const first = await materialOf(authority, uri);
+    const { signingKey, trustedKey: trustedKeys } = pair;
+    const folder = await write('b', { ...first, signingKey, trustedKeys });
+    const warnings: string[] = [];
+    const onWarning = ({ message }: Error): number => warnings.push(message);
+    process.on('warning', onWarning);
+    using holder = new KeyFiles(
+      { party: partyPathsIn(keyPathsIn(folder), folder) },
+      { intervalMs: 5 },
+    );
+    const next = await materialOf(authority, uri);
+    const other = generateKeyPair();
+
+    await write('b', { cert: next.cert, signingKey: other.signingKey });
+    const refused =
+      /signing\.key holds the key .*, which is not among the trusted keys.*The previous files stay/;
+    await eventually('the warning', () => warnings.some((each) => refused.test(each)));
+    assert.equal(holder.tls?.material.cert, first.cert);
+    assert.equal(holder.signer?.keyId, pair.keyId);
+
+    await write('b', { key: next.key, trustedKeys: trustedKeys + other.trustedKey });
+    await eventually('the new keys', () => holder.signer?.keyId === other.keyId);
+    assert.equal(holder.tls.material.cert, next.cert);
+    assert.deepEqual(holder.trust?.keyIds, [pair.keyId, other.keyId]);
+
+    await write('b', { trustedKeys: other.trustedKey });
+    await eventually('the old key to be gone', () => holder.trust?.keyIds.length === 1);
+    process.off('warning', onWarning);
+  });
+});

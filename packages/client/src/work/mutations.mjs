@@ -1,0 +1,83 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'confirm.ts',
+    tests: ['../discovery/recovery'],
+    edits: [
+      [
+        'P5.10',
+        'verify waits for a former elector',
+        'signal: wanted.signal',
+        'signal: call.signal',
+      ],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['../discovery/recovery'],
+    edits: [
+      [
+        'P2.3',
+        'work gets the renewal from before its wait',
+        ') return awaitListing(followed, call, unlisted, leader);',
+        ' && (await awaitListing(followed, call, unlisted, leader)) === retry) return retry;',
+      ],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['../discovery/cost'],
+    edits: [
+      [
+        'P12.4',
+        "a client's own pause aborts a call that has its answer",
+        'startPatientTimer(this.#followed.parts.clock, stepMs, next)',
+        'this.#followed.parts.clock.startTimer(stepMs, next)',
+      ],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['../discovery/deployment'],
+    edits: [
+      [
+        'P5.9',
+        'a POST goes to a leader that is leaving',
+        '!idempotent && isLeaving',
+        'false && isLeaving',
+      ],
+      ['P5.9', 'a hint overrules a working watch', ' || monitor.seesRenewals ||', ' ||'],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['./work-refusals'],
+    edits: [
+      ['P5.3', 'work that may have run is repeated', 'mayHaveRun && !idempotent && ', 'false && '],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['../grpc/grpc-work-failure'],
+    edits: [
+      [
+        'P5.3',
+        'a refusal about another election repeats the work',
+        '(failure.election ?? name) === name',
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'work.ts',
+    tests: ['./work'],
+    edits: [
+      [
+        'P12.3',
+        'the news of a successor aborts a call that is being answered',
+        'if (rules.idempotent) this.#abort',
+        'if (true) this.#abort',
+      ],
+    ],
+  },
+];

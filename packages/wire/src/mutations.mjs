@@ -1,0 +1,84 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'harmless.ts',
+    tests: ['packages/client/src/hooks'],
+    edits: [
+      [
+        'K7',
+        'a callback that throws fails the call',
+        'report(name, thrown);\n      return undefined;',
+        'throw thrown;',
+      ],
+    ],
+  },
+  {
+    file: 'not-leader.ts',
+    tests: ['./not-leader'],
+    edits: [
+      [
+        'P8.3',
+        'a record of another election is accepted',
+        'known.sealed.record.election !== election',
+        'false',
+      ],
+      ['P8.3', 'a bad name makes the reader throw', ' || thrown instanceof InvalidValueError', ''],
+      ['P8.3', 'a refusal of another domain is accepted', ' || errorInfo.domain !== domain', ''],
+    ],
+  },
+  {
+    file: 'push-queue.ts',
+    tests: ['packages/member/src/link-stream'],
+    edits: [
+      [
+        'P3.4',
+        'a slow peer gets the oldest record instead of the newest',
+        'this.#waiting.set(push.sealed.record.election, push);',
+        'if (!this.#waiting.has(push.sealed.record.election)) this.#waiting.set(push.sealed.record.election, push);',
+      ],
+    ],
+  },
+  {
+    file: 'push-queue.ts',
+    tests: ['./signing/batches'],
+    edits: [
+      ['P7.8', 'a batch that is too large is sent', 'sealed || !fitsOneMessage(bytes)', 'sealed'],
+      [
+        'P7.8',
+        'a batch is sent with a newer record in it',
+        'push?.sealed !== sealed',
+        'push === undefined',
+      ],
+    ],
+  },
+  {
+    file: 'record-messages.ts',
+    tests: ['packages/member/src/record-gate'],
+    edits: [
+      [
+        'P7.2',
+        'a copy that names another key is decoded as the true record',
+        'known.keyId === keyId',
+        'true',
+      ],
+      [
+        'P7.2',
+        'a copy with another signature is decoded as the true record',
+        'Buffer.compare(known.signature, signature) === 0',
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'services.ts',
+    tests: ['./services'],
+    edits: [
+      [
+        'K8',
+        'a host name is taken for a scheme of gRPC',
+        'super(dialTarget(address),',
+        'super(address,',
+      ],
+    ],
+  },
+];

@@ -1,0 +1,161 @@
+/**
+ * The promises of `docs/SPEC.md`, checked from outside after every step. Each compares what an
+ * elector claims with what etcd holds, so a rule that is broken shows at once, and not only in the
+ * rare run in which it causes two leaders.
+ */
+import { formatVersion } from '@herald/core';
+import type { ElectionName, FencingToken, LeaderRecord, NodeId } from '@herald/core';
+import { BrokenPromise } from '@herald/simulator';
+import type { PromiseCode } from '@herald/simulator';
+import type { Leadership } from '#src/term/leadership';
+import { compareTokens } from '#src/guard/index';
+import { nameOf } from './lines.ts';
+import type { Lines } from './lines.ts';
+import type { Machine } from './machine.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/**
+ * P6.1: the limit on an elector's calls to etcd within one window. At rest it makes ten, and a few
+ * dozen during heavy faults.
+ */
+export const callBound = { windowMs: 5_000, callsMax: 250 } as const;
+/** How far the rate of a clock may be from 1. */
+export const driftMax = 0.03;
+const roundingMs = 1;
+
+export class Checks {
+  readonly figures = { leaderships: 0, calls: 0, busiestCalls: 0 };
+  readonly #around: Pick<Surroundings, 'etcd' | 'report' | 'time'>;
+  readonly #lines: Lines;
+  readonly #ttlMs: number;
+  /** All leaderships so far, by election and token. */
+  readonly #leaderships = new Map<string, AbortSignal>();
+  readonly #highest = new Map<ElectionName, FencingToken>();
+  readonly #contents = new Map<string, string>();
+  readonly #calls = new Map<NodeId, { readonly sinceMs: number; count: number }>();
+
+  constructor(around: Pick<Surroundings, 'etcd' | 'report' | 'time'>, lines: Lines, ttlMs: number) {
+    this.#around = around;
+    this.#lines = lines;
+    this.#ttlMs = ttlMs;
+  }
+
+  afterStep(machines: readonly Machine[]): void {
+    for (const machine of machines) {
+      const { runtime } = machine;
+      // Skip a paused process, because querying it would wake it.
+      if (runtime === undefined || !machine.life.process.isRunning) continue;
+      const { refusedLineage } = runtime.history;
+      if (refusedLineage !== undefined && refusedLineage >= this.#lines.leastLineage) {
+        this.#break('P2', `${machine.id} refuses a healthy etcd: ${runtime.history.refusal ?? ''}`);
+      }
+      for (const [election, candidacy] of runtime.candidacies) {
+        // P1 also covers a leadership that is being handed over.
+        const leadership = candidacy.term?.held;
+        if (leadership !== undefined) this.#checkLeader(machine, election, leadership);
+      }
+    }
+  }
+
+  /** Checks P4.3, and that records of equal version have equal content. */
+  published({ id, life: { process } }: Machine, record: LeaderRecord): void {
+    if (record.kind !== 'leader') return;
+    const { election, leader, validityMs, version } = record;
+    const change = `${election} ${formatVersion({ ...version, renewal: 0 })}`;
+    const content = JSON.stringify([leader.id, leader.address, leader.metadata]);
+    const before = this.#contents.get(change) ?? content;
+    this.#contents.set(change, content);
+    if (before !== content)
+      this.#break('P2', `${id} published ${change} as ${content}, after ${before}`);
+    const leaseId = this.#lines.leaseOf(election, version);
+    if (validityMs === 0 || this.#lines.takenAtMs(election, version) !== undefined) return;
+    if (leaseId === undefined) {
+      this.#break('INVENTED', `${id} published ${change}, which was never in etcd`);
+      return;
+    }
+    const endMs = process.virtualMs(process.nowMs() + validityMs);
+    const overMs = endMs - this.#around.etcd.leaseEndMs(leaseId);
+    // A record's validity has no safety margin, so allow for a slow clock that makes it last
+    // longer.
+    if (overMs <= 1.5 * driftMax * Math.max(this.#ttlMs, validityMs) + roundingMs) return;
+    this.#break(
+      'P4',
+      `${id} published ${change} as valid for ${overMs.toFixed(0)} ms after its lease`,
+    );
+  }
+
+  called(id: NodeId): void {
+    const { nowMs } = this.#around.time;
+    const last = this.#calls.get(id);
+    const isOver = last === undefined || nowMs - last.sinceMs >= callBound.windowMs;
+    const window = isOver ? { sinceMs: nowMs, count: 0 } : last;
+    this.#calls.set(id, window);
+    this.figures.calls++;
+    this.figures.busiestCalls = Math.max(this.figures.busiestCalls, ++window.count);
+    if (window.count <= callBound.callsMax) return;
+    this.#break(
+      'BOUND',
+      `${id} called etcd ${window.count} times in ${(nowMs - window.sinceMs).toFixed(0)} ms`,
+    );
+  }
+
+  #checkLeader(
+    { id, life, network }: Machine,
+    election: ElectionName,
+    leadership: Leadership,
+  ): void {
+    const { gossip, guardedUntilMs, process } = life;
+    const { token } = leadership;
+    const fail = (code: PromiseCode, how: string): void => {
+      this.#break(code, `${id} leads ${nameOf(election, token)} ${how}`);
+    };
+    const takenAtMs = this.#lines.takenAtMs(election, token);
+    this.#checkToken(election, leadership, takenAtMs !== undefined, fail);
+
+    const known = gossip.leader(election)?.sealed.record.version;
+    if (known !== undefined && compareTokens(known, token) > 0) fail('P1', 'and knows a successor');
+    const untilMs = process.nowMs() + leadership.leadingForMs();
+    if (Math.abs(guardedUntilMs - untilMs) > roundingMs)
+      fail('P1', 'with another deadline than its guardian');
+    const endMs = process.virtualMs(untilMs);
+    if (takenAtMs !== undefined) {
+      // P1.11: an elector cannot detect a stale read if the answer contains everything that the
+      // elector knew before.
+      const shownAtMs = Math.max(takenAtMs, network.staleReadAtMs);
+      if (endMs > shownAtMs + this.#ttlMs) fail('P1', 'and has renewed since it lost its key');
+      return;
+    }
+    const [first] = this.#lines.of(election);
+    if (first?.createRevision !== token.epoch) fail('P1', 'without the lowest key');
+    else if (endMs > this.#around.etcd.leaseEndMs(first.leaseId))
+      fail('P1', 'until after its lease');
+  }
+
+  /**
+   * P2.4. A leader whose key was removed can begin late, after its successor. Its token is then the
+   * lower one.
+   */
+  #checkToken(
+    election: ElectionName,
+    { signal, token }: Leadership,
+    isTaken: boolean,
+    fail: (code: PromiseCode, how: string) => void,
+  ): void {
+    const name = nameOf(election, token);
+    const known = this.#leaderships.get(name);
+    if (known === signal) return;
+    if (known !== undefined) fail('P2', 'with a token that was used before');
+    this.#leaderships.set(name, signal);
+    this.figures.leaderships++;
+    const highest = this.#highest.get(election);
+    const isHighest = highest === undefined || compareTokens(token, highest) > 0;
+    if (isHighest) this.#highest.set(election, token);
+    if (isTaken) return;
+    if (!isHighest) fail('P2', 'after a leader with a higher token');
+    if (token.lineage < this.#lines.leastLineage) fail('P2', 'on an etcd that was restored');
+  }
+
+  #break(code: PromiseCode, message: string): void {
+    this.#around.report(new BrokenPromise(code, message));
+  }
+}

@@ -1,0 +1,289 @@
+/**
+ * The scenario `electors`: a seed chooses the settings, the kinds of faults, and when and where each strikes.
+ *
+ * With every third seed, two more machines have the job in their crontabs. Their `herald once` runs under the same
+ * checks, and has faults of its own.
+ *
+ * Before the faults: slow answers, an election in etcd, a busy process and one long block end no leadership, up to the
+ * margins of P15.
+ *
+ * After every step: the leader holds the oldest key in etcd, and neither its deadline nor its record outlasts its
+ * lease. Tokens grow, and no due time is claimed or begun twice. After a restore, no due time begins that had passed on
+ * all clocks when the lineage was raised. An elector calls etcd at most 250 times in 5 s, and never blocks the event
+ * loop. Until its time limit, a planned change stops no run and does not hand over during work. At the limit it hands
+ * over.
+ *
+ * After the last fault: somebody leads within two leases, two stop timeouts and 8 s, or 30 s more if a password was
+ * refused. Within another 20 s etcd and all electors hold what was proclaimed last, and the job runs.
+ *
+ * The gossip between these electors is simplified. The guardian's process is left out, and so is the first read of
+ * `herald once`, a shortcut by which most of its processes skip the election.
+ *
+ * The real elector runs in the simulator because tests with short real leases fail on busy machines. A broken safety
+ * rule seldom leads to two leaders, so each step is checked.
+ */
+import { seededRandom } from '@herald/core';
+import { BrokenPromise } from '@herald/simulator';
+import type { GuestScenario } from '@herald/simulator';
+import { pace } from '#src/config';
+import { planned } from '#src/term/hand-over-mode';
+import { Application } from './application.ts';
+import { driftMax } from './checks.ts';
+import { checkClockSteps } from './clock-steps.ts';
+import { Crontab } from './crontab.ts';
+import { crontabFaults, faults, foreignTtlSeconds, lateMsMax, needsEtcd, pick } from './faults.ts';
+import type { FaultName, Strike } from './faults.ts';
+import { checkSteadiness } from './ordinary-events.ts';
+import { findUnrest } from './recovery.ts';
+import type { ClockErrors } from './virtual-process.ts';
+import { World } from './world.ts';
+import type { WorldOptions } from './world.ts';
+
+const strikeCount = 24;
+/** How long a fault lasts at most, in leases. */
+const faultLeasesMax = 2.5;
+const operatorIntervalMs = 2_000;
+/** The stop timeout of the electors. Some runs and pieces of work deliberately take longer. */
+const stopTimeoutMs = 3_000;
+/** Every third seed also has the job in two crontabs. */
+const crontabSeeds = 3;
+/** The `--wait` time of `herald once`. Some runs deliberately take longer. */
+const onceWaitMs = 5_000;
+/** Makes the random settings independent of the run's other random choices. */
+const settingsSalt = 0x5e771265;
+
+export const electorsScenario: GuestScenario = {
+  summary:
+    'Three real electors and herald once around a model of etcd, with random faults and calls of their applications',
+  prepare: (seed, log) => {
+    const run = new Run(seed, log);
+    return {
+      play: () => run.play(),
+      figures: () => run.figures,
+      nowMs: () => run.world.time.nowMs,
+    };
+  },
+};
+
+/**
+ * The time within which an elector must lead after the last delayed message. Leases of dead and
+ * foreign candidates have to expire, and etcd may have extended them. After a restore the operator
+ * waits for the last record. A refused password is retried with back-off. A planned change can wait
+ * twice.
+ */
+function leaderMsMax(ttlMs: number, wasPasswordRefused: boolean): number {
+  const passwordMs = wasPasswordRefused ? pace.signInBackoff.capMs : 0;
+  return (
+    2 * ttlMs +
+    foreignTtlSeconds * 1_000 +
+    pace.retryBackoff.capMs +
+    operatorIntervalMs +
+    2 * stopTimeoutMs +
+    passwordMs
+  );
+}
+
+/**
+ * How much longer everything else may take to settle: the job's run ends, and the next one becomes
+ * due.
+ */
+const settleMsMax = 20_000;
+
+class Run {
+  readonly world: World;
+  readonly #applications: readonly Application[];
+  readonly #crontabs: readonly Crontab[];
+  readonly #kinds: readonly FaultName[];
+  readonly #isStatusForRoot: boolean;
+  #backup: ReturnType<Strike['takeBackup']>;
+  #leaderMs = 0;
+  #recoveryMs = 0;
+
+  constructor(seed: number, log: WorldOptions['log']) {
+    const random = seededRandom(seed ^ settingsSalt);
+    const chance = (share: number): boolean => random() < share;
+    const password = chance(0.4) ? 'first' : undefined;
+    this.#isStatusForRoot = password !== undefined && chance(0.3);
+    const world = new World({
+      seed,
+      log,
+      password,
+      elections: chance(0.6) ? ['payments'] : ['payments', 'reports'],
+      ttlSeconds: chance(0.8) ? 3 : 10,
+      etcd: {
+        isStatusForRoot: this.#isStatusForRoot,
+        checksTokenOnRenewal: chance(0.5),
+        // A run is too short for etcd's default to pass.
+        tokenTtlMs: 5_000,
+      },
+    });
+    const [hasState, hasHealth, hasPriority, hasLoops, retry] = [0.5, 0.2, 0.2, 0.6, 0.5].map(
+      chance,
+    );
+    const job = {
+      election: pick(world, world.elections),
+      retry: retry === true,
+      runMs: () => 8_000 * random() ** 2,
+      pieceMs: hasLoops ? () => 200 + 4_000 * random() ** 2 : undefined,
+      stopTimeoutMs,
+    };
+    const newClock = (): ClockErrors => ({
+      rate: 1 + driftMax * (2 * random() - 1),
+      originMs: 1e9 * random(),
+      dayErrorMs: 25_000 * (2 * random() - 1),
+    });
+    this.#applications = ['a', 'b', 'c'].map((id, index) => {
+      const clock = newClock();
+      const elector = {
+        stopTimeoutMs,
+        ...(hasState && { state: '/state' }),
+        ...(hasHealth && { health: (): boolean => machine.isHealthy }),
+        ...(hasPriority && { priority: index, preemptDelayMs: 2_000 }),
+      };
+      const machine = world.add(id, elector, clock);
+      return new Application(world, machine, job);
+    });
+    this.#crontabs = (seed % crontabSeeds === 0 ? ['x', 'y'] : []).map(
+      (id) => new Crontab(world, id, { ...job, waitMs: onceWaitMs, clock: newClock() }),
+    );
+    // A run with only a few kinds of faults repeats each often, so it finds bugs that a run with
+    // all kinds misses.
+    const share = pick(world, [0.15, 0.3, 1]);
+    const kinds = (Object.keys(faults) as FaultName[]).filter(() => chance(share));
+    this.#kinds = [...kinds, 'stepDown'];
+    this.world = world;
+  }
+
+  get figures(): Readonly<Record<string, number>> {
+    const { checks, jobChecks } = this.world;
+    return {
+      ...checks.figures,
+      runs: jobChecks.runCount,
+      onceRuns: this.#crontabs.flatMap(({ runs }) => runs).length,
+      ...jobChecks.figures,
+      leaderMs: this.#leaderMs,
+      recoveryMs: this.#recoveryMs,
+    };
+  }
+
+  async play(): Promise<void> {
+    const { world } = this;
+    const { random, time, ttlMs } = world;
+    await world.until('all are candidates', () =>
+      world.elections.every((each) => world.lines.of(each).length === 3),
+    );
+    await checkSteadiness(world);
+    this.#raiseWhenNeeded();
+    const cron = new AbortController();
+    for (const crontab of this.#crontabs) crontab.install(cron.signal);
+    const backupAt = Math.floor((strikeCount / 2) * random());
+    let calmAtMs = 0;
+    for (let count = 0; count < strikeCount; count++) {
+      // Some faults strike during the same call to etcd.
+      await world.run(pick(world, [5, 300, ttlMs, 2 * ttlMs]) * random());
+      if (count === backupAt) this.#makeBackup();
+      const forMs = faultLeasesMax * ttlMs * random();
+      this.#strike(pick(world, this.#kinds), forMs);
+      if (this.#crontabs.length > 0) this.#strikeCrontab(forMs);
+      calmAtMs = Math.max(calmAtMs, time.nowMs + forMs);
+    }
+    cron.abort();
+    await world.run(calmAtMs + lateMsMax - time.nowMs);
+    await this.#recover();
+    await checkClockSteps(world, this.#applications);
+  }
+
+  #strike(name: FaultName, forMs: number): void {
+    const { world } = this;
+    if (needsEtcd(name) && !world.etcd.isUp) return;
+    const election = pick(world, world.elections);
+    const leader = world.random() < 0.6 ? world.leaderOf(election) : undefined;
+    const application =
+      this.#applications.find(({ machine }) => machine === leader) ??
+      pick(world, this.#applications);
+    const { machine } = application;
+    const takeBackup: Strike['takeBackup'] = () => {
+      const backup = this.#backup;
+      this.#backup = undefined;
+      return backup;
+    };
+    world.log?.(`FAULT ${name} at ${machine.id} in ${election}, for ${forMs.toFixed(0)} ms`);
+    faults[name]({ application, election, forMs, machine, takeBackup, world });
+  }
+
+  #strikeCrontab(forMs: number): void {
+    const { world } = this;
+    // `herald once` gets its turn only while no elector is ahead of it.
+    if (world.random() < 0.25) {
+      world.log?.(`FAULT all electors pause, for ${(2 * forMs).toFixed(0)} ms`);
+      for (const each of this.#applications) {
+        each.giveUp('all', (runtime) => runtime.pause(undefined, planned));
+        each.machine.call((runtime) => runtime.resume(), 2 * forMs);
+      }
+    }
+    if (world.random() < 0.4) return;
+    const crontab = pick(world, this.#crontabs);
+    const { machine } = crontab;
+    const name = pick(world, Object.keys(crontabFaults) as (keyof typeof crontabFaults)[]);
+    world.log?.(`FAULT ${name} at ${machine.id}, for ${forMs.toFixed(0)} ms`);
+    crontabFaults[name]({ forMs, machine, world }, crontab);
+  }
+
+  /**
+   * If etcd refuses the `Status` call, a restore is certain to be noticed only if it uses a new
+   * cluster token (`docs/ETCD.md`).
+   */
+  #makeBackup(): void {
+    const hasNewToken = this.#isStatusForRoot || this.world.random() < 0.5;
+    this.#backup = {
+      snapshot: this.world.etcd.model.snapshot(),
+      clusterId: hasNewToken ? '42' : undefined,
+    };
+  }
+
+  /** Simulates the operator, who follows the advice of an elector that refuses etcd. */
+  #raiseWhenNeeded(): void {
+    const { world } = this;
+    const { machine } = pick(world, this.#applications);
+    if (machine.runtime?.history.refusal !== undefined) {
+      machine.call((runtime) =>
+        runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }),
+      );
+    }
+    world.time.after(operatorIntervalMs, () => this.#raiseWhenNeeded());
+  }
+
+  async #recover(): Promise<void> {
+    const { world } = this;
+    const sinceMs = world.time.nowMs;
+    const limitMs = leaderMsMax(world.ttlMs, this.#kinds.includes('password'));
+    world.log?.('the faults have ended');
+    this.#resumeWhenNeeded();
+    const areAllLed = (): boolean =>
+      world.elections.every((each) => world.leaderOf(each) !== undefined);
+    await world.until('somebody leads after the last fault', areAllLed, limitMs);
+    this.#leaderMs = world.time.nowMs - sinceMs;
+    for (;;) {
+      const unrest = findUnrest(world, this.#applications, this.#crontabs);
+      this.#recoveryMs = world.time.nowMs - sinceMs;
+      if (unrest === undefined) return;
+      if (this.#recoveryMs > limitMs + settleMsMax) {
+        throw new BrokenPromise(
+          'STUCK',
+          `${limitMs + settleMsMax} ms after the last fault: ${unrest}`,
+        );
+      }
+      await world.run(500);
+    }
+  }
+
+  /** A resume or a release may have failed. */
+  #resumeWhenNeeded(): void {
+    const { jobChecks, machines, time } = this.world;
+    if (jobChecks.isHeld) pick(this.world, this.#applications).order('release');
+    for (const machine of machines.filter(({ runtime }) => runtime?.isPaused)) {
+      machine.call((runtime) => runtime.resume());
+    }
+    time.after(operatorIntervalMs, () => this.#resumeWhenNeeded());
+  }
+}

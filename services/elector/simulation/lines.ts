@@ -1,0 +1,84 @@
+/** An outside view of the candidates in etcd, and of the keys that a fault has removed. */
+import type { ElectionName, FencingToken } from '@herald/core';
+import { markKey, readMark } from '#src/lineage/index';
+import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
+
+export const clusterPath = 'herald/default';
+
+export class Lines {
+  readonly #model: EtcdModel;
+  readonly #elections: readonly ElectionName[];
+  readonly #nowMs: () => number;
+  /** The lease of every key so far, by election and token. */
+  readonly #leases = new Map<string, bigint>();
+  /** When a fault removed each key. P1.11 lets its elector keep leading until it notices. */
+  readonly #takenAtMs = new Map<string, number>();
+  #lines = new Map<ElectionName, readonly StoredKey[]>();
+  #lineage = 0;
+  #leastLineage = 0;
+
+  constructor(model: EtcdModel, elections: readonly ElectionName[], nowMs: () => number) {
+    this.#model = model;
+    this.#elections = elections;
+    this.#nowMs = nowMs;
+    model.onChange(() => this.#read());
+  }
+
+  /** No leadership may begin below this lineage. A restore raises it. */
+  get leastLineage(): number {
+    return this.#leastLineage;
+  }
+
+  /** The leader's key first. */
+  of(election: ElectionName): readonly StoredKey[] {
+    return this.#lines.get(election) ?? [];
+  }
+
+  leaseOf(election: ElectionName, token: FencingToken): bigint | undefined {
+    return this.#leases.get(nameOf(election, token));
+  }
+
+  takenAtMs(election: ElectionName, token: FencingToken): number | undefined {
+    return this.#takenAtMs.get(nameOf(election, token));
+  }
+
+  /** To be called before a fault removes these keys, or their lease. */
+  take(isTaken: (key: StoredKey) => boolean): void {
+    for (const [election, line] of this.#lines) {
+      for (const { createRevision: epoch } of line.filter(isTaken)) {
+        this.#takenAtMs.set(nameOf(election, { lineage: this.#lineage, epoch }), this.#nowMs());
+      }
+    }
+  }
+
+  /** `restore` ends this history of etcd. */
+  endHistory(restore: () => void): void {
+    this.take(() => true);
+    this.#leastLineage = this.#lineage + 1;
+    restore();
+    this.#read();
+  }
+
+  #read(): void {
+    const [mark] = this.#model.keysUnder(markKey(clusterPath));
+    this.#lineage = readMark(mark?.value.toString() ?? '')?.lineage ?? this.#lineage;
+    this.#lines = new Map(this.#elections.map((each) => [each, this.#readLine(each)]));
+  }
+
+  #readLine(election: ElectionName): readonly StoredKey[] {
+    const prefix = `${clusterPath}/${election}/`;
+    const line = this.#model
+      .keysUnder(prefix)
+      .filter(({ key, leaseId }) => leaseId !== 0n && !key.includes('/', prefix.length))
+      .sort((a, b) => Number(a.createRevision - b.createRevision));
+    for (const { createRevision: epoch, leaseId } of line) {
+      const name = nameOf(election, { lineage: this.#lineage, epoch });
+      if (!this.#leases.has(name)) this.#leases.set(name, leaseId);
+    }
+    return line;
+  }
+}
+
+export function nameOf(election: ElectionName, { epoch, lineage }: FencingToken): string {
+  return `${election} ${lineage}.${epoch}`;
+}

@@ -1,0 +1,126 @@
+/** An operator's orders for a job that is due every 12 s of virtual time, each with its order of events scripted. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseNodeId } from '@herald/core';
+import { noOrders, ordersIn, orderToRun } from '#src/jobs/orders';
+import { Application } from './application.ts';
+import { candidacyOf, election, untilLeads, writes } from './scene.ts';
+import { World } from './world.ts';
+
+/** `a` leads, and has begun its first run. Runs that are cut off are retried. */
+async function running(runMs: number) {
+  const world = new World({ ttlSeconds: 30 });
+  const options = { election, retry: true, runMs: () => runMs };
+  const a = new Application(world, world.add('a'), options);
+  await untilLeads(world, a.machine);
+  const b = new Application(world, world.add('b'), options);
+  await world.until('b is on standby', () => b.machine.candidacy(election)?.state === 'waiting');
+  await world.until('a run begins', () => a.runs.length === 1);
+  return { world, a, b };
+}
+
+const jobAt = ({ machine }: Application) => candidacyOf(machine).job;
+const nowAt = ({ machine }: Application): number => machine.life.process.dayMs();
+
+test('P11.5: a hold lets the run finish, is not overdue anywhere, and its due times are skipped', async () => {
+  const { world, a, b } = await running(10_000);
+  b.order('hold');
+  await world.until('both know', () => [a, b].every((each) => jobAt(each)?.hold), 3_000);
+  await world.until('the run is recorded', () => jobAt(a)?.runs[0]?.result === 'ok', 10_100);
+  assert.equal(candidacyOf(a.machine).trouble, '');
+  await world.run(25_000);
+  assert.equal(a.runs.length, 1);
+  const dueTimes = () => [a, b].map(({ machine }) => candidacyOf(machine).jobProgress?.nextDueMs);
+  assert.deepEqual(dueTimes(), [undefined, undefined]);
+  const releasedMs = nowAt(a);
+  b.order('release');
+  await world.run(3_000);
+  assert.ok(dueTimes().every((dueMs = 0) => dueMs > releasedMs));
+  await world.until('the next run begins', () => a.runs.length === 2);
+  assert.ok(a.runs[1]!.due.getTime() > releasedMs);
+});
+
+test('P11.5: a hold that the leader has not read yet stops its claim', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  // The leader reads the record at the due time, and its claim is late.
+  a.machine.network.disturb((call) => (writes(call) ? { requestMs: 500 } : undefined));
+  b.order('hold', (60_000 - (nowAt(a) % 60_000)) / 5 + 100);
+  await world.run(15_000);
+  assert.deepEqual([a.runs.length, world.jobChecks.isHeld], [1, true]);
+});
+
+test('P11.5: a hold cancels an ordered run, and a run that is cut off meanwhile is not retried', async () => {
+  const { world, a, b } = await running(50_000);
+  b.order('run');
+  b.order('hold', 100);
+  b.order('run', 200);
+  await world.run(500);
+  a.giveUp('none', () => candidacyOf(a.machine).stepDown());
+  await world.until('b closes the run', () => jobAt(b)?.runs[0]?.result === 'cut-off');
+  b.order('release');
+  await world.run(5_000);
+  assert.equal(b.runs.length, 0);
+});
+
+test('P11.6: a manual run waits for the run in progress, and begins once however often it was ordered', async () => {
+  const { world, a, b } = await running(3_000);
+  const manualRuns = (): number => a.runs.filter(({ due }) => due.getUTCSeconds() > 0).length;
+  for (const delayMs of [0, 500]) b.order('run', delayMs);
+  await world.run(2_900);
+  assert.equal(a.runs.length, 1);
+  await world.until('the manual run begins', () => manualRuns() === 1, 500);
+  await world.until('the next due time is not moved', () => a.runs.length === 3, 9_500);
+  await world.run(3_500);
+  assert.equal(manualRuns(), 1);
+  b.order('run');
+  await world.until('a leader that waits is woken', () => manualRuns() === 2, 2_500);
+});
+
+test('P11.6: a manual run that is cut off is reported, and never begun again', async () => {
+  const { world, a, b } = await running(2_000);
+  b.order('run');
+  await world.until('the manual run begins', () => a.runs.length === 2);
+  a.giveUp('none', () => candidacyOf(a.machine).stepDown());
+  await world.until('b leads', () => candidacyOf(b.machine).isLeader());
+  await world.run(3_000);
+  const { orderedBy, result } = jobAt(b)?.runs[0] ?? {};
+  assert.deepEqual([orderedBy, result, b.runs.length], ['operator', 'cut-off', 0]);
+  assert.equal(candidacyOf(b.machine).jobProgress?.ended['cut-off'], 1);
+});
+
+test('P11.6: the due time of a manual run is new, and not one that a schedule can have', () => {
+  const { atMs: dueMs } = orderToRun(noOrders, { by: 'alice', atMs: 60_400 });
+  const runs = [{ dueMs, attempt: 1, by: parseNodeId('a'), epoch: 1n, begunMs: dueMs }];
+  const { atMs } = orderToRun({ lineage: 0, runs }, { by: 'bob', atMs: 5_000 });
+  assert.deepEqual([dueMs, atMs], [61_000, 62_000]);
+});
+
+test('P11.6: a new lineage keeps a hold, and drops an order that may have been carried out', () => {
+  const order = { by: 'alice', atMs: 1_000 };
+  const { hold, run } = ordersIn(1, { lineage: 0, hold: order, run: order, runs: [] });
+  assert.deepEqual([hold, run], [order, undefined]);
+});
+
+test('an elector reports no due time until it has read the job, which may be overdue', async () => {
+  const { world } = await running(100);
+  const c = new Application(world, world.add('c'), { election, retry: true, runMs: () => 100 });
+  const progress = () => c.machine.candidacy(election)?.jobProgress;
+  await world.until('c has the schedule', () => progress() !== undefined);
+  assert.equal(progress()?.nextDueMs, undefined);
+  await world.until('c knows the due time', () => progress()?.nextDueMs !== undefined);
+});
+
+test('a leader that cannot do the work leaves the run to a standby, and fails it if none can', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  candidacyOf(a.machine).checkBeforeRuns(() => 'its command is gone');
+  await world.until('b runs the job', () => b.runs.length === 1, 13_000);
+  assert.equal(b.runs[0]!.due.getTime() - a.runs[0]!.due.getTime(), 60_000);
+  assert.equal(a.runs.length, 1);
+  await world.run(1_000);
+  candidacyOf(b.machine).checkBeforeRuns(() => 'its command is gone');
+  const later = () => [...a.runs.slice(1), ...b.runs.slice(1)];
+  await world.until('the run begins all the same', () => later().length === 1, 13_000);
+  assert.equal(later()[0]!.due.getTime() - b.runs[0]!.due.getTime(), 60_000);
+});

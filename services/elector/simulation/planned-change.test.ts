@@ -1,0 +1,399 @@
+/** P12: planned changes of leader, and the program's own calls beside them. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, test } from 'node:test';
+import { ElectorError } from '#src/errors';
+import { planned } from '#src/term/hand-over-mode';
+import type { DueRun, ScheduleOptions } from '#src/jobs/index';
+import { jobKey, readJob } from '#src/jobs/index';
+import type { ElectorRuntime } from '#src/runtime';
+import type { GivenOptions } from '#src/options/settings';
+import { clusterPath } from './lines.ts';
+import type { Machine } from './machine.ts';
+import { lost } from './network.ts';
+import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
+import { World } from './world.ts';
+
+const own = { waitsFor: 'none', isOwn: true } as const;
+const graceful = { waitsFor: 'all', isOwn: true } as const;
+
+/** `a` leads, and `b` is next. */
+async function pair(options: GivenOptions = {}, elections = ['payments']) {
+  const lines: string[] = [];
+  const world = new World({ elections, log: (_, line) => lines.push(line) });
+  const [a, b] = [await join(world, 'a', options), await join(world, 'b')];
+  await world.until('b knows the leader', () => newsAt(b) === 'a current');
+  await world.run(1_000);
+  const sleep = (ms: number) => a.life.process.sleep(ms);
+  const logged = (text: string) => lines.some((line) => line.includes(text));
+  /** How long it takes until `b` leads. */
+  const successionMs = async () => {
+    const sinceMs = world.time.nowMs;
+    await untilLeads(world, b, 4_000_000);
+    return world.time.nowMs - sinceMs;
+  };
+  return { world, a, b, sleep, logged, successionMs };
+}
+
+/** A loop whose body does `last` after it was told to stop. */
+function loop(machine: Machine, last: () => unknown) {
+  machine.call(async () => {
+    for await (const { signal } of candidacyOf(machine).leadership()) {
+      await once(signal, 'abort');
+      await last();
+    }
+  });
+}
+
+/** A run of `a` has begun. */
+async function running(
+  work: (run: DueRun, scene: Awaited<ReturnType<typeof pair>>) => unknown,
+  options: ScheduleOptions = {},
+) {
+  const scene = await pair();
+  const { a, world } = scene;
+  const runs: DueRun[] = [];
+  const begin = async (run: DueRun) => {
+    const { returned } = world.jobChecks.began(a, run, 1);
+    runs.push(run);
+    await work(run, scene);
+    returned();
+  };
+  a.call(() => candidacyOf(a).schedule('* * * * *', begin, options));
+  await world.until('a run begins', () => runs.length === 1);
+  const results = () => {
+    const [key] = world.etcd.model.keysUnder(jobKey(clusterPath, election));
+    return readJob(String(key?.value))?.runs.map(({ result }) => result);
+  };
+  return { ...scene, runs, results };
+}
+
+function assertAbout(actualMs: number, expectedMs: number) {
+  const isNear = actualMs >= expectedMs - 20 && actualMs <= expectedMs + 100;
+  assert.ok(isNear, `${actualMs} ms instead of ${expectedMs}`);
+}
+
+const changes: Record<string, (runtime: ElectorRuntime) => unknown> = {
+  'a signal': (runtime) => runtime.close(undefined, planned),
+  'a step-down': ({ candidacies }) => candidacies.get(election)!.handOver('', planned),
+  'a step-down to b': ({ candidacies }) => candidacies.get(election)!.handOver('', planned, 'b'),
+  'a pause': (runtime) => runtime.pause(),
+  'a graceful stepDown()': ({ candidacies }) =>
+    candidacies.get(election)!.stepDown('', { graceful: true }),
+};
+
+for (const [name, change] of Object.entries(changes)) {
+  test(`P12: ${name} lets the run finish, then stops the loop, and hands over when the loop has returned`, async () => {
+    const { world, a, b, results, sleep, successionMs } = await running((_, { sleep }) =>
+      sleep(5_000),
+    );
+    loop(a, () => sleep(7_000));
+    const { held, open } = candidacyOf(a).term!;
+    a.call(change);
+    await world.run(4_900);
+    assert.ok(candidacyOf(a).isLeader() && !open.signal.aborted);
+    assert.equal(candidacyOf(a).term?.progress?.waitingFor, 'a run of the job');
+    await world.run(200);
+    assert.deepEqual(results(), ['ok']);
+    assert.ok(!candidacyOf(a).isLeader() && !open.isLeader() && open.signal.aborted);
+    assert.deepEqual(
+      [candidacyOf(a).version, candidacyOf(a).currentLeadership(), open.leadingForMs()],
+      [undefined, undefined, 0],
+    );
+    // Two leases later.
+    await world.run(6_000);
+    assert.ok(held.isLeader() && !held.signal.aborted);
+    assert.equal(newsAt(b), 'a current');
+    assert.equal(candidacyOf(a).term?.progress?.step, 'stopping');
+    assertAbout(await successionMs(), 900);
+  });
+}
+
+test('P12: a hand-over by priority waits for the loop', async () => {
+  const { world, a, b, sleep } = await pair({ preemptDelayMs: 1_000 });
+  const body = { isBack: false };
+  loop(a, () => sleep(5_000).then(() => (body.isBack = true)));
+  const c = await join(world, 'c', { priority: 1 });
+  await untilLeads(world, c);
+  assert.ok(body.isBack && !candidacyOf(b).isLeader());
+});
+
+describe('P12.1: a run', () => {
+  test('gets the time that finishTimeoutMs allows, and no other run is claimed meanwhile', async () => {
+    const { a, results, successionMs } = await running((_, { sleep }) => sleep(60_000), {
+      finishTimeoutMs: 3_600_000,
+    });
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 60_000);
+    assert.deepEqual(results(), ['ok']);
+  });
+
+  test('is told to stop after the stop timeout, is waited for, and does not count whatever it returns', async () => {
+    const { a, results, logged, successionMs } = await running(async ({ signal }, { sleep }) => {
+      await once(signal, 'abort');
+      await sleep(1_000);
+    });
+    a.call(changes['a step-down']!);
+    assertAbout(await successionMs(), 9_000);
+    assert.deepEqual(results(), [undefined]);
+    assert.ok(logged('the run has not finished in time'));
+  });
+
+  test('has its result written although etcd loses it once, and its schedule has ended', async () => {
+    const ended = new AbortController();
+    const { world, a, results, successionMs } = await running((_, { sleep }) => sleep(1_000), {
+      signal: ended.signal,
+    });
+    const mend = a.network.disturb((call) => (writes(call) ? (mend(), lost) : undefined));
+    a.call((runtime) => (ended.abort(), changes['a signal']!(runtime)));
+    await successionMs();
+    await world.run(100);
+    assert.deepEqual(results(), ['ok']);
+  });
+
+  test('continues under the same leader if the elector is resumed', async () => {
+    const { world, a, runs } = await running((_, { sleep }) => sleep(5_000));
+    a.call((runtime) => runtime.pause());
+    a.call((runtime) => runtime.resume(), 1_000);
+    await world.run(1_500);
+    assert.equal(candidacyOf(a).term?.progress, undefined);
+    await world.until('the next run begins', () => runs.length === 2);
+    assert.ok(runs[0]!.isLeader());
+  });
+
+  test('is not waited for if the named successor is not a candidate', async () => {
+    const { world, a, runs } = await running((_, { sleep }) => sleep(5_000));
+    await assert.rejects(candidacyOf(a).handOver('', planned, 'x'), { code: 'HAND_OVER_REFUSED' });
+    await world.run(10_000);
+    assert.ok(runs[0]!.isLeader());
+  });
+});
+
+describe('P12.4: the wait', () => {
+  const forEver = () => new Promise(() => undefined);
+
+  test('ends after the stop timeout, which a later request does not extend', async () => {
+    const { world, a, logged, successionMs } = await pair({ stopTimeoutMs: 5_000 });
+    loop(a, forEver);
+    a.call(changes['a step-down']!);
+    await world.run(3_000);
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 2_000);
+    assert.ok(logged('handing over although work is still in progress'));
+  });
+
+  test('ends with the lease', async () => {
+    const { world, a } = await pair({ stopTimeoutMs: 60_000 });
+    loop(a, forEver);
+    const { held } = candidacyOf(a).term!;
+    a.call(changes['a step-down']!);
+    await world.run(100);
+    a.network.disturb(() => lost);
+    await world.until('it has ended', () => held.signal.aborted, 3_000);
+  });
+
+  test('is skipped by a second signal, and so is the wait for a run', async () => {
+    const { world, a, successionMs } = await running(forEver);
+    loop(a, forEver);
+    a.call(changes['a signal']!);
+    await world.run(1_000);
+    a.call((runtime) => runtime.hurry());
+    assertAbout(await successionMs(), 0);
+  });
+
+  test('continues beyond its limit for work that it has killed', async () => {
+    const { a, sleep, successionMs } = await pair();
+    const work = candidacyOf(a).term!.begin('command', {
+      kill: () => void sleep(500).then(work.end),
+    });
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 8_500);
+  });
+
+  test('waits for abandoned work until 60 s after its caller left', async () => {
+    const { world, a, successionMs } = await pair();
+    const term = candidacyOf(a).term!;
+    term.abandon(term.begin('call'));
+    await world.run(58_000);
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 2_000);
+  });
+
+  for (const [when, isPlanned, expectedMs] of [
+    ['is skipped by a failed health check', false, 1_000],
+    ['ignores health checks once it has begun', true, 5_000],
+  ] as const) {
+    test(when, async () => {
+      let isHealthy = true;
+      const { a, sleep, successionMs } = await pair({ health: () => isHealthy });
+      loop(a, () => sleep(5_000));
+      isHealthy = false;
+      if (isPlanned) a.call(changes['a signal']!);
+      const tookMs = await successionMs();
+      assert.ok(tookMs > expectedMs - 1_000 && tookMs < expectedMs + 100, `${tookMs} ms`);
+    });
+  }
+
+  test('delays only the election whose work is in progress', async () => {
+    const { world, a, b, sleep } = await pair({}, ['payments', 'reports']);
+    loop(a, () => sleep(5_000));
+    a.call(changes['a signal']!);
+    await world.run(4_000);
+    const leaders = world.elections.map((each) => world.leaderOf(each)?.id);
+    assert.deepEqual([leaders, world.lines.of(world.elections[1]!).length], [[undefined, b.id], 1]);
+  });
+});
+
+describe("P12.5: the program's own", () => {
+  const calls: Record<string, (runtime: ElectorRuntime) => unknown> = {
+    'stepDown()': ({ candidacies }) => candidacies.get(election)!.stepDown(),
+    'pause()': (runtime) => runtime.pause(undefined, own),
+    'close()': (runtime) => runtime.close(undefined, own),
+  };
+
+  for (const [name, call] of Object.entries(calls)) {
+    test(`${name} waits neither for a loop nor for a run`, async () => {
+      const { a, sleep, successionMs } = await running((_, { sleep }) => sleep(5_000));
+      loop(a, () => sleep(5_000));
+      a.call(call, 1);
+      assertAbout(await successionMs(), 0);
+    });
+  }
+
+  test('close() joins a planned change', async () => {
+    const { a, sleep, successionMs } = await pair();
+    loop(a, () => sleep(5_000));
+    a.call(changes['a step-down']!, 1);
+    a.call(calls['close()']!, 2);
+    assertAbout(await successionMs(), 5_000);
+  });
+
+  test('close() records a run that has just returned', async () => {
+    const { results, successionMs } = await running((_, { a, sleep }) => {
+      const run = sleep(100);
+      void run.then(() => a.runtime!.close(undefined, own));
+      return run;
+    });
+    await successionMs();
+    assert.deepEqual(results(), ['ok']);
+  });
+
+  test('close() gives etcd its time limit once, for the result and the key together', async () => {
+    let tookMs = 0;
+    const { world } = await running((_, { a, sleep, world }) => {
+      const run = sleep(100);
+      void run.then(async () => {
+        const sinceMs = world.time.nowMs;
+        a.network.disturb(() => lost);
+        await a.runtime!.close(400, own);
+        tookMs = world.time.nowMs - sinceMs;
+      });
+      return run;
+    });
+    await world.until('it is closed', () => tookMs > 0);
+    assertAbout(tookMs, 400);
+  });
+
+  test('graceful call does not wait for the run that makes it', async () => {
+    const { successionMs } = await running(async (_, { a, sleep }) => {
+      await sleep(100);
+      await a.runtime!.close(undefined, graceful);
+    });
+    assertAbout(await successionMs(), 100);
+  });
+
+  test('call from the body of a loop waits for itself until the limit, and a warning is logged', async () => {
+    const { a, logged, successionMs } = await pair();
+    loop(a, () => a.runtime!.close(undefined, own));
+    a.call(changes['a signal']!, 1);
+    assertAbout(await successionMs(), 8_000);
+    assert.ok(logged('it waits for itself'));
+  });
+
+  test('call of next() is not a loop, and is not waited for', async () => {
+    const { a, successionMs } = await pair();
+    await candidacyOf(a).leadership().next();
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 0);
+  });
+});
+
+describe('a program that leaves its loop', () => {
+  async function leave(after: (machine: Machine) => unknown) {
+    const scene = await pair();
+    const { a, world } = scene;
+    await assert.rejects(async () => {
+      for await (const { epoch } of candidacyOf(a).leadership()) throw new Error(`at ${epoch}`);
+    });
+    a.call(() => after(a));
+    await world.run(2_000);
+    return { ...scene, isWarned: scene.logged('has left its leadership() loop') };
+  }
+
+  test('is warned, keeps leading, and is not waited for', async () => {
+    const { a, isWarned, successionMs } = await leave(() => undefined);
+    assert.ok(isWarned && candidacyOf(a).isLeader());
+    a.call(changes['a signal']!);
+    assertAbout(await successionMs(), 0);
+  });
+
+  /** `a` steps down, and leads again after `b`. */
+  async function leadAgain({ a, b, world }: Awaited<ReturnType<typeof pair>>) {
+    a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b);
+    await world.run(1_000);
+    b.call(() => candidacyOf(b).stepDown());
+    await untilLeads(world, a);
+    await world.run(1_000);
+    return candidacyOf(a).term!;
+  }
+
+  test('P16.5: is warned when it leads again, until it has a loop', async () => {
+    const scene = await pair();
+    const { a, logged, world } = scene;
+    a.call(async () => {
+      for await (const { signal } of candidacyOf(a).leadership()) {
+        await once(signal, 'abort');
+        break;
+      }
+    });
+    await world.run(10);
+    const term = await leadAgain(scene);
+    assert.ok(logged('has left its leadership() loop'));
+    assert.match(term.idleBecause ?? '', /has left/);
+    loop(a, () => undefined);
+    await world.run(10);
+    assert.equal(term.idleBecause, undefined);
+  });
+
+  test('P16.5: is warned when it leads again with a body that hangs, but not with one that returns', async () => {
+    for (const bodyMs of [100, 60_000]) {
+      const scene = await pair();
+      loop(scene.a, () => scene.sleep(bodyMs));
+      await scene.world.run(10);
+      const term = await leadAgain(scene);
+      assert.equal(scene.logged('is stuck in the body'), bodyMs > 100);
+      assert.equal(term.idleBecause !== undefined, bodyMs > 100);
+      await scene.world.run(bodyMs);
+      assert.equal(term.idleBecause, undefined);
+    }
+  });
+
+  test('is not warned if it steps down, or loops again', async () => {
+    assert.ok(!(await leave((a) => candidacyOf(a).stepDown())).isWarned);
+    assert.ok(!(await leave((a) => loop(a, () => undefined))).isWarned);
+  });
+});
+
+test('P5.8: only a failed check makes a leader retract its record before it releases its key', async () => {
+  for (const hasFailed of [true, false]) {
+    const { a, b, world } = await pair();
+    if (hasFailed) candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'it hangs'));
+    else a.call(() => candidacyOf(a).stepDown());
+    await untilLeads(world, b);
+    const marks = a.life.gossip.published.flatMap((record) =>
+      record.kind === 'leader' && record.validityMs === 0 ? [record.hasFailedCheck] : [],
+    );
+    assert.deepEqual(marks, hasFailed ? [true] : []);
+  }
+});

@@ -1,0 +1,350 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+const simulationTests = [
+  '../../simulation/rules',
+  '../../simulation/leases',
+  '../../simulation/calls',
+  '../../simulation/electors-scenario',
+];
+
+export const lists = [
+  {
+    file: 'campaign.ts',
+    tests: ['../../simulation/calls'],
+    edits: [
+      [
+        'K1',
+        'an unhealthy leader leads on',
+        "this.#ticket?.end('unhealthy', problem.message, CheckError.causeOf(problem));",
+        ';',
+      ],
+    ],
+  },
+  {
+    file: 'campaign.ts',
+    tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
+    edits: [['P12.4', 'a failed check cuts a hand-over short', ' && !isHandingOver', '']],
+  },
+  {
+    file: 'campaign.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+      '../lineage/remember',
+    ],
+    edits: [
+      [
+        'P4.3',
+        'a record is valid for the whole TTL',
+        'ticket.lease.validityMs()',
+        'ticket.lease.ttlMs',
+      ],
+      [
+        'P4.3',
+        'a step-down is not published if etcd does not answer',
+        'this.publisher.retract(this.#ticket.version, this.hasFailedCheck);',
+        'return;',
+      ],
+      [
+        'P2.4',
+        'an epoch leads before the state folder holds it',
+        ' || ticket === this.#unsavedTicket',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'candidate.ts',
+    tests: ['./candidate', '../create-elector'],
+    edits: [['P1.6', 'clusters share their keys', '`${prefix}/${cluster}`', '`${prefix}/default`']],
+  },
+  {
+    file: 'control-loop.ts',
+    tests: ['../../simulation/steadiness'],
+    edits: [
+      ['P1.4', 'a slow read overrules a later renewal', 'this.#renewer?.endLostTickets();', ''],
+      ['P15.1', 'a standby that cannot read blocks the others', 'this.#withdrawIfUnread();', ''],
+    ],
+  },
+  {
+    file: 'control-loop.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [['P5.8', 'every change retracts at once', 'if (campaign.hasFailedCheck) ', '']],
+  },
+  {
+    file: 'control-loop.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+      './set-aside',
+    ],
+    edits: [
+      [
+        'P1.4',
+        'an election that cannot be read keeps its leader',
+        'if (campaign !== undefined) this.#keeper.withdraw(campaign);',
+        '',
+      ],
+      ['P1.11', 'a successor that gossip names is ignored', 'reconciler.endIfSucceeded();', ''],
+      [
+        'P1.11',
+        'a lease that etcd has lost is kept',
+        "this.#keeper.lease?.end('lease-lost');",
+        ';',
+      ],
+      [
+        'P1.13',
+        'a refused elector stands',
+        'return this.#membership.refusal === undefined;',
+        'return true;',
+      ],
+      ['P1.13', 'a refused elector keeps its lease', "this.#keeper.lease?.end('refused');", ';'],
+      [
+        'P2.4',
+        'a lease lasts into another history',
+        "this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');",
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'decide.ts',
+    tests: ['./decide'],
+    edits: [
+      ['P7.7', 'a foreign candidate is named as leader', ' || allowForeign || ', ' || true || '],
+    ],
+  },
+  {
+    file: 'decide.ts',
+    tests: [
+      './decide',
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+    ],
+    edits: [
+      ['P1.4', 'the first standby leads too', 'position === 0 ?', 'position <= 1 ?'],
+      [
+        'P1.4',
+        'a leader whose key is gone leads on',
+        "if (position < 0) return [{ do: 'resign', why: 'key-lost' }];",
+        '',
+      ],
+      ['P1.12', 'a candidate leads past a key without a lease', 'view.strays.length > 0', 'false'],
+      ['P2.4', 'a key of an earlier lineage counts', 'view.lineage !== own.lineage', 'false'],
+      [
+        'P2.4',
+        'an election that went back is accepted',
+        'if (detail !== undefined) {',
+        'if (false) {',
+      ],
+      [
+        'P4.3',
+        'a lease that etcd prolonged by itself is vouched for',
+        "kind === 'herald' && !isRenewed",
+        'false',
+      ],
+      [
+        'P4.3',
+        'a leader is vouched for with the whole TTL',
+        'Math.min(remainingMs, limits',
+        'Math.min(ttlMs, limits',
+      ],
+    ],
+  },
+  {
+    file: 'election-cache.ts',
+    tests: [
+      './election-cache',
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+    ],
+    edits: [
+      ['P1.4', 'a missed deletion goes unnoticed', 'this.#known.size !== count', 'false'],
+      [
+        'P1.6',
+        'deeper keys are candidates',
+        "this.#elections.get(key.slice(0, key.lastIndexOf('/') + 1))",
+        '[...this.#elections].find(([prefix]) => key.startsWith(prefix))?.[1]',
+      ],
+      ['P1.12', 'a key without a lease is a candidate', 'leaseId !== 0n', 'true'],
+    ],
+  },
+  {
+    file: 'election-reader.ts',
+    tests: simulationTests,
+    edits: [
+      [
+        'P2.4',
+        'a renewal counts although the gossip contradicts its read',
+        'known.sequence > modRevision',
+        'false',
+      ],
+      [
+        'P2.4',
+        'a read that contradicts the gossip is not confirmed',
+        'if (this.#contradictsGossip(read))',
+        'if (false)',
+      ],
+      [
+        'P4.3',
+        'a vouched validity counts from the reply',
+        '...life, askedAtMs,',
+        '...life, askedAtMs: clock.nowMs(),',
+      ],
+    ],
+  },
+  {
+    file: 'lease-keeper.ts',
+    tests: simulationTests,
+    edits: [
+      [
+        'P1.1',
+        'the deadline counts from the reply to the grant',
+        'new Lease(granted, sentAtMs, clock)',
+        'new Lease(granted, clock.nowMs(), clock)',
+      ],
+    ],
+  },
+  {
+    file: 'membership-check.ts',
+    tests: ['./membership-check'],
+    edits: [
+      [
+        'P1.13',
+        'a refusal after the first look is ignored',
+        'wasRefused || this.#nowMs() - this.#startedMs > provingMs',
+        'true',
+      ],
+    ],
+  },
+  {
+    file: 'own-keys.ts',
+    tests: ['../../simulation/steadiness'],
+    edits: [['P1.4', 'a new key hides a deleted one', 'last.count + created.length', 'last.count']],
+  },
+  {
+    file: 'publisher.ts',
+    tests: simulationTests,
+    edits: [
+      [
+        'P2.4',
+        'records are published after a loss of history',
+        'if (history.refusal !== undefined) return;',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'reconciler.ts',
+    tests: simulationTests,
+    edits: [
+      ['P4.3', 'a vouched validity counts from the reply', ' - ageMs;', ';'],
+      [
+        'P1.11',
+        'a candidate begins to lead although its successor is known',
+        'if (!this.#isSucceeded()) this',
+        'this',
+      ],
+    ],
+  },
+  {
+    file: 'renewal-report.ts',
+    tests: ['../../simulation/renewal-report'],
+    edits: [
+      ['P15.4', 'etcd is blamed for a blocked process', 'blockedMs >= notableMs', 'false'],
+      ['P15.4', 'a pause hides a hanging etcd', 'waitedMs >= notableMs', 'false'],
+      ['P15.4', 'a blocked process waits for etcd', ' && lateMs < notableMs', ''],
+    ],
+  },
+  {
+    file: 'renewer.ts',
+    tests: simulationTests,
+    edits: [
+      [
+        'P1.1',
+        'the deadline counts from the reply to the renewal',
+        'this.#apply(sentAtMs, ttlMs',
+        'this.#apply(clock.nowMs(), ttlMs',
+      ],
+      [
+        'P1.2',
+        'a renewal ignores the TTL that etcd returns',
+        'this.#apply(sentAtMs, ttlMs',
+        'this.#apply(sentAtMs, lease.ttlMs',
+      ],
+      [
+        'P1.10',
+        'the last will is given a later deadline',
+        'this.#lease.untilMs, ',
+        'this.#lease.untilMs + 1_000, ',
+      ],
+      [
+        'P1.4',
+        'a renewal counts although its read failed',
+        'limits, this.#raftTerm),',
+        'limits).then((got) => (this.#keys && this.#apply(sentAtMs, got.ttlMs, this.#keys), got)),',
+      ],
+      [
+        'P13.8',
+        'a takeover delays the renewal',
+        '  void this.#renew();',
+        'if (new Set(this.#parts.campaigns.map((each) => each.state)).size > 1) await clock.sleep(50); else void this.#renew();',
+      ],
+    ],
+  },
+  {
+    file: 'renewer.ts',
+    tests: ['../../simulation/steadiness'],
+    edits: [
+      [
+        'P1.4',
+        'a keep-alive of a deposed Raft leader counts',
+        'isEarlierTerm(raftTerm, keys.raftTerm)',
+        'false',
+      ],
+      [
+        'P15.2',
+        'an elector stays with a deposed Raft leader',
+        'limits, this.#raftTerm)',
+        'limits)',
+      ],
+      ['P1.4', 'a renewal overlooks a lost key', '    this.endLostTickets();', ''],
+      [
+        'P15.1',
+        'a renewal waits for the one before it',
+        '  void this.#renew();',
+        'await this.#renew();',
+      ],
+      [
+        'P15.1',
+        'a slow renewal is thrown away',
+        'timeoutMs: lease.ttlMs',
+        'timeoutMs: lease.ttlMs / 5',
+      ],
+      ['P6.1', 'standbys renew as often as leaders', '2 * ledCount >= campaigns.length', 'true'],
+    ],
+  },
+  {
+    file: 'strangers.ts',
+    tests: ['../../simulation/strangers'],
+    edits: [
+      ['P1.13', 'a stranger leads while it keeps its key', 'wouldLead || ', ''],
+      ['P1.13', 'a stranger that was first stays', 'campaign.markAccepted();', ';'],
+      ['P1.13', 'an accepted elector yields', '!isAccepted && rival', 'rival'],
+      ['P1.13', 'an elector yields to nobody', 'isAccepted || others.length === 0', 'isAccepted'],
+      [
+        'P1.13',
+        'an elector yields to a later stranger',
+        'key.createRevision < ticket.epoch',
+        'key',
+      ],
+    ],
+  },
+];

@@ -1,0 +1,39 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'elector-command.ts',
+    tests: ['../hand-over/signals'],
+    edits: [
+      [
+        'P12.3',
+        'a signal cuts the delay of herald elector',
+        'await elector.leave();',
+        'await elector.close();',
+      ],
+    ],
+  },
+  {
+    file: 'elector-command.ts',
+    tests: ['integration-tests/src/security/last-will'],
+    edits: [
+      [
+        'P1.8',
+        'herald elector ignores --last-will',
+        '      lastWill,\n      health,',
+        '      health,',
+      ],
+    ],
+  },
+  {
+    file: 'run-command.ts',
+    tests: ['../hand-over/signals'],
+    edits: [
+      ['P12.3', 'a signal kills the command of herald run', 'elector.leave()', 'elector.close()'],
+    ],
+  },
+  {
+    file: 'run-command.ts',
+    tests: ['../run/runner'],
+    edits: [['P1.10', 'herald run has no guardian', 'lastWill: true', 'lastWill: false']],
+  },
+];

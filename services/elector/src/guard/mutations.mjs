@@ -1,0 +1,158 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'fence.ts',
+    tests: ['./fence'],
+    edits: [
+      ['P8.4', 'the fence ignores the lineage', 'first.lineage !== second.lineage', 'false'],
+      [
+        'P8.4',
+        'the fence keeps its first token',
+        'this.#highest = token;',
+        'this.#highest ??= token;',
+      ],
+      ['P8.4', 'tokens are compared as they come', '[readToken(a), readToken(b)]', '[a, b]'],
+    ],
+  },
+  {
+    file: 'guarded-call.ts',
+    tests: ['./hand-over'],
+    edits: [
+      [
+        'P12.3',
+        'a hand-over does not wait for guarded calls',
+        'if (term !== undefined) this.#awaited',
+        'if (false) this.#awaited',
+      ],
+      [
+        'P12.3',
+        'a call ends before its answer has left',
+        '!this.#isClosed || this.#awaited',
+        '!(this.#isClosed || this.#isAnswered) || this.#awaited',
+      ],
+      [
+        'P12.3',
+        'a call ends when its caller is gone',
+        'else term.abandon(work);',
+        'else work.end();',
+      ],
+      ['P12.2', 'a hand-over waits for streams', 'this.#awaited?.work.end();', ''],
+    ],
+  },
+  {
+    file: 'http-exchange.ts',
+    tests: ['./hand-over'],
+    edits: [
+      [
+        'P12.2',
+        'a hand-over waits for a WebSocket',
+        'return isDetached(request) && !offers',
+        'return false && !offers',
+      ],
+      [
+        'P12.3',
+        'a call that offers an upgrade is cut',
+        'return upgrade ?? headers',
+        'return headers',
+      ],
+      ['P12.3', 'a call that offers h2c is cut', '/^(h2c|', '/^('],
+    ],
+  },
+  {
+    file: 'interceptor.ts',
+    tests: ['packages/cli/src/user-code'],
+    edits: [
+      [
+        'P8.5',
+        'a call passes if guards throws',
+        'isForLeader(path) === false',
+        '!isForLeader(path)',
+      ],
+    ],
+  },
+  {
+    file: 'interceptor.ts',
+    tests: ['./guard'],
+    edits: [
+      [
+        'P8.1',
+        'no second check when the request is complete',
+        'if (requestStream || begins()) next();',
+        'next();',
+      ],
+      [
+        'P8.2',
+        'a refused upload reaches its handler',
+        'if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);',
+        'if (requestStream ? begins() || true : passes(guard.check(caller))) next(metadata);',
+      ],
+      [
+        'P8.2',
+        'a refused call with one request runs',
+        'if (requestStream || begins()) next();',
+        'if (!requestStream) begins(); next();',
+      ],
+      [
+        'P8.2',
+        'a stream that ran ends with NOT_LEADER',
+        '{ code: status.ABORTED, details }',
+        'notLeaderStatus({ election: guard.election })',
+      ],
+    ],
+  },
+  {
+    file: 'leader-guard.ts',
+    tests: ['./guard'],
+    edits: [
+      [
+        'P8.1',
+        'guarded calls drop what the caller knows',
+        '(caller) => this.check(caller)',
+        '() => this.check()',
+      ],
+      [
+        'P8.1',
+        'a call begins although the elector does not lead',
+        'isMeant && own !== undefined && !isCallerAhead',
+        'isMeant && !isCallerAhead',
+      ],
+      [
+        'P8.1',
+        'a call begins although its caller knows a later leader',
+        ' && !isCallerAhead)',
+        ')',
+      ],
+      ['P8.1', 'a call for another election begins', 'if (isMeant && ', 'if ('],
+    ],
+  },
+  {
+    file: 'leader-guard.ts',
+    tests: ['./hand-over'],
+    edits: [
+      [
+        'P12.3',
+        "the guard's calls are no work of the term",
+        'term: () => termOf(candidacy)',
+        'term: () => undefined',
+      ],
+      [
+        'P12.3',
+        'the signal of handlers aborts while calls are waited for',
+        '? term.held :',
+        '? term.open :',
+      ],
+    ],
+  },
+  {
+    file: 'middleware.ts',
+    tests: ['./hand-over'],
+    edits: [
+      [
+        'P8.2',
+        'a refused HTTP request reaches its handler',
+        '{ status, isDirect });\n      return;',
+        '{ status, isDirect });',
+      ],
+    ],
+  },
+];

@@ -1,0 +1,142 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'hand-over.ts',
+    tests: [
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+      './hand-over',
+    ],
+    edits: [
+      [
+        'P1.9',
+        "the hand-over deletes without requiring the leader's key",
+        'etcd.remove(key, leader)',
+        "etcd.remove(key, { key: 'none', createRevision: 0n })",
+      ],
+    ],
+  },
+  {
+    file: 'leadership-loops.ts',
+    tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
+    edits: [
+      [
+        'P12.3',
+        'the body of a loop is no work',
+        'loop.term = term;',
+        'loop.term = term; work.end();',
+      ],
+    ],
+  },
+  {
+    file: 'leadership-loops.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [
+      [
+        'P16.5',
+        'later leaderships are not watched',
+        'if (!this.#isWatching) void this.#watch();',
+        '',
+      ],
+      [
+        'P16.5',
+        'a body that hangs is not noticed',
+        'isStuck ? problems.stuck : undefined',
+        'undefined',
+      ],
+    ],
+  },
+  {
+    file: 'linger.ts',
+    tests: ['./linger'],
+    edits: [
+      ['P12.4', 'a former leader exits while it is called', ' || ended.some(isCalled)', ''],
+      ['P12.4', 'a former leader exits right after a stall', '> stalledStepMs', '> Infinity'],
+      [
+        'P12.4',
+        'a former leader exits before its successor is known',
+        'successorWaitMs, hurry)',
+        '0, hurry)',
+      ],
+    ],
+  },
+  {
+    file: 'other-listeners.ts',
+    tests: ['./other-listeners'],
+    edits: [
+      ['P12.6', "the signal cuts a program's own handler", "ofKind('unknown').length > 0", 'false'],
+      [
+        'P12.6',
+        'a listener that has acted is called again',
+        'isIdle(signal, listener, present)',
+        'true',
+      ],
+      [
+        'P12.6',
+        'a listener that ignores the signal is taken to wait',
+        '!isIdle(signal, listener, isWrapped ? [] : [raw])',
+        'true',
+      ],
+      [
+        'P12.6',
+        "the clean-up of Prisma's hook is cut",
+        '[handedOver, ...cleanUps]',
+        '[handedOver]',
+      ],
+      [
+        'P12.6',
+        'the clean-up of a listener that counts is cut',
+        ' && !continuesLater.test(source)',
+        '',
+      ],
+      ['P12.6', 'the hand-over of an early Herald is cut', '!heralds.some(isListening)', 'true'],
+    ],
+  },
+  {
+    file: 'shutdown.ts',
+    tests: ['../../simulation/history'],
+    edits: [
+      ['P16.2', 'a shutdown records nothing', 'Math.min(leftMs, recordMsMax)', '0'],
+      ['P16.4', 'a shutdown waits for the history', 'recordMsMax = 1_000', 'recordMsMax = 60_000'],
+    ],
+  },
+  {
+    file: 'shutdown.ts',
+    tests: ['integration-tests/src/wiring/elector'],
+    edits: [
+      ['P12.4', 'wiring: the linger ignores callers', '() => term.calledAtMs', '() => -Infinity'],
+      [
+        'P12.4',
+        'wiring: the linger ignores a standby that appears late',
+        'calledAtMs, hasStandby }',
+        'calledAtMs, hasStandby: hasStandby() ? hasStandby : () => false }',
+      ],
+    ],
+  },
+  {
+    file: 'signals.ts',
+    tests: ['./signals'],
+    edits: [
+      [
+        'P12.3',
+        'a signal cuts the work of a program',
+        '(elector) => elector.stop()',
+        '(elector) => elector.close()',
+      ],
+    ],
+  },
+  {
+    file: 'signals.ts',
+    tests: ['../create-elector'],
+    edits: [
+      [
+        'P1.7',
+        'a signal ends the process without a step-down',
+        '(elector) => elector.stop()',
+        '() => undefined',
+      ],
+    ],
+  },
+];

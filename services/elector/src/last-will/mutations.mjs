@@ -1,0 +1,99 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'deadline.ts',
+    tests: ['./deadline', './guardian'],
+    edits: [
+      ['P1.3', 'the guardian does not count suspensions', '(sources, since)', '(sources)'],
+      ['P1.10', "the guardian's timer is late", 'if (leftMs > 0)', 'if (leftMs > -500)'],
+    ],
+  },
+  {
+    file: 'guardian.ts',
+    tests: ['./guardian'],
+    edits: [
+      ['P1.8', 'the guardian skips the check of its parent', ' && (await isDead(will.pid))', ''],
+      [
+        'P1.8',
+        'a parent that outlives the wait counts as dead',
+        'return process.ppid !== pid;',
+        'return true;',
+      ],
+      ['P1.10', 'the lease is given back while the command runs', 'await isEnded(will)', 'true'],
+      [
+        'P1.10',
+        'the command of a stopped process is not killed',
+        'will.group?.leads === true',
+        'false',
+      ],
+      [
+        'P1.10',
+        'the command of a dead process outlives the deadline',
+        'overdueMs(group.deadline) < 0',
+        'overdueMs(group.deadline) < 500',
+      ],
+      ['P1.10', 'the notice of a dead process stays', 'await unmark(will.group);', ''],
+      ['P1.10', 'the notice of a stopped process stays', 'void unmark(group);', ''],
+    ],
+  },
+  {
+    file: 'last-will.ts',
+    tests: ['./last-will'],
+    edits: [
+      [
+        'P1.8',
+        'a guardian that was killed is not replaced',
+        'this.#start();\n    }, this.#backoff',
+        '}, this.#backoff',
+      ],
+    ],
+  },
+  {
+    file: 'last-will.ts',
+    tests: ['./guardian'],
+    edits: [
+      [
+        'P1.10',
+        "the guardian's deadline lies after the end of the lease",
+        'untilMs - systemClock.suspendedMs',
+        'untilMs + 1_000 - systemClock.suspendedMs',
+      ],
+      [
+        'P1.3',
+        'earlier suspensions postpone the deadline of the guardian',
+        ' - systemClock.suspendedMs',
+        '',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told of the command',
+        'this.#group = group;\n    this.#sendWill();',
+        'this.#group = group;',
+      ],
+    ],
+  },
+  {
+    file: 'process-session.ts',
+    tests: ['./process-session'],
+    edits: [
+      [
+        'P1.10',
+        'only the group of the command is found',
+        'stat?.session === session',
+        'stat?.group === session',
+      ],
+      [
+        'P1.10',
+        'a process that ends during the search hides its child',
+        ' && !stats.includes(undefined)',
+        '',
+      ],
+      [
+        'P1.10',
+        'a later session with the same number is killed',
+        'startTicks !== undefined',
+        'startTicks === 0',
+      ],
+    ],
+  },
+];

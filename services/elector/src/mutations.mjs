@@ -1,0 +1,90 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'create-elector.ts',
+    tests: ['integration-tests/src/wiring/elector'],
+    edits: [
+      ['P7.2', 'wiring: an elector checks no signatures', '...(trust && { trust }),', ''],
+      [
+        'P10.8',
+        "wiring: the expiry of etcd's certificate is not reported",
+        'etcdTls: settings.etcd.access.tls,',
+        '',
+      ],
+      [
+        'P10.8',
+        "wiring: the expiry of etcd's certificate has no metric",
+        'credentials, etcdAccess.tls)',
+        'credentials)',
+      ],
+    ],
+  },
+  {
+    file: 'elector.ts',
+    tests: ['./service'],
+    edits: [
+      [
+        'P12.1',
+        "a command's elector leaves in an unplanned change",
+        'leave(planned)',
+        "leave({ waitsFor: 'none' })",
+      ],
+      [
+        'P12.1',
+        "a program's elector stops in an unplanned change",
+        '#close(planned)',
+        "#close({ waitsFor: 'none' })",
+      ],
+      ['P12.5', 'pause() ignores graceful', 'modeOf(checkPauseNames(options))', 'ownMode(false)'],
+      ['P12.5', 'close() ignores graceful', 'ownMode(graceful === true)', 'ownMode(false)'],
+    ],
+  },
+  {
+    file: 'elector.ts',
+    tests: ['./run/runner'],
+    edits: [
+      [
+        'P1.10',
+        'the elector does not pass the command on to its last will',
+        'this.#runtime.lastWill?.include(group);',
+        '',
+      ],
+    ],
+  },
+  {
+    file: 'service.ts',
+    tests: ['./service'],
+    edits: [
+      [
+        'P12.1',
+        'StepDown makes an unplanned change',
+        'handOver(why, { ...planned, cause }, to)',
+        "handOver(why, { waitsFor: 'none' }, to)",
+      ],
+      [
+        'P12.1',
+        'SetPaused makes an unplanned change',
+        'runtime.pause(by)',
+        "runtime.pause(by, { waitsFor: 'none' })",
+      ],
+      [
+        'P1.1',
+        'a standby confirms that it leads',
+        'own !== undefined && !isCallerAhead',
+        '!isCallerAhead',
+      ],
+      [
+        'P2.3',
+        'a leader confirms although its caller knows a later one',
+        ' && !isCallerAhead;',
+        ';',
+      ],
+      ['K3', 'an order is logged without its operator', 'served, nameOf(call))', "served, '')"],
+    ],
+  },
+  {
+    file: 'service.ts',
+    tests: ['packages/cli/src/ask/reach'],
+    edits: [['K3', 'an elector takes the order of another', 'id !== this.#id', 'false']],
+  },
+];

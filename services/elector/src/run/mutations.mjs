@@ -1,0 +1,87 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'command-check.ts',
+    tests: ['./runner'],
+    edits: [
+      [
+        'P1.10',
+        'a failed check gives the key up before the command has ended',
+        'this.#failureCount++;',
+        'this.#failureCount++; candidacy.reportHealth(problem);',
+      ],
+    ],
+  },
+  {
+    file: 'command-group.ts',
+    tests: ['./runner'],
+    edits: [
+      [
+        'P1.10',
+        'a command has ended while its children run',
+        'while (this.#session.isAlive()) await pause(pollMs);',
+        '',
+      ],
+      [
+        'P1.10',
+        'with "mixed" the children never get SIGTERM',
+        "killMode === 'mixed' && !this.exited.aborted",
+        "killMode === 'mixed'",
+      ],
+    ],
+  },
+  {
+    file: 'runner.ts',
+    tests: ['./runner'],
+    edits: [
+      [
+        'P1.10',
+        'the guardian is not told that a command on standby leads',
+        'elector.includeInLastWill({ ...group.identity, leads: true, notice });',
+        '',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told of the file of --standby',
+        'leads: true, notice }',
+        'leads: true }',
+      ],
+      [
+        'P1.10',
+        'the guardian is not told that a command leads from its start',
+        'leads: variables !== undefined',
+        'leads: false',
+      ],
+      [
+        'P1.10',
+        "the lease is given back before the command's children have ended",
+        'cleared.then(end, end);',
+        "group.exited.addEventListener('abort', end);",
+      ],
+      [
+        'P1.10',
+        'the lease is given back before the file of --standby is gone',
+        'await announced?.catch(() => undefined);',
+        '',
+      ],
+      [
+        'P1.10',
+        'an unplanned change does not wait for the killed command',
+        "term.begin('command', { kill })",
+        "term.begin('command')",
+      ],
+      [
+        'P1.10',
+        'the command outlives a lost key',
+        "held.signal.addEventListener('abort', kill, { signal: group.over });",
+        '',
+      ],
+      [
+        'P1.10',
+        "a job's command is not bound to its leadership",
+        'if (term !== undefined) bind(candidacy, term, group, cleared);',
+        '',
+      ],
+    ],
+  },
+];

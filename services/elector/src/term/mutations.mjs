@@ -1,0 +1,94 @@
+/** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+export const lists = [
+  {
+    file: 'lease.ts',
+    tests: [
+      './lease',
+      '../../simulation/rules',
+      '../../simulation/leases',
+      '../../simulation/calls',
+      '../../simulation/electors-scenario',
+    ],
+    edits: [
+      [
+        'P1.1',
+        'isLeader() relies on the timer',
+        "this.#phase === 'leading' && this.lease.isHeld()",
+        "this.#phase === 'leading'",
+      ],
+      [
+        'P1.1',
+        'a late renewal counts',
+        'if (!this.isHeld()) return false;\n    this.#extend',
+        'this.#extend',
+      ],
+      [
+        'P1.1',
+        'tickets outlive their lease',
+        'for (const ticket of [...this.#tickets]) ticket.end(ending);',
+        '',
+      ],
+      [
+        'P1.1',
+        'a ticket begins to lead after the deadline',
+        ' || !this.lease.isHeld()) return false;',
+        ') return false;',
+      ],
+      ['P1.2', 'the deadline has no margin', ' - pace.marginMs(ttlMs)', ''],
+      [
+        'P4.3',
+        'a lease is valid for its whole TTL at any time',
+        'Math.max(0, this.#endsAtMs - this.clock.nowMs())',
+        'this.ttlMs',
+      ],
+    ],
+  },
+  {
+    file: 'term.ts',
+    tests: ['../../simulation/planned-change', '../../simulation/electors-scenario'],
+    edits: [
+      ['P12.1', 'a run is not let finish', 'if (this.#work.has(isOfJob))', 'if (false)'],
+      ['P12.1', "a run's own limit is ignored", 'this.#work.list(isRun)[0]?.finishMs ?? ', ''],
+      ['P12.1', 'the result is not waited for', " || kind === 'result';", ';'],
+      [
+        'P12.2',
+        'work is not told to stop',
+        'this.#stopping.abort(this.ticket.endError(ending, reason));',
+        '',
+      ],
+      [
+        'P12.3',
+        'work in progress is not waited for',
+        'if (this.#work.has(isAwaited))',
+        'if (false)',
+      ],
+      [
+        'P12.3',
+        'work in progress loses its leadership at step 2',
+        'toLeadership(ticket, ticket.signal)',
+        'toLeadership(ticket, this.#stopping.signal)',
+      ],
+      [
+        'P12.4',
+        'the wait has no limit',
+        'clock.timeout(limitMs, over)',
+        'clock.timeout(1e9, over)',
+      ],
+      ['P1.10', 'killed work is not waited for', 'if (this.#work.has(isKillable))', 'if (false)'],
+      [
+        'P12.3',
+        'abandoned work is forgotten early',
+        'Math.max(abandonedMs, stopTimeoutMs)',
+        'stopTimeoutMs',
+      ],
+      ['P12.5', 'a run waits for itself', '? callingWork() :', '? undefined :'],
+      ['P12.5', 'a run that has just returned is lost', 'return clock.sleep(0);', 'return;'],
+      [
+        'P12.5',
+        'close() does not join a planned change',
+        "this.isPlanned ? { ...mode, waitsFor: 'all' } : mode",
+        'mode',
+      ],
+    ],
+  },
+];
