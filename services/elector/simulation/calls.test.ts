@@ -166,7 +166,7 @@ describe('a schedule', () => {
       if (!readsJob(call)) return undefined;
       end();
       isRestored = true;
-      world.lines.endHistory(() => model.restore(backup, {}));
+      world.lines.endLineage(() => model.restore(backup, {}));
       return undefined;
     });
     await world.until('it reads the record for a third run', () => isRestored);

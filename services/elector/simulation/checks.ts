@@ -45,9 +45,12 @@ export class Checks {
       const { runtime } = machine;
       // Skip a paused process, because querying it would wake it.
       if (runtime === undefined || !machine.life.process.isRunning) continue;
-      const { refusedLineage } = runtime.history;
+      const { refusedLineage } = runtime.lineageTracker;
       if (refusedLineage !== undefined && refusedLineage >= this.#lines.leastLineage) {
-        this.#break('P2', `${machine.id} refuses a healthy etcd: ${runtime.history.refusal ?? ''}`);
+        this.#break(
+          'P2',
+          `${machine.id} refuses a healthy etcd: ${runtime.lineageTracker.refusal ?? ''}`,
+        );
       }
       for (const [election, candidacy] of runtime.candidacies) {
         // P1 also covers a leadership that is being handed over.

@@ -245,7 +245,7 @@ class Run {
   #raiseWhenNeeded(): void {
     const { world } = this;
     const { machine } = pick(world, this.#applications);
-    if (machine.runtime?.history.refusal !== undefined) {
+    if (machine.runtime?.lineageTracker.refusal !== undefined) {
       machine.call((runtime) =>
         runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }),
       );

@@ -99,7 +99,7 @@ const ofEtcd = {
     const options = clusterId === undefined ? {} : { clusterId };
     // Sometimes crash all electors, so that no running one remembers the old history.
     if (world.random() < 0.3) for (const each of world.machines) each.crash(forMs);
-    etcd.stop(forMs, () => lines.endHistory(() => etcd.model.restore(snapshot, options)));
+    etcd.stop(forMs, () => lines.endLineage(() => etcd.model.restore(snapshot, options)));
   },
   password: ({ forMs, world }) => {
     if (world.password === undefined) return;

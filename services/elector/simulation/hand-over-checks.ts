@@ -4,7 +4,7 @@
  * work that has ended by then overlaps no other leader's.
  */
 import { BrokenPromise } from '@herald/simulator';
-import type { Ending } from '#src/term/lease';
+import type { Ending } from '#src/term/ending';
 import type { AwaitedWork } from '#src/term/hand-over-mode';
 import type { Term } from '#src/term/term';
 import type { Clock } from '#src/time/clock';

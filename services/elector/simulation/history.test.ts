@@ -324,7 +324,7 @@ describe('the write of the history', () => {
       writesHistory(call) ||
       String((call.request as ITxnRequest).success?.[1]?.request_range?.key).includes('.history');
     a.network.disturb((call) => (isOfHistory(call) ? {} : lost));
-    world.lines.endHistory(() => world.etcd.model.restore(backup, {}));
+    world.lines.endLineage(() => world.etcd.model.restore(backup, {}));
     await world.run(2_000);
     assert.deepEqual(world.etcd.model.keysUnder(key), []);
   });

@@ -52,7 +52,7 @@ export class Lines {
   }
 
   /** `restore` ends this history of etcd. */
-  endHistory(restore: () => void): void {
+  endLineage(restore: () => void): void {
     this.take(() => true);
     this.#leastLineage = this.#lineage + 1;
     restore();

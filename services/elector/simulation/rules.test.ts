@@ -12,7 +12,7 @@ import { World } from './world.ts';
 
 const leads = (machine: Machine): boolean => machine.candidacy(election)?.isLeader() === true;
 const recordAt = ({ life }: Machine) => life.gossip.leader(election)?.sealed.record;
-const refuses = ({ runtime }: Machine): boolean => runtime?.history.refusal !== undefined;
+const refuses = ({ runtime }: Machine): boolean => runtime?.lineageTracker.refusal !== undefined;
 
 async function loneLeader(): Promise<{ readonly world: World; readonly a: Machine }> {
   const world = new World();
@@ -94,7 +94,7 @@ test('P2.4: a record that etcd contradicts ends the leadership at once, and the 
   const record = recordAt(a);
   assert.ok(record?.kind === 'leader');
   // As if a change of its key was lost, and etcd has given that revision to another write.
-  world.lines.endHistory(() => world.etcd.put(Buffer.from('other'), ''));
+  world.lines.endLineage(() => world.etcd.put(Buffer.from('other'), ''));
   const version = { ...record.version, sequence: record.version.sequence + 1n };
   a.life.gossip.receive({ ...encodeRecord({ ...record, version }), keyId: '' }, 0);
   await world.until('a refuses', () => refuses(a));
@@ -106,7 +106,7 @@ test('P2.4: an elector that refuses etcd publishes nothing', async () => {
   const { world, a } = await loneLeader();
   const { model } = world.etcd;
   a.network.disturb(({ method }) => (method === 'leaseRevoke' ? lost : undefined));
-  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  world.lines.endLineage(() => model.restore(model.snapshot(), { clusterId: '42' }));
   await world.until('a refuses', () => refuses(a));
   const record = recordAt(a);
   await never(world, 'a publishes', () => recordAt(a) !== record);
@@ -116,7 +116,7 @@ test('P2.4: a stale read from before a raise does not count as a loss for an ele
   const { world, a, b } = await threeInLine();
   const { model } = world.etcd;
   const mend = b.network.disturb(() => lost);
-  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  world.lines.endLineage(() => model.restore(model.snapshot(), { clusterId: '42' }));
   await world.until('a refuses', () => refuses(a));
   await world.run(2 * world.ttlMs);
   a.call((runtime) => runtime.raiseLineage({ knownLineage: 0, atLeast: 0, dryRun: false }));
@@ -128,7 +128,7 @@ test('P2.4: a stale read from before a raise does not count as a loss for an ele
     else if (call.method === 'txn') end();
     return undefined;
   });
-  await world.until('b accepts etcd', () => b.runtime?.history.lineage === 1);
+  await world.until('b accepts etcd', () => b.runtime?.lineageTracker.lineage === 1);
   assert.ok(b.network.staleReadAtMs > 0);
 });
 

@@ -51,8 +51,8 @@ export function untilLeads(world: World, machine: Machine, withinMs?: number): P
 /** Restores etcd from the backup, and has the operator raise the lineage through that machine. */
 export async function restore(world: World, backup: EtcdSnapshot, through: Machine): Promise<void> {
   const { etcd, lines } = world;
-  etcd.stop(100, () => lines.endHistory(() => etcd.model.restore(backup, {})));
-  const refuses = (): boolean => through.runtime?.history.refusal !== undefined;
+  etcd.stop(100, () => lines.endLineage(() => etcd.model.restore(backup, {})));
+  const refuses = (): boolean => through.runtime?.lineageTracker.refusal !== undefined;
   await world.until('it refuses etcd', refuses);
   // A raise is refused while a record of the lost history is valid.
   await world.run(2 * world.ttlMs);

@@ -10,7 +10,7 @@ import {
   takeYesNo,
   withJson,
 } from '@herald/core';
-import type { Address, ElectionName, Leader, NodeId, Version, Warn } from '@herald/core';
+import type { Address, ElectionName, Leader, NodeId, Version } from '@herald/core';
 import { optionCheck } from '@herald/wire';
 import type { JobInfo } from '@herald/wire';
 import { checked, ElectorError } from './errors.ts';
@@ -23,7 +23,8 @@ import type {
   ScheduleOptions,
 } from './jobs/index.ts';
 import { TroubleLog } from './report/trouble.ts';
-import type { Campaign, CampaignOptions, CampaignState } from './campaign/campaign.ts';
+import type { Campaign, CampaignState } from './campaign/campaign.ts';
+import type { ElectorContext } from './campaign/context.ts';
 import { checkProfile } from './campaign/candidate.ts';
 import type { Profile } from './campaign/candidate.ts';
 import type { ControlLoop } from './campaign/control-loop.ts';
@@ -61,13 +62,6 @@ export function modeOf({ graceful }: GracefulOptions): HandOverMode {
   return ownMode(checked(() => takeYesNo(graceful, 'graceful')));
 }
 
-export interface CandidacyOptions extends CampaignOptions {
-  readonly warn: Warn;
-  readonly jobs: ElectorJobs;
-  /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
-  readonly preemptDelayMs: number;
-}
-
 const checkNames = {
   leadership: optionCheck<{ signal: AbortSignal }>('leadership', { signal: true }),
   stepDown: optionCheck<StepDownOptions>('stepDown', { to: true, graceful: true }),
@@ -82,27 +76,27 @@ export class Candidacy {
   readonly election: ElectionName;
   readonly #campaign: Campaign;
   readonly #loop: Loop;
-  readonly #options: CandidacyOptions;
+  readonly #context: ElectorContext;
   readonly #healthTrouble: TroubleLog;
   readonly #reportedProblems = new Map<string, ElectorError>();
   readonly #job: ElectionJob;
   readonly #loops: LeadershipLoops;
 
   /** Use `createElector`. */
-  constructor(campaign: Campaign, loop: Loop, options: CandidacyOptions) {
+  constructor(campaign: Campaign, loop: Loop, jobs: ElectorJobs, context: ElectorContext) {
     const { election } = campaign;
     this.election = election;
     this.#campaign = campaign;
     this.#loop = loop;
-    this.#options = options;
+    this.#context = context;
     this.#healthTrouble = new TroubleLog(
       'checking health',
-      options.logger.child({ election }),
-      options.clock,
+      context.logger.child({ election }),
+      context.clock,
     );
-    this.#job = options.jobs.add(campaign, options);
-    this.#loops = new LeadershipLoops(campaign, options.clock, (text) =>
-      options.warn(election, text),
+    this.#job = jobs.add(campaign, context);
+    this.#loops = new LeadershipLoops(campaign, context.clock, (text) =>
+      context.warn(election, text),
     );
   }
 
@@ -294,7 +288,7 @@ export class Candidacy {
     mode: HandOverMode,
     to?: string,
   ): Promise<EndedLeadership | undefined> {
-    return withJson(await stepDown(this.#campaign, this.#options, { ...mode, reason, to }));
+    return withJson(await stepDown(this.#campaign, this.#context, { ...mode, reason, to }));
   }
 
   /** @internal For metrics. */
@@ -346,14 +340,14 @@ export class Candidacy {
         return this.handOver(`${to} has a higher priority`, planned, to);
       },
     };
-    void handOverToPreferred(candidacy, this.#options.preemptDelayMs, this.#options);
+    void handOverToPreferred(candidacy, this.#context.preemptDelayMs, this.#context);
   }
 
   // Herald does not call the next three. They stay because released builds had them.
 
   /** @internal Applies a pause or a resume. */
   reconsider(mode: HandOverMode = planned): Promise<void> {
-    return applyPause(this.#campaign, this.#options, mode);
+    return applyPause(this.#campaign, this.#context, mode);
   }
 
   /** @internal Hands over if it leads, and leaves this election permanently. */
@@ -370,7 +364,7 @@ export class Candidacy {
   }
 
   async #keepCheckingHealth(): Promise<void> {
-    const { clock, health } = this.#options;
+    const { clock, health } = this.#context;
     const service = () => ({ election: this.election, address: this.profile.address });
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;

@@ -8,7 +8,8 @@ import type { Candidacy, GracefulOptions } from './candidacy.ts';
 import type { GuardedGroup } from './last-will/index.ts';
 import type { ElectorRuntime } from './runtime.ts';
 import { checked, ElectorError } from './errors.ts';
-import type { EtcdHistory } from './lineage/index.ts';
+// The published declaration of `Elector.history` names this type `EtcdHistory`.
+import type { LineageTracker as EtcdHistory } from './lineage/index.ts';
 import type { ElectorServices } from './service.ts';
 import { ownMode, planned } from './term/hand-over-mode.ts';
 import type { HandOverMode } from './term/hand-over-mode.ts';
@@ -64,7 +65,7 @@ export class Elector implements AsyncDisposable {
 
   /** The lineage of etcd's history and, if this elector refuses that history, the reason. */
   get history(): Pick<EtcdHistory, 'lineage' | 'refusal'> {
-    return this.#runtime.history;
+    return this.#runtime.lineageTracker;
   }
 
   /**

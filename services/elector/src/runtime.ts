@@ -13,14 +13,13 @@ import type {
 import { formatClusterPath } from './campaign/candidate.ts';
 import type { Campaign } from './campaign/campaign.ts';
 import { Candidacy } from './candidacy.ts';
-import type { CandidacyOptions } from './candidacy.ts';
 import { ControlLoop } from './campaign/control-loop.ts';
-import type { ControlLoopOptions } from './campaign/control-loop.ts';
+import type { ElectorContext, LoopContext } from './campaign/context.ts';
 import { PauseKey } from './campaign/pause-key.ts';
 import { processClock } from './time/clock.ts';
 import { defaults } from './config.ts';
 import { Etcd } from './etcd/etcd.ts';
-import { EtcdHistory, raiseLineage } from './lineage/index.ts';
+import { LineageTracker, raiseLineage } from './lineage/index.ts';
 import type { RaiseAnswer } from './lineage/index.ts';
 import { HistoryReaders, HistoryWriter, readHistory } from './history/index.ts';
 import { ElectorJobs } from './jobs/index.ts';
@@ -35,58 +34,54 @@ import { shutDown } from './hand-over/shutdown.ts';
 import type { Listener } from './hand-over/shutdown.ts';
 import { waitForEtcd } from './etcd/wait-for-etcd.ts';
 
-type Loop = Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
-
-export interface RuntimeOptions extends CandidacyOptions {
+interface RuntimeParts {
+  readonly loop: Pick<ControlLoop, 'campaigns' | 'close' | 'start'>;
+  readonly candidacies: readonly Candidacy[];
+  readonly jobs: ElectorJobs;
+  readonly lastWill?: LastWill | undefined;
   /** See `ElectorRuntime.raiseLineage`. */
   readonly raise: (request: RaiseLineageRequest, by?: string) => Promise<RaiseAnswer>;
   readonly readers: Pick<HistoryReaders, 'close' | 'read'>;
-  readonly recorder?: HistoryWriter | undefined;
 }
 
 export class ElectorRuntime implements AsyncDisposable {
   readonly candidacies: ReadonlyMap<ElectionName, Candidacy>;
   readonly lastWill: LastWill | undefined;
-  readonly #loop: Loop;
-  readonly #options: RuntimeOptions;
+  readonly #parts: RuntimeParts;
+  readonly #context: ElectorContext;
   readonly #hurry = new AbortController();
 
-  constructor(
-    loop: Loop,
-    candidacies: readonly Candidacy[],
-    options: RuntimeOptions,
-    lastWill: LastWill | undefined,
-  ) {
-    this.candidacies = new Map(candidacies.map((each) => [each.election, each]));
-    this.lastWill = lastWill;
-    this.#loop = loop;
-    this.#options = options;
+  constructor(parts: RuntimeParts, context: ElectorContext) {
+    this.candidacies = new Map(parts.candidacies.map((each) => [each.election, each]));
+    this.lastWill = parts.lastWill;
+    this.#parts = parts;
+    this.#context = context;
   }
 
   start(): void {
-    this.#loop.start();
+    this.#parts.loop.start();
     for (const candidacy of this.candidacies.values()) candidacy.start();
   }
 
-  get history(): Pick<EtcdHistory, 'lineage' | 'refusal' | 'refusedLineage'> {
-    return this.#options.history;
+  get lineageTracker(): Pick<LineageTracker, 'lineage' | 'refusal' | 'refusedLineage'> {
+    return this.#context.lineageTracker;
   }
 
   get isPaused(): boolean {
-    return this.#options.pauseKey.isSet;
+    return this.#context.pauseKey.isSet;
   }
 
   /** See `Elector.pause`. Here and below, `by` is the operator, for the log. */
   async pause(by?: string, mode: HandOverMode = planned): Promise<void> {
-    await this.#options.pauseKey.write(true, by);
+    await this.#context.pauseKey.write(true, by);
     const stated: HandOverMode = { ...mode, cause: { code: 'pause', by } };
-    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, stated)));
+    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#context, stated)));
   }
 
   /** See `Elector.resume`. */
   async resume(by?: string): Promise<void> {
-    await this.#options.pauseKey.write(false, by);
-    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#options, planned)));
+    await this.#context.pauseKey.write(false, by);
+    await Promise.all(this.#campaigns.map((each) => applyPause(each, this.#context, planned)));
   }
 
   /**
@@ -95,29 +90,29 @@ export class ElectorRuntime implements AsyncDisposable {
    * @throws ElectorError when etcd does not answer
    */
   raiseLineage(request: RaiseLineageRequest, by?: string): Promise<RaiseAnswer> {
-    return this.#options.raise(request, by);
+    return this.#parts.raise(request, by);
   }
 
   /** The last leaderships of any election of the cluster. */
   leaderships(election: ElectionName): Promise<History> {
-    return this.#options.readers.read(election);
+    return this.#parts.readers.read(election);
   }
 
   /** This method and the next three work on any job of the cluster. See `ElectorJobs`. */
   job(election: ElectionName): Promise<JobInfo> {
-    return this.#options.jobs.info(election);
+    return this.#parts.jobs.info(election);
   }
 
   jobs(): Promise<readonly ListedJob[]> {
-    return this.#options.jobs.list();
+    return this.#parts.jobs.list();
   }
 
   orderJob(request: JobOrderRequest, by: string): Promise<JobInfo> {
-    return this.#options.jobs.order(request, by);
+    return this.#parts.jobs.order(request, by);
   }
 
   forgetRuns(election: ElectionName): Promise<JobInfo> {
-    return this.#options.jobs.forget(election);
+    return this.#parts.jobs.forget(election);
   }
 
   /**
@@ -142,14 +137,14 @@ export class ElectorRuntime implements AsyncDisposable {
     mode: HandOverMode = { waitsFor: 'none' },
     listener?: Listener,
   ): Promise<void> {
-    this.#options.readers.close();
+    this.#parts.readers.close();
     const parts = {
-      ...this.#options,
+      ...this.#context,
       campaigns: this.#campaigns,
       hurry: this.#hurry.signal,
       lastWill: this.lastWill,
       listener,
-      loop: this.#loop,
+      loop: this.#parts.loop,
     };
     return shutDown(parts, mode, timeoutMs);
   }
@@ -159,7 +154,7 @@ export class ElectorRuntime implements AsyncDisposable {
   }
 
   get #campaigns(): readonly Campaign[] {
-    return [...this.#loop.campaigns.values()];
+    return [...this.#parts.loop.campaigns.values()];
   }
 }
 
@@ -204,13 +199,13 @@ export async function startRuntime(
       hasWarnedOfUser = true;
       logger.warn('etcd has authentication switched off, so anybody who reaches it can lead');
     },
-    clusterId: () => history.clusterId,
+    clusterId: () => lineageTracker.clusterId,
     onCall: (connection, outcome) => {
       meter.etcdCall(connection, outcome);
     },
   });
   const clusterPath = formatClusterPath(prefix, cluster);
-  const history: EtcdHistory = new EtcdHistory({
+  const lineageTracker: LineageTracker = new LineageTracker({
     clusterPath,
     electorAddress,
     elections: [...elections.keys()],
@@ -223,9 +218,9 @@ export async function startRuntime(
     clock,
     gossip,
   });
-  const pauseKey = new PauseKey({ clusterPath, id, etcd, history, logger });
+  const pauseKey = new PauseKey({ clusterPath, id, etcd, lineageTracker, logger });
   const open = async (): Promise<void> => {
-    await history.open(join.length === 0 ? 0 : defaults.foundingDelayMs, signal);
+    await lineageTracker.open(join.length === 0 ? 0 : defaults.foundingDelayMs, signal);
     await pauseKey.read();
   };
   try {
@@ -237,19 +232,25 @@ export async function startRuntime(
   }
   const { changeLevel, isMember } = extras;
   const renewal = (): Promise<unknown> | undefined => loop.renewal;
-  const shared = { changeLevel, clock, clusterPath, etcd, gossip, history, logger, meter, random };
-  const options: ControlLoopOptions & RuntimeOptions = {
+  const shared = {
+    changeLevel,
+    clock,
+    clusterPath,
+    etcd,
+    gossip,
+    lineageTracker,
+    logger,
+    meter,
+    random,
+  };
+  const jobs = new ElectorJobs(shared, renewal);
+  const context: LoopContext = {
     ...shared,
     allowForeign: settings.allowForeign,
     health: settings.health,
-    jobs: new ElectorJobs(shared, renewal),
     leaseObserver: extras.leaseObserver ?? lastWill,
     pauseKey,
     preemptDelayMs: settings.preemptDelayMs,
-    raise: (request, by) => raiseLineage({ etcd, gossip, history, logger }, request, by),
-    readers: new HistoryReaders(clock, (election) =>
-      readHistory({ clusterPath, election, etcd }, clock.dayMs()),
-    ),
     // Each run of `herald once` is a leadership, and the job's record already lists those.
     recorder:
       isMember === false
@@ -271,11 +272,21 @@ export async function startRuntime(
       return [name, { ...profile, address, metadata }] as const;
     }),
   );
-  const loop: ControlLoop = new ControlLoop(profiles, options);
+  const loop: ControlLoop = new ControlLoop(profiles, context);
   const candidacies = [...loop.campaigns.values()].map(
-    (each) => new Candidacy(each, loop, options),
+    (each) => new Candidacy(each, loop, jobs, context),
   );
-  const runtime = new ElectorRuntime(loop, candidacies, options, lastWill);
+  const parts: RuntimeParts = {
+    candidacies,
+    jobs,
+    lastWill,
+    loop,
+    raise: (request, by) => raiseLineage({ etcd, gossip, lineageTracker, logger }, request, by),
+    readers: new HistoryReaders(clock, (election) =>
+      readHistory({ clusterPath, election, etcd }, clock.dayMs()),
+    ),
+  };
+  const runtime = new ElectorRuntime(parts, context);
   runtime.start();
   return runtime;
 }

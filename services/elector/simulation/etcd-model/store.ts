@@ -26,7 +26,7 @@ export interface Change {
 export class Store {
   #entries: Entry[] = [];
   /** The changes since the compaction, oldest first. */
-  #history: Change[] = [];
+  #changes: Change[] = [];
   #uncommitted: Change[] = [];
   #revision = 1;
   #compactedRevision = 0;
@@ -64,7 +64,7 @@ export class Store {
   }
 
   changesFrom(revision: number): Change[] {
-    return this.#history.slice(this.#history.findLastIndex((each) => each.revision < revision) + 1);
+    return this.#changes.slice(this.#changes.findLastIndex((each) => each.revision < revision) + 1);
   }
 
   put(name: string, value: Buffer, leaseId: string): void {
@@ -104,7 +104,7 @@ export class Store {
   /** A watch may still start at the compacted revision. In older versions it misses the deletions of that revision. */
   compact(keepsDeletions = false): void {
     this.#compactedRevision = this.#revision;
-    this.#history = this.changesFrom(this.#revision).filter(
+    this.#changes = this.changesFrom(this.#revision).filter(
       ({ after }) => keepsDeletions || after !== undefined,
     );
   }
@@ -112,14 +112,14 @@ export class Store {
   copy(): Store {
     const copy = new Store();
     copy.#entries = this.#entries.slice();
-    copy.#history = this.#history.slice();
+    copy.#changes = this.#changes.slice();
     copy.#revision = this.#revision;
     copy.#compactedRevision = this.#compactedRevision;
     return copy;
   }
 
   #record(change: Change): void {
-    this.#history.push(change);
+    this.#changes.push(change);
     this.#uncommitted.push(change);
   }
 

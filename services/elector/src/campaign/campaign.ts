@@ -4,71 +4,29 @@
  * the lease keeper creates and releases the campaign's key. The campaign leads once the reconciler
  * has seen that this key is the lowest.
  */
-import type { ElectionName, Leader, NodeId, Random } from '@herald/core';
+import type { ElectionName, Leader } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
-import type { Logger } from '@herald/program/log';
-import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
-import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { EtcdHistory } from '../lineage/index.ts';
-import type { Gossip } from '../gossip.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
 import { describeCause } from '../term/cause.ts';
 import { Term } from '../term/term.ts';
 import { Changes, Turns } from '../time/wait.ts';
 import { candidateKey, formatProposal, readProposal, toLeader } from './candidate.ts';
 import type { Profile } from './candidate.ts';
+import type { ElectorContext } from './context.ts';
 import type { ElectionView } from './decide.ts';
 import { DuplicateDetector } from './duplicate.ts';
 import type { CandidateKey, ElectionCache } from './election-cache.ts';
-import type { HealthCheck } from './health.ts';
-import { Ticket } from '../term/lease.ts';
-import type { Lease, OnEnd } from '../term/lease.ts';
-import type { PauseKey } from './pause-key.ts';
+import type { Lease } from '../term/lease.ts';
+import { Ticket } from '../term/ticket.ts';
+import type { OnEnd } from '../term/ticket.ts';
 import { CheckError } from './health.ts';
 import { Publisher } from './publisher.ts';
 
 /** The state of a candidacy. `waiting` is standby, and `refusing` means that etcd lost its history. */
 export type CampaignState = 'joining' | 'waiting' | 'leading' | 'paused' | 'refusing' | 'stopped';
-
-/** The options and services that all parts of an elector share. */
-export interface CampaignOptions {
-  /** The prefix of all of the cluster's keys in etcd. */
-  readonly clusterPath: string;
-  readonly ttlSeconds: number;
-  /** How long a planned change waits for work in progress. */
-  readonly stopTimeoutMs: number;
-  readonly etcd: Pick<Etcd, 'change' | 'getAll' | 'putIf' | 'remove' | typeof Symbol.dispose>;
-  readonly history: Pick<
-    EtcdHistory,
-    'accepted' | 'lineage' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
-  >;
-  readonly pauseKey: PauseKey;
-  readonly gossip: Gossip;
-  /** If set, a campaign becomes a candidate only after the check has passed. */
-  readonly health: HealthCheck | undefined;
-  /** `herald once` and `herald/testing` keep no history of leaderships. */
-  readonly recorder?: LeadershipRecorder | undefined;
-  /** The level of the log lines about a takeover and about the end of a leadership. Default: info. */
-  readonly changeLevel?: 'info' | 'warn' | undefined;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-}
-
-/** Is told of this elector's leaderships, and must not wait for anything. `HistoryWriter` implements it. */
-export interface LeadershipRecorder {
-  /** @returns the former leader, if this elector has seen it lead */
-  began(election: ElectionName, ticket: Ticket): NodeId | undefined;
-  ended(election: ElectionName, ticket: Ticket): void;
-}
-
-/** The control loop and its helpers use all of etcd and its history. `herald/testing` has no such loop. */
-export interface LoopOptions extends CampaignOptions {
-  readonly etcd: Etcd;
-  readonly history: EtcdHistory;
-}
 
 /** The part of the control loop that campaigns use. */
 export interface LoopHandle {
@@ -82,7 +40,7 @@ export class Campaign {
   readonly election: ElectionName;
   readonly publisher: Publisher;
   readonly #cache: Pick<ElectionCache, 'of'>;
-  readonly #options: CampaignOptions;
+  readonly #context: ElectorContext;
   readonly #loop: LoopHandle;
   readonly #duplicates = new DuplicateDetector();
   readonly #changes = new Changes();
@@ -123,24 +81,24 @@ export class Campaign {
     election: ElectionName,
     profile: Profile,
     cache: Pick<ElectionCache, 'of'>,
-    options: CampaignOptions,
+    context: ElectorContext,
     loop: LoopHandle,
   ) {
     this.election = election;
-    this.publisher = new Publisher(election, profile, options);
+    this.publisher = new Publisher(election, profile, context);
     this.#profile = profile;
     this.#value = formatProposal(profile);
     this.#named = toLeader(profile);
     this.#cache = cache;
-    this.#options = options;
+    this.#context = context;
     this.#loop = loop;
-    this.#isHealthy = options.health === undefined;
+    this.#isHealthy = context.health === undefined;
   }
 
   get state(): CampaignState {
-    const { history, pauseKey } = this.#options;
+    const { lineageTracker, pauseKey } = this.#context;
     if (this.#isStopped) return 'stopped';
-    if (history.refusal !== undefined) return 'refusing';
+    if (lineageTracker.refusal !== undefined) return 'refusing';
     // The campaign counts as paused only after its key has been released.
     if (pauseKey.isSet && this.#ticket === undefined) return 'paused';
     const phase = this.ticket?.phase;
@@ -195,7 +153,7 @@ export class Campaign {
 
   /** Another candidate that uses this elector's id or address by mistake. */
   get duplicate(): Leader | undefined {
-    return this.#duplicates.find(this.#options.clock.nowMs(), this.#ticket?.lease.ttlMs);
+    return this.#duplicates.find(this.#context.clock.nowMs(), this.#ticket?.lease.ttlMs);
   }
 
   /** Aborts when the campaign is closed. */
@@ -238,7 +196,7 @@ export class Campaign {
 
   /** Applies a pause or a resume. */
   reconsider(): void {
-    if (this.#options.pauseKey.isSet) this.#ticket?.end('paused');
+    if (this.#context.pauseKey.isSet) this.#ticket?.end('paused');
     this.#changes.notify();
     this.#loop.wake(this.election);
   }
@@ -304,7 +262,7 @@ export class Campaign {
    */
   findOwnKey({ candidates, lineage }: Pick<ElectionView, 'candidates' | 'lineage'>): void {
     const { ticket } = this;
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     this.#duplicates.update(candidates, this.#profile, this.#ticket?.lease.id, clock.nowMs());
     if (ticket === undefined) return;
     const key = candidates.find(
@@ -323,8 +281,8 @@ export class Campaign {
   lead(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
-    const { changeLevel = 'info', clock, recorder, stopTimeoutMs } = this.#options;
-    const logger = this.#options.logger.child({ election: this.election });
+    const { changeLevel = 'info', clock, recorder, stopTimeoutMs } = this.#context;
+    const logger = this.#context.logger.child({ election: this.election });
     this.#lastTerm = new Term(ticket, { clock, logger, stopTimeoutMs });
     const formerLeaderId = recorder?.began(this.election, ticket);
     const level = formerLeaderId === undefined ? 'info' : changeLevel;
@@ -393,7 +351,7 @@ export class Campaign {
       );
       const isHeldBack = ticket.ending === 'stepped-down' && isAlone;
       const delayMs = isHeldBack ? pace.holdBackMs(ticket.lease.ttlMs) : pace.rejoinMs;
-      this.#standAtMs = this.#options.clock.nowMs() + delayMs;
+      this.#standAtMs = this.#context.clock.nowMs() + delayMs;
     }
     this.#ticket = undefined;
     this.#isStopped = this.#closing.signal.aborted;
@@ -405,7 +363,7 @@ export class Campaign {
     this.#stored = { value: '', revision: 0n };
     this.#lastKey = { lease: ticket.lease, epoch: createRevision };
     this.#changes.notify();
-    const saving = this.#options.history.remember(createRevision);
+    const saving = this.#context.lineageTracker.remember(createRevision);
     if (saving !== undefined) this.#loop.inBackground(this.#untilSaved(ticket, saving));
   }
 
@@ -425,7 +383,7 @@ export class Campaign {
       const value = this.#value;
       if (ticket === undefined || !this.#isProfileDue) return;
       try {
-        const revision = await this.#options.etcd.change(
+        const revision = await this.#context.etcd.change(
           this.#keyOn(ticket.lease),
           ticket.epoch,
           value,
@@ -460,7 +418,7 @@ export class Campaign {
   }
 
   readonly #onEnd: OnEnd = (ticket, reason, before) => {
-    const { changeLevel = 'info', recorder } = this.#options;
+    const { changeLevel = 'info', recorder } = this.#context;
     if (before === 'leading' && ticket.cause !== undefined) {
       recorder?.ended(this.election, ticket);
       // Cron would mail a warning about a command that has done its work.
@@ -479,10 +437,10 @@ export class Campaign {
     const { epoch, lease, lineage } = ticket;
     const fields = { lineage, epoch, leaderUntilMs: lease.untilMs, ...more };
     const { election } = this;
-    this.#options.logger[level]({ election, ...fields, monotonicMs: monotonicNowMs() }, text);
+    this.#context.logger[level]({ election, ...fields, monotonicMs: monotonicNowMs() }, text);
   }
 
   #keyOn({ id }: Lease): string {
-    return candidateKey(this.#options.clusterPath, this.election, id);
+    return candidateKey(this.#context.clusterPath, this.election, id);
   }
 }

@@ -17,35 +17,29 @@ import type { ElectionName } from '@herald/core';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
-import type { Meter } from '../report/meter.ts';
 import { TroubleLog } from '../report/trouble.ts';
 import { Changes } from '../time/wait.ts';
 import { Campaign } from './campaign.ts';
 import type { LoopHandle } from './campaign.ts';
 import type { Profile } from './candidate.ts';
+import type { LoopContext } from './context.ts';
 import { isUrgent } from './decide.ts';
 import { ElectionReader } from './election-reader.ts';
 import type { ElectionsRead } from './election-reader.ts';
 import { ElectorSeeds } from './elector-seeds.ts';
 import { LeaseKeeper } from './lease-keeper.ts';
-import type { LeaseKeeperOptions } from './lease-keeper.ts';
 import type { Lease } from '../term/lease.ts';
 import { MembershipCheck } from './membership-check.ts';
 import { Reconciler } from './reconciler.ts';
-import type { ReconcilerOptions } from './reconciler.ts';
 import { Renewer } from './renewer.ts';
 import type { RenewerParts } from './renewer.ts';
 import { Strangers } from './strangers.ts';
-
-export interface ControlLoopOptions extends ReconcilerOptions, LeaseKeeperOptions {
-  readonly meter: Meter;
-}
 
 export class ControlLoop implements LoopHandle {
   readonly campaigns: ReadonlyMap<ElectionName, Campaign>;
   readonly #all: readonly Campaign[];
   readonly #reconcilers: ReadonlyMap<ElectionName, Reconciler>;
-  readonly #options: ControlLoopOptions;
+  readonly #context: LoopContext;
   readonly #reader: ElectionReader;
   readonly #keeper: LeaseKeeper;
   readonly #membership: MembershipCheck;
@@ -70,41 +64,41 @@ export class ControlLoop implements LoopHandle {
    * @param profiles The elector's profile in each election. They differ only in address and
    *   metadata.
    */
-  constructor(profiles: ReadonlyMap<ElectionName, Profile>, options: ControlLoopOptions) {
-    const { clock, history, logger, gossip } = options;
-    this.#options = options;
+  constructor(profiles: ReadonlyMap<ElectionName, Profile>, context: LoopContext) {
+    const { clock, lineageTracker, logger, gossip } = context;
+    this.#context = context;
     this.#due = new Set(profiles.keys());
-    this.#reader = new ElectionReader([...profiles.keys()], options, (election) => {
+    this.#reader = new ElectionReader([...profiles.keys()], context, (election) => {
       this.#setAside(election);
     });
     this.#trouble = new TroubleLog('campaigning', logger, clock);
     this.#membership = new MembershipCheck(gossip, logger, () => clock.nowMs());
-    this.#strangers = new Strangers(options, () => {
+    this.#strangers = new Strangers(context, () => {
       for (const election of profiles.keys()) this.wake(election);
     });
     this.#seeds = new ElectorSeeds(gossip);
     const { cache } = this.#reader;
     this.#all = [...profiles].map(
-      ([election, profile]) => new Campaign(election, profile, cache, options, this),
+      ([election, profile]) => new Campaign(election, profile, cache, context, this),
     );
     this.campaigns = new Map(this.#all.map((each) => [each.election, each]));
     // How long this elector waits before it publishes a record for a silent leader. The wait is
     // random, so that usually only one elector publishes. It is the same in all elections, so that
     // one pass covers them all.
-    const patience = pace.vouchAfterShare + pace.vouchSpreadShare * options.random();
+    const patience = pace.vouchAfterShare + pace.vouchSpreadShare * context.random();
     this.#reconcilers = new Map(
       this.#all.map((each) => [
         each.election,
-        new Reconciler(each, this.#reader, options, this, patience),
+        new Reconciler(each, this.#reader, context, this, patience),
       ]),
     );
-    this.#keeper = new LeaseKeeper(this.#all, cache, options, (lease) => {
+    this.#keeper = new LeaseKeeper(this.#all, cache, context, (lease) => {
       this.#keepRenewing(lease);
     });
-    history.onChange(() => {
+    lineageTracker.onChange(() => {
       // Leases and revisions from before etcd lost its history are not valid afterwards.
-      const isAccepted = history.refusal === undefined;
-      this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');
+      const isAccepted = lineageTracker.refusal === undefined;
+      this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'lineage-lost');
       if (isAccepted) cache.forgetRevisions();
       for (const campaign of this.#all) campaign.reconsider();
     });
@@ -124,7 +118,8 @@ export class ControlLoop implements LoopHandle {
    * none.
    */
   troubleIn(election: ElectionName): string {
-    const shared = this.#options.history.refusal ?? this.#membership.refusal ?? this.#trouble.text;
+    const shared =
+      this.#context.lineageTracker.refusal ?? this.#membership.refusal ?? this.#trouble.text;
     const own = this.#reader.setAside.get(election) ?? this.#keeper.refusalOf(election);
     return shared || (own ?? this.#strangers.refusalIn(election) ?? '');
   }
@@ -172,7 +167,7 @@ export class ControlLoop implements LoopHandle {
   }
 
   async #run(): Promise<void> {
-    const { clock, random } = this.#options;
+    const { clock, random } = this.#context;
     const backoff = new Backoff({ ...pace.retryBackoff, random });
     for (let isLast = false; !isLast;) {
       isLast = this.#closing.signal.aborted;
@@ -210,7 +205,7 @@ export class ControlLoop implements LoopHandle {
     // take long, because a stub of an earlier release fails its calls until the successor leads.
     for (const campaign of ending) if (campaign.hasFailedCheck) campaign.retract();
     // P4.3: callers must not be sent here while a slow or silent etcd is awaited.
-    const cancelRetraction = this.#options.clock.after(pace.retractAfterMs, () => {
+    const cancelRetraction = this.#context.clock.after(pace.retractAfterMs, () => {
       for (const campaign of ending) campaign.retract();
     });
     const isReleased = await this.#release();
@@ -221,7 +216,7 @@ export class ControlLoop implements LoopHandle {
     } finally {
       for (const campaign of ending) campaign.leave(!this.#isSetAside(campaign));
     }
-    const nowMs = this.#options.clock.nowMs();
+    const nowMs = this.#context.clock.nowMs();
     const isCreated = await this.#keeper.stand(() =>
       this.#mayStand ? this.#all.filter((each) => this.#standAtMs(each) <= nowMs) : [],
     );
@@ -253,7 +248,7 @@ export class ControlLoop implements LoopHandle {
         if (isRefusedForKeys(error) || this.#due.size > 0) this.#passSoon();
       },
     };
-    this.#renewer = new Renewer(lease, parts, this.#options);
+    this.#renewer = new Renewer(lease, parts, this.#context);
     this.inBackground(this.#renewer.run());
   }
 
@@ -263,7 +258,7 @@ export class ControlLoop implements LoopHandle {
       this.#due.size > 0 ||
       this.#trouble.text !== '' ||
       this.#membership.refusal !== undefined ||
-      this.#options.gossip.signingKeyId !== this.#signingKeyId
+      this.#context.gossip.signingKeyId !== this.#signingKeyId
     );
   }
 
@@ -272,7 +267,7 @@ export class ControlLoop implements LoopHandle {
     for (const reconciler of due) reconciler.decide(read);
     this.#renewer?.endLostTickets();
     for (const { election } of due) this.#reviewStrangers(election);
-    await this.#options.clock.inSlices(due, (reconciler) => {
+    await this.#context.clock.inSlices(due, (reconciler) => {
       reconciler.act();
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
@@ -282,7 +277,7 @@ export class ControlLoop implements LoopHandle {
 
   /** @returns the read, and the elections that need a decision */
   async #read(): Promise<{ readonly read: ElectionsRead; readonly due: readonly Reconciler[] }> {
-    const { clock, gossip } = this.#options;
+    const { clock, gossip } = this.#context;
     const due = new Set(this.#due);
     this.#due.clear();
     try {
@@ -309,7 +304,7 @@ export class ControlLoop implements LoopHandle {
 
   /** A standby that renews its lease but cannot read would block all candidates behind it. */
   #withdrawIfUnread(): void {
-    const { clock, ttlSeconds } = this.#options;
+    const { clock, ttlSeconds } = this.#context;
     this.#unreadSinceMs ??= clock.nowMs();
     if (clock.nowMs() - this.#unreadSinceMs < pace.unreadMsMax(ttlSeconds * 1_000)) return;
     for (const each of this.#all)
@@ -350,7 +345,7 @@ export class ControlLoop implements LoopHandle {
 
   /** When the next pass is due if no event triggers it earlier. */
   #nextPassMs(): number {
-    const { clock, ttlSeconds } = this.#options;
+    const { clock, ttlSeconds } = this.#context;
     const nowMs = clock.nowMs();
     if (this.#all.some(({ isLeaving }) => isLeaving)) return nowMs;
     const { lease } = this.#keeper;
@@ -375,17 +370,17 @@ export class ControlLoop implements LoopHandle {
       for (const each of hasFailed ? [] : this.#reconcilers.values()) {
         dueAtMs = Math.min(dueAtMs, each.silentAtMs);
       }
-      const waitMs = dueAtMs - this.#options.clock.nowMs();
+      const waitMs = dueAtMs - this.#context.clock.nowMs();
       if (waitMs <= 0) return;
       // A record can also bring the time forward, so no sleep is longer than the pause between two.
-      const { clock, ttlSeconds } = this.#options;
+      const { clock, ttlSeconds } = this.#context;
       const stepMs = Math.min(waitMs, pace.publishIntervalMs(ttlSeconds * 1_000));
       await clock.sleep(stepMs, undefined, this.#passAtChanges);
     }
   }
 
   #passSoon(delayMs = 0): void {
-    const atMs = this.#options.clock.nowMs() + delayMs;
+    const atMs = this.#context.clock.nowMs() + delayMs;
     if (atMs >= this.#passAtMs) return;
     this.#passAtMs = atMs;
     this.#passAtChanges.notify();
@@ -393,7 +388,7 @@ export class ControlLoop implements LoopHandle {
 
   async #keepWatching(): Promise<void> {
     const { signal } = this.#closing;
-    const backoff = new Backoff({ ...pace.retryBackoff, random: this.#options.random });
+    const backoff = new Backoff({ ...pace.retryBackoff, random: this.#context.random });
     while (!signal.aborted) {
       const read = this.#reads.next(signal);
       this.#passSoon();
@@ -408,7 +403,7 @@ export class ControlLoop implements LoopHandle {
         }
       } catch (error) {
         this.#recordFailure(error);
-        await this.#options.clock.sleep(backoff.nextMs(), signal);
+        await this.#context.clock.sleep(backoff.nextMs(), signal);
       }
     }
   }
@@ -419,16 +414,16 @@ export class ControlLoop implements LoopHandle {
     this.#trouble.report(error);
     if (isElectorError(error, 'LEASE_LOST')) this.#keeper.lease?.end('lease-lost');
     if (isElectorError(error, 'HISTORY_LOST')) {
-      this.#keeper.lease?.end('history-lost');
+      this.#keeper.lease?.end('lineage-lost');
       // Try another endpoint, which may belong to the right cluster. One wrong entry in the list
       // must not stop the elector.
-      this.#options.etcd.distrust();
+      this.#context.etcd.distrust();
     }
   }
 
   get #mayStand(): boolean {
-    const { history, pauseKey } = this.#options;
-    if (pauseKey.isSet || history.refusal !== undefined) return false;
+    const { lineageTracker, pauseKey } = this.#context;
+    if (pauseKey.isSet || lineageTracker.refusal !== undefined) return false;
     return this.#membership.refusal === undefined;
   }
 }

@@ -324,7 +324,7 @@ interface Moment {
   readonly deletedAt: bigint;
 }
 
-function historyOf(steps: readonly { kind: 'join' | 'leave' | 'change'; at: number }[]): Moment[] {
+function momentsOf(steps: readonly { kind: 'join' | 'leave' | 'change'; at: number }[]): Moment[] {
   const moments: Moment[] = [{ revision: 1n, line: [], deletedAt: 0n }];
   for (const { kind, at } of steps) {
     const last = moments.at(-1)!;
@@ -349,7 +349,7 @@ test('P2: observers that read one history in any order never disagree, go back o
   const reads = fc.array(fc.record({ skip: fc.nat(3), delay: fc.nat(3) }), { maxLength: 40 });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), reads, (steps, schedule) => {
-      const history = historyOf(steps);
+      const moments = momentsOf(steps);
       let gossip: HeldRecord | undefined;
       /** Carries out the decision for a read that began when the tier held `before`. */
       const act = (moment: Moment, before: HeldRecord | undefined): void => {
@@ -369,14 +369,14 @@ test('P2: observers that read one history in any order never disagree, go back o
       const underWay: { before: HeldRecord | undefined; index: number; dueAt: number }[] = [];
       schedule.forEach(({ skip, delay }, time) => {
         // A read shows a state at or after its begin; the tier only has what some read showed before.
-        begun = Math.min(begun + skip, history.length - 1);
+        begun = Math.min(begun + skip, moments.length - 1);
         underWay.push({ before: gossip, index: begun, dueAt: time + delay });
         for (const read of underWay.filter(({ dueAt }) => dueAt === time)) {
-          act(history[read.index]!, read.before);
+          act(moments[read.index]!, read.before);
         }
       });
       // After one last read by every observer, the tier agrees with etcd.
-      const last = history.at(-1)!;
+      const last = moments.at(-1)!;
       act(last, gossip);
       assert.equal(does({ ...last, before: gossip }), '');
       const record = gossip?.sealed.record;

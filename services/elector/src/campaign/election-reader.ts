@@ -14,7 +14,7 @@ import type { EtcdKey, KeyHead, KeysRead, LeaseLife } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { KeyChange } from '../etcd/watch.ts';
 import { Changes, isAborted } from '../time/wait.ts';
-import type { LoopOptions } from './campaign.ts';
+import type { LoopContext } from './context.ts';
 import { candidatesPrefix } from './candidate.ts';
 import { CandidateValues } from './candidate-values.ts';
 import { contradiction } from './decide.ts';
@@ -61,7 +61,7 @@ export interface DatedLife extends LeaseLife {
 export class ElectionReader {
   readonly cache: ElectionCache;
   readonly #elections: readonly ElectionName[];
-  readonly #options: LoopOptions;
+  readonly #context: LoopContext;
   readonly #values: CandidateValues;
   readonly #onSetAside: (election: ElectionName) => void;
   /** The key ranges that are read and watched. */
@@ -89,12 +89,12 @@ export class ElectionReader {
    */
   constructor(
     elections: readonly ElectionName[],
-    options: LoopOptions,
+    context: LoopContext,
     onSetAside: (election: ElectionName) => void,
   ) {
-    const { clusterPath, etcd, random } = options;
+    const { clusterPath, etcd, random } = context;
     this.#elections = elections;
-    this.#options = options;
+    this.#context = context;
     const prefixes = new Map(elections.map((each) => [candidatesPrefix(clusterPath, each), each]));
     this.cache = new ElectionCache(prefixes);
     this.#values = new CandidateValues(etcd, (key) => this.cache.electionOf(key) !== undefined);
@@ -119,7 +119,7 @@ export class ElectionReader {
     try {
       return await this.#read();
     } catch (error) {
-      const { clock } = this.#options;
+      const { clock } = this.#context;
       if (!isRefusedForKeys(error) || clock.nowMs() < this.#searchAtMs) throw error;
       const plan = await this.#findPlan();
       if (plan.calls.length === 0) {
@@ -143,12 +143,15 @@ export class ElectionReader {
     last: RenewalRead | undefined,
     limits: CallLimits,
   ): Promise<RenewalRead> {
-    const { gossip, history } = this.#options;
+    const { gossip, lineageTracker } = this.#context;
     const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
     const plan = this.#plan;
     const base = last?.plan === plan && isWorthContinuing(last) ? last : undefined;
     const since = base === undefined ? 0n : base.revision + 1n;
-    const read = await history.verify(() => this.#fetchNames(plan.calls, since, limits), limits);
+    const read = await lineageTracker.verify(
+      () => this.#fetchNames(plan.calls, since, limits),
+      limits,
+    );
     if (read === undefined || plan !== this.#plan || (base && !keepsAll(base, read))) {
       return this.readOwnKeys(leaseId, undefined, limits);
     }
@@ -182,7 +185,7 @@ export class ElectionReader {
     signal.addEventListener('abort', stop);
     try {
       const [ranges, from] = [this.#plan.calls.flat(), this.cache.revision + 1n];
-      for await (const changes of this.#options.etcd.watch(ranges, from, watching.signal)) {
+      for await (const changes of this.#context.etcd.watch(ranges, from, watching.signal)) {
         yield this.#apply(changes);
       }
     } finally {
@@ -197,7 +200,7 @@ export class ElectionReader {
    * @param onFound Called when the next read will have another plan.
    */
   async keepProbing(signal: AbortSignal, onFound: () => void): Promise<void> {
-    const { clock, clusterPath, logger, random } = this.#options;
+    const { clock, clusterPath, logger, random } = this.#context;
     const full = fullPlan(clusterPath, this.#elections);
     const backoff = new Backoff({ ...pace.probeBackoff, random });
     while (!signal.aborted) {
@@ -235,7 +238,7 @@ export class ElectionReader {
   }
 
   async #askLife(leaseId: bigint): Promise<DatedLife> {
-    const { clock, etcd } = this.#options;
+    const { clock, etcd } = this.#context;
     const askedAtMs = clock.nowMs();
     const life = await etcd.life(leaseId);
     const { raftTerm, sinceMs } = this.#term;
@@ -251,7 +254,7 @@ export class ElectionReader {
     let read = await this.#readOnce();
     if (this.#contradictsGossip(read)) {
       const { gossipBefore } = read;
-      await this.#options.history.catchUp();
+      await this.#context.lineageTracker.catchUp();
       read = { ...(await this.#readOnce()), gossipBefore };
     }
     const changed = this.#changed;
@@ -269,13 +272,13 @@ export class ElectionReader {
   }
 
   async #readOnce(): Promise<Omit<ElectionsRead, 'changed'>> {
-    const { clock, history, gossip } = this.#options;
+    const { clock, lineageTracker, gossip } = this.#context;
     const { cache } = this;
     try {
       for (;;) {
         const gossipBefore = new Map(this.#elections.map((each) => [each, gossip.leader(each)]));
         const { since } = cache;
-        const read = await history.verify(() => this.#fetch(this.#plan.calls, since));
+        const read = await lineageTracker.verify(() => this.#fetch(this.#plan.calls, since));
         // The lineage was raised during the read, so the result is obsolete.
         if (read === undefined) continue;
         const changed = cache.applyRead(read, since);
@@ -302,11 +305,13 @@ export class ElectionReader {
     since: bigint,
     limits?: CallLimits,
   ): Promise<KeysRead> {
-    const { etcd, history } = this.#options;
-    let read = await etcd.readKeys(history.markKey, first, since, limits);
+    const { etcd, lineageTracker } = this.#context;
+    let read = await etcd.readKeys(lineageTracker.markKey, first, since, limits);
     const { revision } = read;
     const parts = await Promise.all(
-      others.map((ranges) => etcd.readKeys(history.markKey, ranges, since, limits, revision)),
+      others.map((ranges) =>
+        etcd.readKeys(lineageTracker.markKey, ranges, since, limits, revision),
+      ),
     );
     for (const { clusterId, count, keys, markKey } of parts) {
       if (clusterId !== read.clusterId || markKey?.modRevision !== read.markKey?.modRevision) {
@@ -318,12 +323,12 @@ export class ElectionReader {
   }
 
   #findPlan(): Promise<ReadPlan> {
-    const { clusterPath } = this.#options;
+    const { clusterPath } = this.#context;
     return findPlan(clusterPath, this.#elections, (ranges) => this.#fetch([ranges], 0n));
   }
 
   #adopt(plan: ReadPlan): void {
-    const { logger } = this.#options;
+    const { logger } = this.#context;
     const before = this.setAside;
     this.#plan = plan;
     this.#nextPlan = undefined;

@@ -12,8 +12,9 @@ import { describeTrouble, isElectorError } from '../errors.ts';
 import type { ElectorError } from '../errors.ts';
 import { readable } from '../etcd/bytes.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
-import type { EtcdKey, KeyEdit, LeaseRoute } from '../etcd/etcd.ts';
-import type { Campaign, LoopOptions } from './campaign.ts';
+import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
+import type { Campaign } from './campaign.ts';
+import type { LoopContext } from './context.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionCache } from './election-cache.ts';
 import { Lease } from '../term/lease.ts';
@@ -31,21 +32,8 @@ type Outcome = bigint | undefined | ElectorError;
  */
 const loggedKeyLengthMax = 400;
 
-/** Is notified of every lease that this process holds. `LastWill` implements it. */
-export interface LeaseObserver {
-  /**
-   * @param untilMs The time, on the elector's clock, at which a leader with this lease has to stop.
-   */
-  keep(leaseId: bigint, untilMs: number, route: LeaseRoute): void;
-  drop(leaseId: bigint): void;
-}
-
-export interface LeaseKeeperOptions extends LoopOptions {
-  readonly leaseObserver: LeaseObserver | undefined;
-}
-
 export class LeaseKeeper {
-  readonly #options: LeaseKeeperOptions;
+  readonly #context: LoopContext;
   readonly #campaigns: readonly Campaign[];
   readonly #cache: ElectionCache;
   readonly #ttlMs: number;
@@ -83,15 +71,15 @@ export class LeaseKeeper {
   constructor(
     campaigns: readonly Campaign[],
     cache: ElectionCache,
-    options: LeaseKeeperOptions,
+    context: LoopContext,
     onGranted: (lease: Lease) => void,
   ) {
     this.#onGranted = onGranted;
     this.#campaigns = campaigns;
     this.#cache = cache;
-    this.#options = options;
-    this.#ttlMs = options.ttlSeconds * 1_000;
-    this.#deleteBackoff = new Backoff({ ...pace.retryBackoff, random: options.random });
+    this.#context = context;
+    this.#ttlMs = context.ttlSeconds * 1_000;
+    this.#deleteBackoff = new Backoff({ ...pace.retryBackoff, random: context.random });
   }
 
   get lease(): Lease | undefined {
@@ -130,7 +118,7 @@ export class LeaseKeeper {
     const id = this.#lease?.id;
     if (id === undefined) return;
     if (ticket !== undefined || candidates.some(({ leaseId }) => leaseId === id)) {
-      this.#withdrawn.set(election, candidateKey(this.#options.clusterPath, election, id));
+      this.#withdrawn.set(election, candidateKey(this.#context.clusterPath, election, id));
     }
     ticket?.end('set-aside');
   }
@@ -141,7 +129,7 @@ export class LeaseKeeper {
    * @throws ElectorError if a call to etcd fails
    */
   async release(): Promise<void> {
-    const { clock, etcd } = this.#options;
+    const { clock, etcd } = this.#context;
     // If no election uses the lease any more, revoking the lease deletes all remaining keys at
     // once.
     if (this.#lease?.tickets.size === 0) {
@@ -154,7 +142,7 @@ export class LeaseKeeper {
       for (const leaseId of this.#lapsed) {
         const revision = await etcd.revoke(leaseId);
         this.#lapsed.delete(leaseId);
-        this.#options.leaseObserver?.drop(leaseId);
+        this.#context.leaseObserver?.drop(leaseId);
         if (revision === undefined) continue;
         for (const { key } of this.#keysOn(leaseId)) {
           this.#cache.applyChange({ key, revision, isDeleted: true });
@@ -174,7 +162,7 @@ export class LeaseKeeper {
    * TTL, the lease is given up.
    */
   giveUpIfStuck(): void {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     const sinceMs = this.#stuckSinceMs ?? Infinity;
     if (clock.nowMs() - sinceMs > this.#ttlMs) this.#lease?.end('key-stays');
   }
@@ -188,7 +176,7 @@ export class LeaseKeeper {
    * @throws ElectorError
    */
   async stand(wanting: () => readonly Campaign[]): Promise<boolean> {
-    const { mark } = this.#options.history;
+    const { mark } = this.#context.lineageTracker;
     if (wanting().length === 0 || mark === undefined) return false;
     const lease = this.#lease ?? (await this.#grant());
     // Even a new lease can have expired, if the grant was answered late. The next pass revokes it.
@@ -207,7 +195,7 @@ export class LeaseKeeper {
   }
 
   #noteCreation(campaign: Campaign, outcome: Outcome): void {
-    const { clock, logger } = this.#options;
+    const { clock, logger } = this.#context;
     const { election } = campaign;
     if (!isElectorError(outcome)) {
       this.#refusals.delete(election);
@@ -234,7 +222,7 @@ export class LeaseKeeper {
     keysOnLease = 0,
   ): Promise<readonly Outcome[]> {
     try {
-      return await this.#options.etcd.edit(edits, mark, keysOnLease);
+      return await this.#context.etcd.edit(edits, mark, keysOnLease);
     } catch (error) {
       if (!isElectorError(error) || !isRefusedForKeys(error)) throw error;
       if (edits.length === 1) return [error];
@@ -244,7 +232,7 @@ export class LeaseKeeper {
   }
 
   async #grant(): Promise<Lease> {
-    const { clock, etcd, logger, ttlSeconds } = this.#options;
+    const { clock, etcd, logger, ttlSeconds } = this.#context;
     await etcd.prepareGrant();
     const sentAtMs = clock.nowMs();
     const granted = await etcd.grant(ttlSeconds);
@@ -274,7 +262,7 @@ export class LeaseKeeper {
   #overdueKeys(): readonly EtcdKey[] {
     const leaseId = this.#lease?.id;
     const isDue = (key: EtcdKey): boolean =>
-      (this.#undeletable.get(key)?.retryAtMs ?? -Infinity) <= this.#options.clock.nowMs();
+      (this.#undeletable.get(key)?.retryAtMs ?? -Infinity) <= this.#context.clock.nowMs();
     return this.#campaigns.flatMap((campaign) => {
       const { candidates, strays } = this.#cache.of(campaign.election);
       const own = candidates.filter((key) => key.leaseId === leaseId && !campaign.isOfTicket(key));
@@ -283,8 +271,8 @@ export class LeaseKeeper {
   }
 
   async #deleteKeys(keys: readonly EtcdKey[]): Promise<void> {
-    const { clock, history, logger } = this.#options;
-    const { mark } = history;
+    const { clock, lineageTracker, logger } = this.#context;
+    const { mark } = lineageTracker;
     if (keys.length === 0 || mark === undefined) return;
     const edits = keys.map((key): KeyEdit => ({ do: 'delete', key }));
     const outcomes = await this.#edit(edits, mark);
@@ -315,8 +303,8 @@ export class LeaseKeeper {
   }
 
   async #deleteWithdrawn(): Promise<void> {
-    const { etcd, history } = this.#options;
-    const { mark } = history;
+    const { etcd, lineageTracker } = this.#context;
+    const { mark } = lineageTracker;
     if (this.#withdrawn.size === 0 || mark === undefined) return;
     const edits = [...this.#withdrawn.values()].map((key): KeyEdit => ({
       do: 'clear',

@@ -105,7 +105,7 @@ export const lists = [
       [
         'P2.4',
         'a lease lasts into another history',
-        "this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'history-lost');",
+        "this.#keeper.lease?.end(isAccepted ? 'lineage-raised' : 'lineage-lost');",
         '',
       ],
     ],
@@ -236,7 +236,7 @@ export const lists = [
       [
         'P2.4',
         'records are published after a loss of history',
-        'if (history.refusal !== undefined) return;',
+        'if (lineageTracker.refusal !== undefined) return;',
         '',
       ],
     ],

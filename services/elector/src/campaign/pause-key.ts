@@ -7,7 +7,7 @@ import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import { describeTrouble, ElectorError } from '../errors.ts';
 import type { Etcd } from '../etcd/etcd.ts';
-import type { EtcdHistory } from '../lineage/index.ts';
+import type { LineageTracker } from '../lineage/index.ts';
 import { Turns } from '../time/wait.ts';
 
 export interface PauseKeyOptions {
@@ -15,7 +15,7 @@ export interface PauseKeyOptions {
   readonly clusterPath: string;
   readonly id: NodeId;
   readonly etcd: Pick<Etcd, 'create' | 'get' | 'remove'>;
-  readonly history: Pick<EtcdHistory, 'mark' | 'refusal'>;
+  readonly lineageTracker: Pick<LineageTracker, 'mark' | 'refusal'>;
   readonly logger: Logger;
 }
 
@@ -52,10 +52,10 @@ export class PauseKey {
   }
 
   async #write(isSet: boolean, by?: string): Promise<void> {
-    const { etcd, history } = this.#options;
+    const { etcd, lineageTracker } = this.#options;
     try {
-      const { mark } = history;
-      if (mark === undefined) throw new ElectorError('HISTORY_LOST', history.refusal ?? '');
+      const { mark } = lineageTracker;
+      if (mark === undefined) throw new ElectorError('HISTORY_LOST', lineageTracker.refusal ?? '');
       if (isSet) await etcd.create({ key: this.#key, value: 'paused', leaseId: 0n }, mark);
       else await etcd.remove(this.#key, mark);
     } catch (error) {

@@ -38,41 +38,46 @@ test('a leader prefers the highest priority among candidates that were on standb
     changes: fc.tuple(change, change, change),
   });
   const priority = fc.integer({ min: 0, max: 3 });
-  const history = fc.array(step, { minLength: 1, maxLength: 20 });
+  const someSteps = fc.array(step, { minLength: 1, maxLength: 20 });
   fc.assert(
-    fc.property(priority, fc.tuple(priority, priority, priority), history, (own, others, steps) => {
-      let [nowMs, revision] = [0, 1n];
-      let standing: StandbySince = new Map();
-      const leader = keyOf('leader', own, revision);
-      const inLine = new Map<string, { readonly key: CandidateKey; readonly sinceMs: number }>();
-      for (const { afterMs, changes } of steps) {
-        nowMs += afterMs;
-        // The keys of killed electors are still there at the next check.
-        const dead: CandidateKey[] = [];
-        for (const [index, id] of ids.entries()) {
-          const before = inLine.get(id);
-          if (changes[index] === 'leaves') inLine.delete(id);
-          if (changes[index] !== 'is started again') continue;
-          if (before !== undefined) dead.push(before.key);
-          const key = keyOf(id, others[index] ?? 0, ++revision);
-          inLine.set(id, { key, sinceMs: nowMs });
+    fc.property(
+      priority,
+      fc.tuple(priority, priority, priority),
+      someSteps,
+      (own, others, steps) => {
+        let [nowMs, revision] = [0, 1n];
+        let standing: StandbySince = new Map();
+        const leader = keyOf('leader', own, revision);
+        const inLine = new Map<string, { readonly key: CandidateKey; readonly sinceMs: number }>();
+        for (const { afterMs, changes } of steps) {
+          nowMs += afterMs;
+          // The keys of killed electors are still there at the next check.
+          const dead: CandidateKey[] = [];
+          for (const [index, id] of ids.entries()) {
+            const before = inLine.get(id);
+            if (changes[index] === 'leaves') inLine.delete(id);
+            if (changes[index] !== 'is started again') continue;
+            if (before !== undefined) dead.push(before.key);
+            const key = keyOf(id, others[index] ?? 0, ++revision);
+            inLine.set(id, { key, sinceMs: nowMs });
+          }
+          const living = [...inLine.values()];
+          const keys = [...dead, ...living.map(({ key }) => key)];
+          const line = [leader, ...keys].toSorted((x, y) =>
+            x.createRevision < y.createRevision ? -1 : 1,
+          );
+          const look = prefer(line, { priority: own, delayMs }, standing, nowMs);
+          standing = look.standing;
+          const priorities = living
+            .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
+            .map(({ key }) => key.proposal.priority);
+          const highest = Math.max(own, ...priorities);
+          const found = look.favourite && inLine.get(look.favourite);
+          assert.equal(found?.key.proposal.priority ?? own, highest);
+          if (found) assert.ok(nowMs - found.sinceMs >= delayMs && highest > own);
         }
-        const living = [...inLine.values()];
-        const keys = [...dead, ...living.map(({ key }) => key)];
-        const line = [leader, ...keys].toSorted((x, y) =>
-          x.createRevision < y.createRevision ? -1 : 1,
-        );
-        const look = prefer(line, { priority: own, delayMs }, standing, nowMs);
-        standing = look.standing;
-        const priorities = living
-          .filter(({ sinceMs }) => nowMs - sinceMs >= delayMs)
-          .map(({ key }) => key.proposal.priority);
-        const highest = Math.max(own, ...priorities);
-        const found = look.favourite && inLine.get(look.favourite);
-        assert.equal(found?.key.proposal.priority ?? own, highest);
-        if (found) assert.ok(nowMs - found.sinceMs >= delayMs && highest > own);
-      }
-    }),
+      },
+    ),
   );
 });
 

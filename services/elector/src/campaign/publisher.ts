@@ -7,14 +7,14 @@ import { formatVersion, isSameChange } from '@herald/core';
 import type { ElectionName, Leader, LeaderRecord, Version } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
-import type { EtcdHistory } from '../lineage/index.ts';
+import type { LineageTracker } from '../lineage/index.ts';
 import type { Gossip } from '../gossip.ts';
 import { renewalOf } from './decide.ts';
 import type { ThisElector } from './decide.ts';
 
 export interface PublisherOptions {
   readonly gossip: Pick<Gossip, 'leader' | 'publish'>;
-  readonly history: Pick<EtcdHistory, 'refusal'>;
+  readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
   readonly logger: Logger;
 }
 
@@ -52,8 +52,8 @@ export class Publisher {
   }
 
   publish(record: LeaderRecord): void {
-    const { history, logger, gossip } = this.#options;
-    if (history.refusal !== undefined) return;
+    const { lineageTracker, logger, gossip } = this.#options;
+    if (lineageTracker.refusal !== undefined) return;
     const { election, kind, version } = record;
     const known = gossip.leader(election)?.sealed.record.version;
     const monotonicMs = monotonicNowMs();

@@ -5,22 +5,18 @@
 import { assertNever } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
 import { pace } from '../config.ts';
-import type { Campaign, LoopHandle, LoopOptions } from './campaign.ts';
+import type { Campaign, LoopHandle } from './campaign.ts';
+import type { LoopContext } from './context.ts';
 import { decide, hasSuccessor, silentInMs, versionOf, vouchedForMs } from './decide.ts';
 import type { ElectionView, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { ElectionReader, ElectionsRead } from './election-reader.ts';
 
-export interface ReconcilerOptions extends LoopOptions {
-  /** Whether this elector signs for leaders that are not Herald's. */
-  readonly allowForeign: boolean;
-}
-
 export class Reconciler {
   readonly election: ElectionName;
   readonly #campaign: Campaign;
   readonly #reader: ElectionReader;
-  readonly #options: ReconcilerOptions;
+  readonly #context: LoopContext;
   readonly #loop: Pick<LoopHandle, 'inBackground'>;
   readonly #patience: number;
   #view: ElectionView | undefined;
@@ -40,14 +36,14 @@ export class Reconciler {
   constructor(
     campaign: Campaign,
     reader: ElectionReader,
-    options: ReconcilerOptions,
+    context: LoopContext,
     loop: Pick<LoopHandle, 'inBackground'>,
     patience: number,
   ) {
     this.election = campaign.election;
     this.#campaign = campaign;
     this.#reader = reader;
-    this.#options = options;
+    this.#context = context;
     this.#loop = loop;
     this.#patience = patience;
   }
@@ -57,7 +53,7 @@ export class Reconciler {
    * steps wait for `act`.
    */
   decide({ lineage, revision, gossipBefore }: ElectionsRead): void {
-    const { clock, history } = this.#options;
+    const { clock, lineageTracker } = this.#context;
     const campaign = this.#campaign;
     const leaderBefore = this.#view?.candidates[0];
     const view: ElectionView = {
@@ -76,7 +72,7 @@ export class Reconciler {
     const mayVouch = !isNew || !publishesItself(leaderBefore, leader) || campaign.closing.aborted;
     this.#vouchAtMs = clock.nowMs() + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
     this.#steps = decide(this.#situation(view)).filter((step) => {
-      if (step.do === 'refuse') history.lose(step.detail, step.lineage);
+      if (step.do === 'refuse') lineageTracker.lose(step.detail, step.lineage);
       else if (step.do === 'resign') campaign.ticket?.end(step.why);
       else return mayVouch || step.do !== 'vouch';
       return false;
@@ -104,7 +100,7 @@ export class Reconciler {
    */
   get silentAtMs(): number {
     if (this.#view === undefined) return Infinity;
-    const { clock, gossip } = this.#options;
+    const { clock, gossip } = this.#context;
     const held = gossip.leader(this.election);
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(this.#view)) + clock.nowMs() };
@@ -122,7 +118,7 @@ export class Reconciler {
 
   #isSucceeded(): boolean {
     const { ticket } = this.#campaign;
-    const version = this.#options.gossip.leader(this.election)?.sealed.record.version;
+    const version = this.#context.gossip.leader(this.election)?.sealed.record.version;
     if (ticket === undefined || ticket.epoch === 0n || version === undefined) return false;
     return hasSuccessor(ticket, version);
   }
@@ -154,7 +150,7 @@ export class Reconciler {
     const life = await this.#reader.lifeOf(leader.leaseId);
     // The leader's own record may have arrived meanwhile.
     if (this.#view === undefined || silentInMs(this.#situation(this.#view)) > 0) return;
-    const ageMs = this.#options.clock.nowMs() - life.askedAtMs;
+    const ageMs = this.#context.clock.nowMs() - life.askedAtMs;
     const validityMs = vouchedForMs(leader.proposal, life, life.termAgeMs) - ageMs;
     const [first] = this.#campaign.candidates;
     if (validityMs < 1 || first?.createRevision !== leader.createRevision) return;
@@ -163,7 +159,7 @@ export class Reconciler {
   }
 
   #situation(view: ElectionView): Situation {
-    const { allowForeign, gossip } = this.#options;
+    const { allowForeign, gossip } = this.#context;
     const { ticket, profile } = this.#campaign;
     const { id, electorAddress } = profile;
     const { signingKeyId } = gossip;

@@ -5,16 +5,10 @@
  * process was blocked, or etcd was slow or unreachable, or both.
  */
 import { LogThrottle } from '@herald/member';
-import type { Logger } from '@herald/program/log';
 import { describeTrouble, isElectorError } from '../errors.ts';
-import type { Meter } from '../report/meter.ts';
 import type { Cause } from '../term/cause.ts';
 import type { Lease } from '../term/lease.ts';
-
-export interface ReportOptions {
-  readonly logger: Logger;
-  readonly meter: Meter;
-}
+import type { LoopContext } from './context.ts';
 
 /** All of these are shares of the lease. */
 const shares = {
@@ -36,7 +30,7 @@ interface Sleep {
 
 export class RenewalReport {
   readonly #lease: Lease;
-  readonly #options: ReportOptions;
+  readonly #context: LoopContext;
   readonly #throttle: LogThrottle;
   /** The sleeps of the renewer since the last successful renewal was sent. */
   #sleeps: Sleep[] = [];
@@ -44,9 +38,9 @@ export class RenewalReport {
   #sentAtMs: number[] = [];
   #error: unknown;
 
-  constructor(lease: Lease, options: ReportOptions) {
+  constructor(lease: Lease, context: LoopContext) {
     this.#lease = lease;
-    this.#options = options;
+    this.#context = context;
     this.#throttle = new LogThrottle(() => lease.clock.nowMs());
   }
 
@@ -117,7 +111,7 @@ export class RenewalReport {
 
   lost(): void {
     const fields = { cause: this.describe(), ttlSeconds: this.#lease.ttlMs / 1_000 };
-    this.#options.logger.warn(fields, `lease lost, because ${fields.cause}`);
+    this.#context.logger.warn(fields, `lease lost, because ${fields.cause}`);
   }
 
   /**
@@ -159,7 +153,7 @@ export class RenewalReport {
   }
 
   #warnOfCloseCall(isAnswered: boolean): void {
-    const { logger, meter } = this.#options;
+    const { logger, meter } = this.#context;
     meter.renewedLate();
     if (this.#throttle.admit('late') === undefined) return;
     const cause = this.describe(isAnswered);

@@ -24,12 +24,11 @@ import { Changes } from '../time/wait.ts';
 import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
-import type { LeaseKeeperOptions } from './lease-keeper.ts';
+import type { LoopContext } from './context.ts';
 import type { Lease } from '../term/lease.ts';
 import { isGone } from './own-keys.ts';
 import type { OwnKeys } from './own-keys.ts';
 import { RenewalReport } from './renewal-report.ts';
-import type { ReportOptions } from './renewal-report.ts';
 
 export interface RenewerParts {
   readonly campaigns: readonly Campaign[];
@@ -42,7 +41,7 @@ export interface RenewerParts {
 export class Renewer {
   readonly #lease: Lease;
   readonly #parts: RenewerParts;
-  readonly #options: LeaseKeeperOptions & ReportOptions;
+  readonly #context: LoopContext;
   readonly #report: RenewalReport;
   /** Notified when a renewal begins or ends. */
   readonly #progress = new Changes();
@@ -55,11 +54,11 @@ export class Renewer {
   #isPublishing = false;
   #isFailing = false;
 
-  constructor(lease: Lease, parts: RenewerParts, options: LeaseKeeperOptions & ReportOptions) {
+  constructor(lease: Lease, parts: RenewerParts, context: LoopContext) {
     this.#lease = lease;
     this.#parts = parts;
-    this.#options = options;
-    this.#report = new RenewalReport(lease, options);
+    this.#context = context;
+    this.#report = new RenewalReport(lease, context);
     lease.whyLate = () => this.#report.cause;
     this.#latest = { sentAtMs: lease.renewedAtMs, state: 'done' };
     this.#publishedAtMs = lease.renewedAtMs;
@@ -77,7 +76,7 @@ export class Renewer {
 
   /** Resolves when the lease has ended. */
   async run(): Promise<void> {
-    const { clock } = this.#options;
+    const { clock } = this.#context;
     const lease = this.#lease;
     this.#tellObserver();
     while (lease.isHeld()) {
@@ -106,7 +105,7 @@ export class Renewer {
     if (this.#keys === undefined) return;
     for (const { election, ticket } of this.#parts.campaigns) {
       if (ticket?.lease !== this.#lease || ticket.phase === 'entering') continue;
-      const key = candidateKey(this.#options.clusterPath, election, this.#lease.id);
+      const key = candidateKey(this.#context.clusterPath, election, this.#lease.id);
       if (isGone(this.#keys, key, ticket.epoch)) ticket.end('key-lost');
     }
   }
@@ -123,7 +122,7 @@ export class Renewer {
 
   /** Never rejects. */
   async #renew(): Promise<void> {
-    const { clock, etcd } = this.#options;
+    const { clock, etcd } = this.#context;
     const lease = this.#lease;
     const sentAtMs = clock.nowMs();
     this.#latest = { sentAtMs, state: 'open' };
@@ -186,7 +185,7 @@ export class Renewer {
     this.#parts.onRenewed(keys);
     this.#isPublishing = true;
     try {
-      await this.#options.clock.inSlices(this.#parts.campaigns, (campaign) => {
+      await this.#context.clock.inSlices(this.#parts.campaigns, (campaign) => {
         campaign.publishRenewal();
         campaign.repairProfile();
       });
@@ -201,12 +200,12 @@ export class Renewer {
   }
 
   #tellObserver(): void {
-    const { etcd, leaseObserver } = this.#options;
+    const { etcd, leaseObserver } = this.#context;
     leaseObserver?.keep(this.#lease.id, this.#lease.untilMs, etcd.leaseRoute);
   }
 
   #measure(outcome: 'ok' | 'failed', sentAtMs: number): void {
-    const { clock, meter } = this.#options;
+    const { clock, meter } = this.#context;
     const durationMs = clock.nowMs() - sentAtMs;
     for (const { election, ticket } of this.#parts.campaigns) {
       if (ticket !== undefined) meter.renewed(election, outcome, durationMs);

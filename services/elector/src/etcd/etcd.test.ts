@@ -245,7 +245,7 @@ describe('connections', () => {
     const stop = new AbortController();
     for await (const changes of client.watch(['s1/'], 1n, stop.signal)) {
       assert.ok(changes.length > 0);
-      await client.readHistory('s1/a');
+      await client.readLineage('s1/a');
       await count(2);
       stop.abort();
     }
@@ -269,7 +269,7 @@ describe('connections', () => {
     using client = open([proxy.endpoint, etcd.endpoint]);
     await client.readRaftLog();
     proxy.set({ kind: 'hold' });
-    assert.equal((await client.readHistory('s2/a')).markKey, undefined);
+    assert.equal((await client.readLineage('s2/a')).markKey, undefined);
     assert.equal(client.leaseRoute.endpoint, etcd.endpoint);
   });
 
@@ -300,7 +300,7 @@ describe('connections', () => {
     let timeouts = 0;
     await eventually('an answer', async () => {
       try {
-        await client.readHistory('s5/a');
+        await client.readLineage('s5/a');
         return true;
       } catch (error) {
         if (!isElectorError(error, 'ETCD_TIMEOUT')) throw error;
@@ -313,7 +313,7 @@ describe('connections', () => {
 
   test('a refused connection is reported at once, with the endpoint', async () => {
     using client = open(['http://127.0.0.1:1']);
-    await assert.rejects(client.readHistory('s3/a'), (error) => {
+    await assert.rejects(client.readLineage('s3/a'), (error) => {
       assert.ok(isElectorError(error, 'ETCD_UNREACHABLE'));
       assert.match(
         error.message,
@@ -334,7 +334,7 @@ describe('connections', () => {
   test('answers of another cluster are refused', async () => {
     await using other = await startEtcd();
     using client = open();
-    const { clusterId } = await client.readHistory(noMark.key);
+    const { clusterId } = await client.readLineage(noMark.key);
     using stray = new Etcd({ ...optionsOf([other.endpoint]), clusterId: () => clusterId });
     await assert.rejects(stray.grant(60), (error) => isElectorError(error, 'HISTORY_LOST'));
   });

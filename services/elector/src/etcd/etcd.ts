@@ -30,7 +30,7 @@ export type { EtcdKey, KeyEdit };
 export type KeyHead = Pick<EtcdKey, 'key' | 'createRevision' | 'modRevision'>;
 
 /** What one read shows of etcd itself. */
-export interface HistoryRead {
+export interface LineageRead {
   readonly clusterId: string;
   readonly revision: bigint;
   /** The mark, which is the key that identifies etcd's history (`lineage/judge.ts`). */
@@ -42,7 +42,7 @@ export interface HistoryRead {
 }
 
 /** The keys under some prefixes and the state of etcd, all at one revision. */
-export interface KeysRead<Key extends KeyHead = KeyHead> extends HistoryRead {
+export interface KeysRead<Key extends KeyHead = KeyHead> extends LineageRead {
   /** Grows when etcd's own leader changes, which resets all leases to their full time. */
   readonly raftTerm: string;
   /** The requested keys, in no particular order. */
@@ -103,12 +103,12 @@ export class Etcd implements Disposable {
    * A linearizable read, so it shows everything that was committed before the call. It accepts an
    * answer from any etcd cluster, so the caller must check the result.
    */
-  async readHistory(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
+  async readLineage(markKey: string, limits?: CallLimits): Promise<LineageRead> {
     return this.#read(`reading ${markKey}`, markKey, [], toHead, limits);
   }
 
   /**
-   * Like `readHistory`, but also returns the names of the keys in the ranges that were changed at
+   * Like `readLineage`, but also returns the names of the keys in the ranges that were changed at
    * `since` or later. At most 100 ranges.
    *
    * @param revision The revision at which the ranges are read; 0 for the current one.
@@ -127,11 +127,11 @@ export class Etcd implements Disposable {
     return this.#read('reading the elections', markKey, reads, toHead, limits);
   }
 
-  /** Like `readHistory`, but also returns at most 100 keys by name, with their values. */
+  /** Like `readLineage`, but also returns at most 100 keys by name, with their values. */
   async readWithMark(
     markKey: string,
     names: readonly string[],
-  ): Promise<HistoryRead & { readonly keys: readonly EtcdKey[] }> {
+  ): Promise<LineageRead & { readonly keys: readonly EtcdKey[] }> {
     const reads = names.map((key) => ({ request_range: { key: toBytes(key) } }));
     return this.#read(`reading ${names[0] ?? markKey}`, markKey, reads, toKey);
   }
@@ -164,10 +164,10 @@ export class Etcd implements Disposable {
   }
 
   /**
-   * Like `readHistory`, but never stale, even on releases whose linearizable reads can be. etcd sends a transaction through
+   * Like `readLineage`, but never stale, even on releases whose linearizable reads can be. etcd sends a transaction through
    * raft's log if either branch writes. The branch that writes is never taken, so the revision stays as it is.
    */
-  async readHistoryThroughLog(markKey: string, limits?: CallLimits): Promise<HistoryRead> {
+  async readLineageThroughLog(markKey: string, limits?: CallLimits): Promise<LineageRead> {
     const untaken = [{ request_delete_range: { key: toBytes(`${markKey}.none`) } }];
     return this.#read(`reading ${markKey}`, markKey, [], toHead, limits, untaken);
   }

@@ -54,7 +54,7 @@ describe('P6.1: streams at etcd', () => {
         stop.abort();
       }
     }
-    await client.readHistory('watched/a'); // on the same connection, which is still open
+    await client.readLineage('watched/a'); // on the same connection, which is still open
     await eventually('no watch is left', async () => (await streamsOf('Watch')).open === 0);
     assert.equal((await streamsOf('Watch')).started, repeats);
     assert.equal(closed.mock.callCount(), 0);

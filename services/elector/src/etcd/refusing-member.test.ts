@@ -29,7 +29,7 @@ describe('a learner among the endpoints', () => {
     const { leaseId } = await direct.grant(60);
     const { signal } = new AbortController();
     const calls: Readonly<Record<string, (client: Etcd) => Promise<unknown>>> = {
-      Txn: (client) => client.readHistory('a'),
+      Txn: (client) => client.readLineage('a'),
       LeaseGrant: (client) => client.grant(60),
       LeaseKeepAlive: (client) => client.renew(leaseId),
       Watch: async (client) => {

@@ -46,11 +46,11 @@ for (const isKeptAlive of [true, false]) {
     // etcd looks for expired tokens once a second.
     for (let count = 0; count < 2 * (tokenTtlSeconds + 2); count++) {
       if (isKeptAlive) clock.skippedMs += 120_000;
-      await client.readHistory('herald/mark');
+      await client.readLineage('herald/mark');
       await delay(500);
     }
     await etcd.members[0]!.stop();
-    await Promise.all([client.readHistory('herald/mark'), client.renew(leaseId)]);
+    await Promise.all([client.readLineage('herald/mark'), client.renew(leaseId)]);
     assert.equal(client.leaseRoute.token === token, isKeptAlive);
   });
 }
@@ -69,10 +69,10 @@ test('P15.6: an endpoint of another etcd does not replace the token that works',
     endpoints: [...right.endpoints, ...wrong.endpoints],
     clock,
   });
-  const { clusterId } = await client.readHistory('herald/mark');
+  const { clusterId } = await client.readLineage('herald/mark');
   const { token } = client.leaseRoute;
   clock.skippedMs += 120_000;
-  await client.readHistory('herald/mark');
+  await client.readLineage('herald/mark');
   await eventually('a new token', () => client.leaseRoute.token !== token);
-  assert.equal((await client.readHistory('herald/mark')).clusterId, clusterId);
+  assert.equal((await client.readLineage('herald/mark')).clusterId, clusterId);
 });

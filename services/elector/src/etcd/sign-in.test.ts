@@ -58,7 +58,7 @@ function open(user?: () => EtcdUser, onUserUnneeded = (): void => undefined): Et
   });
 }
 
-const read = (client: Etcd) => client.readHistory('herald/mark');
+const read = (client: Etcd) => client.readLineage('herald/mark');
 
 describe('a user of etcd', () => {
   test('no call fails if the password is changed in both etcd and the elector', async () => {

@@ -6,7 +6,8 @@
  * keys of the candidates ahead of that elector while its own key still exists, so none of them can lead.
  */
 import type { NodeId } from '@herald/core';
-import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { candidateKey } from '../campaign/candidate.ts';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import { ElectorError } from '../errors.ts';
@@ -37,22 +38,22 @@ export interface StepDown extends HandOverMode {
  */
 export async function stepDown(
   campaign: Campaign,
-  options: CampaignOptions,
+  context: ElectorContext,
   { to, ...request }: StepDown,
 ): Promise<EndedLeadership | undefined> {
   const { election } = campaign;
   const term = isPlanned(request) ? campaign.term : campaign.openTerm;
   if (term === undefined) return undefined;
   const { epoch, lease } = term.ticket;
-  const own = { key: candidateKey(options.clusterPath, election, lease.id), createRevision: epoch };
+  const own = { key: candidateKey(context.clusterPath, election, lease.id), createRevision: epoch };
   // Check the name first, so that the caller does not get the error only after an hour-long run.
   if (to !== undefined) candidatesBefore(campaign.candidates, own, to);
   const prepare =
-    to === undefined ? undefined : () => moveToFront(options, campaign.candidates, own, to);
+    to === undefined ? undefined : () => moveToFront(context, campaign.candidates, own, to);
   await term.handOver({ ...request, ending: 'stepped-down', prepare });
   await campaign.untilLeft(term.ticket);
   if (to === undefined) return { epoch };
-  return { epoch, successor: await successorOf(options, election, term.held.token) };
+  return { epoch, successor: await successorOf(context, election, term.held.token) };
 }
 
 /**
@@ -61,10 +62,10 @@ export async function stepDown(
  */
 export async function applyPause(
   campaign: Campaign,
-  options: CampaignOptions,
+  context: ElectorContext,
   mode: HandOverMode,
 ): Promise<void> {
-  const { pauseKey } = options;
+  const { pauseKey } = context;
   const { election, term } = campaign;
   if (pauseKey.isSet && term !== undefined) {
     await term.handOver({ ...mode, ending: 'paused', signal: campaign.resumed });
@@ -77,7 +78,7 @@ export async function applyPause(
   campaign.reconsider();
   while (pauseKey.isSet && campaign.state === 'joining') await campaign.changed();
   if (term?.held.isLeader() === false && campaign.candidates.length > 0) {
-    await successorOf(options, election, term.held.token);
+    await successorOf(context, election, term.held.token);
   }
 }
 
@@ -102,7 +103,7 @@ export async function leave(campaign: Campaign, mode: HandOverMode): Promise<voi
  *   changed then.
  */
 async function moveToFront(
-  { etcd, gossip }: CampaignOptions,
+  { etcd, gossip }: ElectorContext,
   line: readonly CandidateKey[],
   leader: Pick<EtcdKey, 'key' | 'createRevision'>,
   to: string,

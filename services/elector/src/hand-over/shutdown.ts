@@ -6,7 +6,8 @@
  * wait for the run from which they are called. If a planned change is under way, `close()` waits for it instead of
  * cutting it short. A run that has just returned is always recorded.
  */
-import type { Campaign, CampaignOptions } from '../campaign/campaign.ts';
+import type { Campaign } from '../campaign/campaign.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { leave } from './hand-over.ts';
 import { linger } from './linger.ts';
 import { isPlanned } from '../term/hand-over-mode.ts';
@@ -24,15 +25,13 @@ export interface Listener {
 
 /** The parts that a shutdown closes. */
 export interface ElectorParts extends Pick<
-  CampaignOptions,
-  'clock' | 'etcd' | 'gossip' | 'logger'
+  ElectorContext,
+  'clock' | 'etcd' | 'gossip' | 'logger' | 'recorder'
 > {
   readonly campaigns: readonly Campaign[];
   /** Resolves when all keys have been released, or etcd has failed to answer. */
   readonly loop: { close(): Promise<void> };
   readonly lastWill: AsyncDisposable | undefined;
-  /** Records the ends of the leaderships, within the limit. */
-  readonly recorder?: { close(limitMs: number): Promise<void> } | undefined;
   readonly listener: Listener | undefined;
   /** Aborts at a second signal. */
   readonly hurry: AbortSignal;

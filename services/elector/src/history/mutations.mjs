@@ -62,8 +62,8 @@ export const lists = [
       [
         'P16.4',
         'the read before a write is not checked',
-        'history.verify(() => etcd.readWithMark(history.markKey, names))',
-        'etcd.readWithMark(history.markKey, names)',
+        'lineageTracker.verify(() =>',
+        '((read) => read())(() =>',
       ],
     ],
   },

@@ -19,8 +19,8 @@
  */
 import { Backoff, limits, TokenBucket } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
-import type { CampaignOptions, LeadershipRecorder, LoopOptions } from '../campaign/campaign.ts';
-import type { Ticket } from '../term/lease.ts';
+import type { LeadershipRecorder, LoopContext } from '../campaign/context.ts';
+import type { Ticket } from '../term/ticket.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
@@ -56,10 +56,17 @@ const unrecorded: Cause = {
   detail: 'the leader did not crash, but could not record the cause',
 };
 
-export interface HistoryWriterOptions
-  extends
-    Pick<CampaignOptions, 'changeLevel' | 'clock' | 'clusterPath' | 'gossip' | 'logger' | 'random'>,
-    Pick<LoopOptions, 'etcd' | 'history'> {
+export interface HistoryWriterOptions extends Pick<
+  LoopContext,
+  | 'changeLevel'
+  | 'clock'
+  | 'clusterPath'
+  | 'etcd'
+  | 'gossip'
+  | 'lineageTracker'
+  | 'logger'
+  | 'random'
+> {
   readonly id: NodeId;
   readonly meter: Pick<Meter, 'tookOverUnplanned'>;
   /** See `Renewer.inProgress`. */
@@ -218,13 +225,15 @@ export class HistoryWriter implements LeadershipRecorder {
   async #writeBatch(
     batch: readonly (readonly [ElectionName, Notes])[],
   ): Promise<readonly (readonly [ElectionName, Notes])[]> {
-    const { clock, clusterPath, etcd, history, renewal } = this.#options;
+    const { clock, clusterPath, etcd, lineageTracker, renewal } = this.#options;
     await renewal();
     const names = batch.map(([election]) => historyKey(clusterPath, election));
     const readAtMs = clock.nowMs();
     // P2.4: a write after an unchecked read could raise the revision of a restored etcd, and hide the loss.
-    const read = await history.verify(() => etcd.readWithMark(history.markKey, names));
-    const { mark } = history;
+    const read = await lineageTracker.verify(() =>
+      etcd.readWithMark(lineageTracker.markKey, names),
+    );
+    const { mark } = lineageTracker;
     if (read === undefined || mark === undefined) return batch;
     const stored = new Map<string, EtcdKey>(read.keys.map((each) => [each.key, each]));
     const writes = batch.flatMap(([election, notes]) => {

@@ -9,7 +9,7 @@ import type { ElectionName } from '@herald/core';
 import type { JobInfo, JobOrderRequest, ListedJob } from '@herald/wire';
 import type { Campaign } from '../campaign/campaign.ts';
 import { ElectorError } from '../errors.ts';
-import type { EtcdHistory } from '../lineage/index.ts';
+import type { LineageTracker } from '../lineage/index.ts';
 import type { AskedJob } from './asked-job.ts';
 import { ElectionJob } from './election-job.ts';
 import { forgetRuns, giveOrder } from './give-order.ts';
@@ -20,7 +20,7 @@ import { OrderWatch } from './order-watch.ts';
 
 export interface ElectorJobsOptions
   extends Omit<AskedJob, 'election'>, Pick<JobSurroundings, 'clock' | 'logger'> {
-  readonly history: Pick<EtcdHistory, 'refusal'>;
+  readonly lineageTracker: Pick<LineageTracker, 'refusal'>;
 }
 
 export class ElectorJobs {
@@ -61,10 +61,11 @@ export class ElectorJobs {
 
   /** See `giveOrder`. */
   async order({ election, order }: JobOrderRequest, by: string): Promise<JobInfo> {
-    const { clock, history } = this.#options;
+    const { clock, lineageTracker } = this.#options;
     // Refuse orders while etcd's history is in doubt, because an ordered run would be dropped when
     // an operator raises the lineage.
-    if (history.refusal !== undefined) throw new ElectorError('JOB_REFUSED', history.refusal);
+    if (lineageTracker.refusal !== undefined)
+      throw new ElectorError('JOB_REFUSED', lineageTracker.refusal);
     return giveOrder({ ...this.#options, election }, order, { by, atMs: clock.dayMs() });
   }
 

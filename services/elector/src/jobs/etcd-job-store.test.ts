@@ -34,15 +34,21 @@ describe('the record of a job', { concurrency: true }, () => {
     const created = { key: mark.key, value: 'the mark', leaseId: 0n };
     const { modRevision: markRevision } = await etcd.create(created, mark);
     const accepted = { clusterId: '', lineage: 0, revision: 0n, markRevision };
-    const history = { accepted, markKey: mark.key };
+    const lineageTracker = { accepted, markKey: mark.key };
     const leader = async (name: string) => {
       const key = { key: `${clusterPath}/nightly/${name}`, value: name, leaseId: 0n };
       const own = await etcd.create(key, { ...mark, modRevision: markRevision });
       const election = parseElectionName('nightly');
-      const store = new EtcdJobStore({ clusterPath, election, etcd, history, line: () => [own] });
+      const store = new EtcdJobStore({
+        clusterPath,
+        election,
+        etcd,
+        lineageTracker,
+        line: () => [own],
+      });
       return { own, store, token: { lineage: 0, epoch: own.createRevision } };
     };
-    return { a: await leader('a'), b: await leader('b'), history };
+    return { a: await leader('a'), b: await leader('b'), lineageTracker };
   };
 
   test('P11: if two leaders claim at the same revision, only one succeeds', async () => {
@@ -61,20 +67,24 @@ describe('the record of a job', { concurrency: true }, () => {
   });
 
   test('P11: a leader claims nothing if its key is gone, or if etcd has another history', async () => {
-    const { a, b, history } = await twoLeaders('late');
+    const { a, b, lineageTracker } = await twoLeaders('late');
     const held = await a.store.read();
     await etcd.remove(a.own.key, a.own);
     await assert.rejects(a.store.write({ record }, held, a.token), { code: 'FENCED' });
     const changed = await b.store.write({ record }, held, b.token);
     assert.deepEqual(await b.store.read(), changed);
     assert.deepEqual(changed.record, record);
-    await etcd.putMark(history.markKey, history.accepted.markRevision, 'another mark');
+    await etcd.putMark(
+      lineageTracker.markKey,
+      lineageTracker.accepted.markRevision,
+      'another mark',
+    );
     await assert.rejects(b.store.write({ record }, changed, b.token), { code: 'FENCED' });
   });
 
   test('P11.1: a leader of an earlier lineage claims nothing, although a key has its epoch', async () => {
-    const { a, history } = await twoLeaders('raised');
-    history.accepted.lineage = 1;
+    const { a, lineageTracker } = await twoLeaders('raised');
+    lineageTracker.accepted.lineage = 1;
     const held = await a.store.read();
     await assert.rejects(a.store.write({ record }, held, a.token), { code: 'FENCED' });
     await a.store.write({ record }, held, { ...a.token, lineage: 1 });

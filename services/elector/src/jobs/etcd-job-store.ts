@@ -12,7 +12,7 @@
 import type { ElectionName, FencingToken } from '@herald/core';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey } from '../etcd/etcd.ts';
-import type { EtcdHistory } from '../lineage/index.ts';
+import type { LineageTracker } from '../lineage/index.ts';
 import { formatOrders, noOrders, ordersKey, readOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import { formatJob, jobKey, readJob } from './record.ts';
@@ -35,7 +35,7 @@ export interface EtcdJobStoreOptions {
   readonly clusterPath: string;
   readonly election: ElectionName;
   readonly etcd: Pick<Etcd, 'getAll' | 'putIf'>;
-  readonly history: Pick<EtcdHistory, 'accepted' | 'markKey'>;
+  readonly lineageTracker: Pick<LineageTracker, 'accepted' | 'markKey'>;
   /** All known candidates. */
   readonly line: () => readonly Pick<EtcdKey, 'createRevision' | 'key'>[];
 }
@@ -102,14 +102,14 @@ export class EtcdJobStore {
     held: HeldJob,
     { epoch, lineage }: FencingToken,
   ): Promise<HeldJob> {
-    const { clusterPath, election, etcd, history, line } = this.#options;
+    const { clusterPath, election, etcd, lineageTracker, line } = this.#options;
     const [recordKey, orderKey] = keysOfJob(clusterPath, election);
     const put =
       'record' in change
         ? { key: recordKey, value: formatJob(change.record) }
         : { key: orderKey, value: formatOrders(change.orders) };
     const leader = line().find(({ createRevision }) => createRevision === epoch);
-    const { accepted, markKey } = history;
+    const { accepted, markKey } = lineageTracker;
     if (leader !== undefined && accepted?.lineage === lineage) {
       const revision = await etcd.putIf(put, [
         { key: leader.key, createRevision: epoch },

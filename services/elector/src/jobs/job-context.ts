@@ -8,14 +8,14 @@ import type { Logger } from '@herald/program/log';
 import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Term } from '../term/term.ts';
 import type { Clock } from '../time/clock.ts';
-import type { EtcdHistory } from '../lineage/index.ts';
+import type { LineageTracker } from '../lineage/index.ts';
 import type { EtcdJobStoreOptions } from './etcd-job-store.ts';
 import type { OrderWatch } from './order-watch.ts';
 import type { JobCalls } from './job-calls.ts';
 
 /** The part of its elector that a job uses. */
 export interface JobSurroundings extends Omit<EtcdJobStoreOptions, 'election' | 'line'> {
-  readonly history: EtcdJobStoreOptions['history'] & Pick<EtcdHistory, 'lineage'>;
+  readonly lineageTracker: EtcdJobStoreOptions['lineageTracker'] & Pick<LineageTracker, 'lineage'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;

@@ -132,7 +132,7 @@ export class Job {
     this.#state = state;
     this.#plan = plan;
     this.#trouble = new TroubleLog('running a job', plan.logger, context.clock);
-    this.#since = { ms: plan.sinceMs, lineage: context.history.lineage };
+    this.#since = { ms: plan.sinceMs, lineage: context.lineageTracker.lineage };
     this.#startsLater = plan.sinceMs > context.clock.dayMs();
   }
 

@@ -3,7 +3,7 @@
  * raised the lineage. This module verifies the campaign's reads. The campaign writes only while the
  * mark (the key that identifies etcd's history) is unchanged.
  */
-export { EtcdHistory } from './etcd-history.ts';
+export { LineageTracker } from './tracker.ts';
 export { lineageMax, markKey, readMark } from './judge.ts';
 export { raiseLineage } from './raise.ts';
 export type { RaiseAnswer } from './raise.ts';

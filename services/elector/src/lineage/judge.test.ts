@@ -3,20 +3,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
-import type { HistoryRead } from '../etcd/etcd.ts';
+import type { LineageRead } from '../etcd/etcd.ts';
 import {
   formatLostMark,
   formatMark,
-  judgeHistory,
+  judgeLineage,
   lineageMax,
   markKey,
   readMark,
 } from './judge.ts';
-import type { AcceptedHistory, HistoryVerdict } from './judge.ts';
+import type { AcceptedLineage, LineageVerdict } from './judge.ts';
 
 const key = markKey('herald/elections');
 
-function read(revision: bigint, mark?: string, clusterId = '7'): HistoryRead {
+function read(revision: bigint, mark?: string, clusterId = '7'): LineageRead {
   const revisions = { createRevision: 1n, modRevision: 1n, leaseId: 0n };
   return {
     clusterId,
@@ -26,7 +26,7 @@ function read(revision: bigint, mark?: string, clusterId = '7'): HistoryRead {
 }
 
 const marked = (lineage: number, clusterId = '7'): string => formatMark({ lineage, clusterId });
-const accepted = (lineage: number, revision: bigint): AcceptedHistory => ({
+const accepted = (lineage: number, revision: bigint): AcceptedLineage => ({
   clusterId: '7',
   lineage,
   revision,
@@ -40,47 +40,47 @@ const tierAt = (lineage: number, epoch: bigint): Version => ({
 });
 const starting = { accepted: undefined, gossip: undefined };
 
-function assertLost(verdict: HistoryVerdict, says: RegExp, lineage: number): void {
+function assertLost(verdict: LineageVerdict, says: RegExp, lineage: number): void {
   assert.ok(verdict.kind === 'lost', `lost, not ${verdict.kind}`);
   assert.match(verdict.detail, says);
   assert.equal(verdict.lineage, lineage, 'only a higher lineage leads out');
 }
 
 test('an etcd without a mark is new if no earlier history is known', () => {
-  assert.equal(judgeHistory(read(1n), starting).kind, 'unmarked');
+  assert.equal(judgeLineage(read(1n), starting).kind, 'unmarked');
 });
 
 test('P2: an etcd without a mark was wiped if the tier holds any record', () => {
-  const verdict = judgeHistory(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
+  const verdict = judgeLineage(read(9_000n), { accepted: undefined, gossip: tierAt(3, 2n) });
   assertLost(verdict, /has no marker key, but the tier knows version 3\.2\.2\.0/, 3);
 });
 
 test('P2: a mark that has disappeared means that the history was lost', () => {
-  const verdict = judgeHistory(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
+  const verdict = judgeLineage(read(9_000n), { accepted: accepted(2, 8n), gossip: undefined });
   assertLost(verdict, /its marker key is gone/, 2);
 });
 
 test('P2: a mark of another cluster came with a backup', () => {
-  assertLost(judgeHistory(read(9n, marked(1), '8'), starting), /marked by cluster 7, and is/, 1);
+  assertLost(judgeLineage(read(9n, marked(1), '8'), starting), /marked by cluster 7, and is/, 1);
 });
 
 test("P2: a mark that is older than etcd's log came with a backup, whatever the cluster's id", () => {
   // Written at revision 20, when the log had 23 entries.
   const mark = formatMark({ lineage: 1, clusterId: '7', surplus: 3n });
   const revisions = { createRevision: 20n, modRevision: 20n, leaseId: 0n };
-  const at = (revision: bigint, index?: bigint): HistoryRead => ({
+  const at = (revision: bigint, index?: bigint): LineageRead => ({
     clusterId: '7',
     revision,
     markKey: { key, value: mark, ...revisions },
     raftLog: index === undefined ? undefined : { index, revision },
   });
-  assertLost(judgeHistory(at(90n, 4n), starting), /restored from a backup/, 1);
+  assertLost(judgeLineage(at(90n, 4n), starting), /restored from a backup/, 1);
   // Running electors notice it, too, also when the revision was raised past all that they know.
   const running = { accepted: accepted(1, 99n), gossip: undefined };
-  assertLost(judgeHistory(at(1_000_090n, 4n), running), /restored from a backup/, 1);
+  assertLost(judgeLineage(at(1_000_090n, 4n), running), /restored from a backup/, 1);
 
-  const isAccepted = (read: HistoryRead): boolean =>
-    judgeHistory(read, starting).kind === 'accepted';
+  const isAccepted = (read: LineageRead): boolean =>
+    judgeLineage(read, starting).kind === 'accepted';
   assert.ok(isAccepted(at(20n, 23n)));
   assert.ok(isAccepted(at(90n, 500n)), 'entries without a revision, such as leases');
   assert.ok(isAccepted(at(90n)), 'etcd does not say');
@@ -90,8 +90,8 @@ test("P2: a mark that is older than etcd's log came with a backup, whatever the 
 
 test('P2: the mark of a lost history gives the reason, and earlier builds refuse it too', () => {
   const value = formatLostMark(2, 'its revision went back');
-  assertLost(judgeHistory(read(9n, value), starting), /^its revision went back$/, 2);
-  assertLost(judgeHistory(read(9n, value, '0'), starting), /^its revision went back$/, 2);
+  assertLost(judgeLineage(read(9n, value), starting), /^its revision went back$/, 2);
+  assertLost(judgeLineage(read(9n, value, '0'), starting), /^its revision went back$/, 2);
   // Earlier builds know only these three fields, and conclude that the mark came from a backup.
   const { herald, lineage, clusterId } = JSON.parse(value) as Record<string, unknown>;
   assert.deepEqual([herald, lineage, clusterId], [1, 2, '0']);
@@ -100,7 +100,7 @@ test('P2: the mark of a lost history gives the reason, and earlier builds refuse
 
 test('the marks of earlier builds are accepted, and earlier builds can read the new marks', () => {
   const earlier = '{"herald":1,"lineage":4,"clusterId":"7"}';
-  assert.equal(judgeHistory(read(9n, earlier), starting).kind, 'accepted');
+  assert.equal(judgeLineage(read(9n, earlier), starting).kind, 'accepted');
   const mark = { lineage: 4, clusterId: '7' };
   const { surplus, ...known } = JSON.parse(formatMark({ ...mark, surplus: -5n })) as object & {
     surplus: unknown;
@@ -112,24 +112,24 @@ test('the marks of earlier builds are accepted, and earlier builds can read the 
 
 test('P2: lineage and revision do not go back', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
-  assertLost(judgeHistory(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
-  assertLost(judgeHistory(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
-  assert.equal(judgeHistory(read(8n, marked(2)), before).kind, 'accepted');
+  assertLost(judgeLineage(read(9n, marked(1)), before), /lineage went back from 2 to 1/, 2);
+  assertLost(judgeLineage(read(7n, marked(2)), before), /revision went back from 8 to 7/, 2);
+  assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
 });
 
 test('P2.4: an etcd that is behind the records of the members has lost its history', () => {
   const before = { accepted: undefined, gossip: tierAt(2, 5n), gossipRevision: 8n };
-  assertLost(judgeHistory(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
-  assert.equal(judgeHistory(read(8n, marked(2)), before).kind, 'accepted');
-  assert.equal(judgeHistory(read(7n, marked(3)), before).kind, 'accepted');
+  assertLost(judgeLineage(read(7n, marked(2)), before), /revision 8, .* only at revision 7/, 2);
+  assert.equal(judgeLineage(read(8n, marked(2)), before).kind, 'accepted');
+  assert.equal(judgeLineage(read(7n, marked(3)), before).kind, 'accepted');
 });
 
 test('another cluster is refused until its mark has a higher lineage', () => {
   const before = { accepted: accepted(2, 8n), gossip: undefined };
-  const verdict = judgeHistory(read(3n, marked(2, '8'), '8'), before);
+  const verdict = judgeLineage(read(3n, marked(2, '8'), '8'), before);
   assertLost(verdict, /belongs to cluster 8, and was cluster 7 before/, 2);
   assert.ok(verdict.kind === 'lost' && verdict.isElsewhere);
-  const raised = judgeHistory(read(3n, marked(3, '8'), '8'), before);
+  const raised = judgeLineage(read(3n, marked(3, '8'), '8'), before);
   assert.ok(raised.kind === 'accepted');
   assert.deepEqual(raised.accepted, { clusterId: '8', lineage: 3, markRevision: 1n, revision: 3n });
 });
@@ -137,7 +137,7 @@ test('another cluster is refused until its mark has a higher lineage', () => {
 test('a value that is not a mark is never accepted', () => {
   for (const value of ['', '{}', 'null', '{"herald":2,"lineage":9,"clusterId":"7"}', '[1]']) {
     assertLost(
-      judgeHistory(read(9n, value), starting),
+      judgeLineage(read(9n, value), starting),
       /holds a value that Herald did not write/,
       0,
     );
@@ -158,9 +158,9 @@ test('P2: whatever etcd shows, the accepted (lineage, revision) never goes back'
   fc.assert(
     fc.property(reads, fc.option(fc.nat(3), { nil: undefined }), (sequence, tierLineage) => {
       const gossip = tierLineage === undefined ? undefined : tierAt(tierLineage, 5n);
-      let last: AcceptedHistory | undefined;
+      let last: AcceptedLineage | undefined;
       for (const [revision, mark, clusterId] of sequence) {
-        const verdict = judgeHistory(read(revision, mark, clusterId), { accepted: last, gossip });
+        const verdict = judgeLineage(read(revision, mark, clusterId), { accepted: last, gossip });
         if (verdict.kind !== 'accepted') {
           const least = Math.max(last?.lineage ?? 0, gossip?.lineage ?? 0);
           if (verdict.kind === 'lost') assert.ok(verdict.lineage >= least);

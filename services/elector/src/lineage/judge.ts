@@ -19,7 +19,7 @@
  * revision can notice the loss. The first elector that notices writes the loss into the mark for
  * all others.
  *
- * A stale read looks like a loss too, so `etcd-history.ts` confirms the verdict before it acts.
+ * A stale read looks like a loss too, so `tracker.ts` confirms the verdict before it acts.
  *
  * An elector leaves an accepted history only for a higher lineage, which only an operator can
  * write. The elections are checked as well: `campaign/decide.ts` compares the tier's record of each
@@ -30,7 +30,7 @@
  */
 import { formatVersion } from '@herald/core';
 import type { Version } from '@herald/core';
-import type { HistoryRead } from '../etcd/etcd.ts';
+import type { LineageRead } from '../etcd/etcd.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 
 /** Lineages are 32 bits wide on the wire. */
@@ -93,14 +93,14 @@ export function readMark(value: string): Mark | undefined {
 }
 
 /** Identifies a history, and a revision that it is known to have reached. */
-export interface KnownHistory {
+export interface KnownLineage {
   readonly clusterId: string;
   readonly lineage: number;
   /** The highest known revision. This covers epochs too, because they are revisions. */
   readonly revision: bigint;
 }
 
-export interface AcceptedHistory extends KnownHistory {
+export interface AcceptedLineage extends KnownLineage {
   /** The revision at which the mark was last written. */
   readonly markRevision: bigint;
 }
@@ -108,15 +108,15 @@ export interface AcceptedHistory extends KnownHistory {
 /** What was known when the read was begun. */
 export interface KnownBefore {
   /** The accepted history; undefined if the elector has just started and has no saved state. */
-  readonly accepted: KnownHistory | undefined;
+  readonly accepted: KnownLineage | undefined;
   /** The newest version that the tier holds of any of this elector's elections. */
   readonly gossip: Version | undefined;
   /** The highest revision in the tier's records of that lineage. */
   readonly gossipRevision?: bigint;
 }
 
-export type HistoryVerdict =
-  | { readonly kind: 'accepted'; readonly accepted: AcceptedHistory }
+export type LineageVerdict =
+  | { readonly kind: 'accepted'; readonly accepted: AcceptedLineage }
   /** This etcd has no mark, and no earlier history is known. */
   | { readonly kind: 'unmarked' }
   | {
@@ -131,19 +131,19 @@ export type HistoryVerdict =
       readonly lineage: number;
     };
 
-export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVerdict {
+export function judgeLineage(read: LineageRead, before: KnownBefore): LineageVerdict {
   const { accepted, gossip, gossipRevision = 0n } = before;
   const { clusterId, markKey, revision } = read;
   const mark = markKey === undefined ? undefined : readMark(markKey.value);
   const lineage = Math.max(mark?.lineage ?? 0, accepted?.lineage ?? 0, gossip?.lineage ?? 0);
-  const lost = (detail: string, isElsewhere = false): HistoryVerdict => ({
+  const lost = (detail: string, isElsewhere = false): LineageVerdict => ({
     kind: 'lost',
     detail,
     isElsewhere,
     lineage,
   });
 
-  const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): HistoryVerdict => {
+  const acceptUnlessBehindTier = (marked: number, revisionBefore: bigint): LineageVerdict => {
     if (gossip !== undefined && gossip.lineage > marked) {
       return lost(`the tier is at lineage ${gossip.lineage}, etcd at ${marked}`);
     }
@@ -183,7 +183,7 @@ export function judgeHistory(read: HistoryRead, before: KnownBefore): HistoryVer
 }
 
 /** Why the mark is not valid for the etcd that it was read from; undefined if it is valid. */
-function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
+function objectionTo(mark: Mark, read: LineageRead): string | undefined {
   if (mark.lost !== undefined) return mark.lost;
   if (mark.clusterId !== read.clusterId) {
     const marked = `marked by cluster ${mark.clusterId}, and is cluster ${read.clusterId}`;
@@ -198,7 +198,7 @@ function objectionTo(mark: Mark, read: HistoryRead): string | undefined {
  * Whether etcd's log is younger than the mark, which means that the mark was restored from a
  * backup.
  */
-function isLogNew({ surplus }: Mark, { markKey, raftLog }: HistoryRead): boolean {
+function isLogNew({ surplus }: Mark, { markKey, raftLog }: LineageRead): boolean {
   if (surplus === undefined || markKey === undefined || raftLog === undefined) return false;
   // An etcd member that has not applied the mark's write yet reports an older surplus, which proves
   // nothing.
@@ -207,10 +207,10 @@ function isLogNew({ surplus }: Mark, { markKey, raftLog }: HistoryRead): boolean
 }
 
 function accept(
-  { clusterId, markKey, revision }: HistoryRead,
+  { clusterId, markKey, revision }: LineageRead,
   lineage: number,
   revisionBefore: bigint,
-): HistoryVerdict {
+): LineageVerdict {
   const markRevision = markKey?.modRevision ?? 0n;
   const highest = revision > revisionBefore ? revision : revisionBefore;
   return { kind: 'accepted', accepted: { clusterId, lineage, markRevision, revision: highest } };

@@ -1,13 +1,13 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
 export const lists = [
   {
-    file: 'etcd-history.ts',
+    file: 'tracker.ts',
     tests: [
       '../../simulation/rules',
       '../../simulation/leases',
       '../../simulation/calls',
       '../../simulation/electors-scenario',
-      './etcd-history',
+      './tracker',
     ],
     edits: [
       [

@@ -12,13 +12,13 @@ import { formatVersion, recordStatus, validForMs } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { RaiseLineageRequest, RaiseLineageResponse } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
-import type { Etcd, HistoryRead } from '../etcd/etcd.ts';
+import type { Etcd, LineageRead } from '../etcd/etcd.ts';
 import type { Gossip } from '../gossip.ts';
-import type { EtcdHistory } from './etcd-history.ts';
+import type { LineageTracker } from './tracker.ts';
 import { lineageMax, readMark } from './judge.ts';
 
 export interface RaiseContext {
-  readonly history: EtcdHistory;
+  readonly lineageTracker: LineageTracker;
   readonly etcd: Etcd;
   readonly gossip: Pick<Gossip, 'leader' | 'nowMs'>;
   readonly logger: Logger;
@@ -36,14 +36,14 @@ export async function raiseLineage(
   request: RaiseLineageRequest,
   by?: string,
 ): Promise<RaiseAnswer> {
-  const { history, logger } = context;
-  const read = await history.look();
+  const { lineageTracker, logger } = context;
+  const read = await lineageTracker.look();
   const found = describe(context, read, request);
   if (found.outcome !== 'would-raise' || request.dryRun) return found;
 
   const { lineageBefore, raisedTo, trouble } = found;
-  if (!(await history.replaceMark(read, raisedTo))) {
-    const { markKey } = await history.look();
+  if (!(await lineageTracker.replaceMark(read, raisedTo))) {
+    const { markKey } = await lineageTracker.look();
     // The mark also changes when an elector records a loss in it. That is no competing raise, so
     // try again.
     if (markKey !== undefined && readMark(markKey.value)?.lost !== undefined) {
@@ -52,19 +52,19 @@ export async function raiseLineage(
     throw new ElectorError('FENCED', 'the lineage was changed at the same time; try again');
   }
   logger.warn({ by, lineageBefore, raisedTo, trouble }, 'lineage raised by an operator');
-  await history.look();
+  await lineageTracker.look();
   return { ...found, outcome: 'raised' };
 }
 
 function describe(
   context: RaiseContext,
-  { clusterId, markKey, revision }: HistoryRead,
+  { clusterId, markKey, revision }: LineageRead,
   { knownLineage, atLeast }: RaiseLineageRequest,
 ): RaiseAnswer {
-  const { history } = context;
-  const { refusal = '', refusedLineage = 0 } = history;
+  const { lineageTracker } = context;
+  const { refusal = '', refusedLineage = 0 } = lineageTracker;
   const lineageBefore = markKey === undefined ? undefined : readMark(markKey.value)?.lineage;
-  const tierLineage = Math.max(knownLineage, history.newestInGossip()?.lineage ?? 0);
+  const tierLineage = Math.max(knownLineage, lineageTracker.newestInGossip()?.lineage ?? 0);
   const raisedTo = Math.max(atLeast, 1 + Math.max(lineageBefore ?? 0, tierLineage, refusedLineage));
   const living = refusal === '' ? undefined : lastLeader(context);
   const facts = {
@@ -90,12 +90,12 @@ function describe(
  * expired.
  */
 function lastLeader({
-  history,
+  lineageTracker,
   gossip,
 }: RaiseContext): { readonly waitMs: number; readonly waitFor: string } | undefined {
   const nowMs = gossip.nowMs();
   let last: { readonly waitMs: number; readonly waitFor: string } | undefined;
-  for (const election of history.elections) {
+  for (const election of lineageTracker.elections) {
     const held = gossip.leader(election);
     if (held === undefined || recordStatus(held, nowMs) !== 'current') continue;
     const { record } = held.sealed;

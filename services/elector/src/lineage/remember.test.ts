@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { createLogger } from '@herald/program/log';
 import { eventually, temporaryFolder } from '@herald/testbed';
-import { Scene } from '../test-support/history-scene.ts';
+import { Scene } from '../test-support/lineage-scene.ts';
 
 describe('P2: the state folder', { concurrency: 3 }, () => {
   test('holds an epoch before an elector leads with it, and is not written for renewals', async () => {

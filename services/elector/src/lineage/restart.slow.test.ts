@@ -11,7 +11,7 @@ import { eventually } from '@herald/testbed';
 import { compareTokens } from '../guard/fence.ts';
 import type { FencingToken } from '../guard/fence.ts';
 import type { Contestant } from '../test-support/contest.ts';
-import { order, Scene } from '../test-support/history-scene.ts';
+import { order, Scene } from '../test-support/lineage-scene.ts';
 
 let folder: string;
 before(async () => {

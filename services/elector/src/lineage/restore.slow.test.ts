@@ -7,7 +7,7 @@ import { ElectorError } from '../errors.ts';
 import { Etcd } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/fence.ts';
 import type { FencingToken } from '../guard/fence.ts';
-import { order, Scene } from '../test-support/history-scene.ts';
+import { order, Scene } from '../test-support/lineage-scene.ts';
 
 const markKey = 'herald/test/.lineage';
 
@@ -30,7 +30,7 @@ function betweenReads(t: TestContext, happen: () => Promise<void>): void {
     mock.restore();
     throw new ElectorError('ETCD_TIMEOUT', 'no answer');
   };
-  const { mock } = t.mock.method(Etcd.prototype, 'readHistoryThroughLog', fail);
+  const { mock } = t.mock.method(Etcd.prototype, 'readLineageThroughLog', fail);
 }
 
 test('P2.4: a disk that was rolled back is refused although its revision catches up between the two reads', async (t) => {

@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test';
 import { eventually } from '@herald/testbed';
 import { Etcd } from '../etcd/etcd.ts';
 import type { KeysRead } from '../etcd/etcd.ts';
-import { order, Scene } from '../test-support/history-scene.ts';
+import { order, Scene } from '../test-support/lineage-scene.ts';
 import { readMark } from './judge.ts';
 
 const markKey = 'herald/test/.lineage';
@@ -13,7 +13,7 @@ const markKey = 'herald/test/.lineage';
 /** Records the reads of all electors, and answers the next read of a kind with one of them. */
 function interceptReads(t: TestContext) {
   const readKeys = t.mock.method(Etcd.prototype, 'readKeys');
-  const readHistory = t.mock.method(Etcd.prototype, 'readHistory');
+  const readLineage = t.mock.method(Etcd.prototype, 'readLineage');
   return {
     first: async (): Promise<KeysRead> => {
       const read = await readKeys.mock.calls[0]?.result;
@@ -24,7 +24,7 @@ function interceptReads(t: TestContext) {
       readKeys.mock.mockImplementationOnce(() => Promise.resolve(stale));
     },
     nextOfMark: (stale: KeysRead): void => {
-      readHistory.mock.mockImplementationOnce(() => Promise.resolve(stale));
+      readLineage.mock.mockImplementationOnce(() => Promise.resolve(stale));
     },
   };
 }
@@ -78,12 +78,12 @@ test('P2.4: a stale read neither stops an elector nor marks etcd', async (t) => 
 
 test('a read through the log adds an entry to the log, and no revision', async (t) => {
   await using scene = await Scene.start();
-  const reading = t.mock.method(Etcd.prototype, 'readHistory');
+  const reading = t.mock.method(Etcd.prototype, 'readLineage');
   const { candidacy } = await scene.join('a', { ttlSeconds: 60 });
   await eventually('it leads', () => candidacy.isLeader());
   const etcd = reading.mock.calls[0]?.this as Etcd;
   const before = await etcd.readRaftLog();
   assert.ok(before !== undefined);
-  await etcd.readHistoryThroughLog(markKey);
+  await etcd.readLineageThroughLog(markKey);
   assert.deepEqual(await etcd.readRaftLog(), { ...before, index: before.index + 1n });
 });

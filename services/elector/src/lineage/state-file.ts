@@ -27,7 +27,7 @@ import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import { readFields, textIn, wholeNumberIn } from '../etcd/stored-json.ts';
 import { untilAborted } from '../time/wait.ts';
-import type { KnownHistory } from './judge.ts';
+import type { KnownLineage } from './judge.ts';
 import { realDisk } from './state-disk.ts';
 import type { StateDisk } from './state-disk.ts';
 
@@ -57,9 +57,9 @@ export class StateFile {
    * id.
    */
   readonly #suffix: string;
-  #written: KnownHistory | undefined;
+  #written: KnownLineage | undefined;
   /** The content of the next write. One write serves all callers that wait for it. */
-  #next: KnownHistory | undefined;
+  #next: KnownLineage | undefined;
   #writing: Promise<boolean> | undefined;
   #isTroubled = false;
 
@@ -71,9 +71,9 @@ export class StateFile {
   }
 
   /** Returns the newest history that any elector of this cluster has saved in the folder. */
-  async read(): Promise<KnownHistory | undefined> {
+  async read(): Promise<KnownLineage | undefined> {
     const { clock, folder, waitMs = pace.stateWaitMs } = this.#options;
-    let newest: KnownHistory | undefined;
+    let newest: KnownLineage | undefined;
     const readAll = async (): Promise<true> => {
       const names = (await this.#disk.list(folder)).filter((name) => name.endsWith(this.#suffix));
       for (const name of names) {
@@ -100,7 +100,7 @@ export class StateFile {
   }
 
   /** Resolves when `known` has been saved, or the write has failed or timed out. Never rejects. */
-  async write(known: KnownHistory): Promise<void> {
+  async write(known: KnownLineage): Promise<void> {
     if (!covers(this.#next, known)) this.#next = known;
     const { clock, waitMs = pace.stateWaitMs } = this.#options;
     using late = clock.timeout(waitMs);
@@ -130,7 +130,7 @@ export class StateFile {
     return true;
   }
 
-  async #readOne(path: string): Promise<KnownHistory | undefined> {
+  async #readOne(path: string): Promise<KnownLineage | undefined> {
     try {
       const { clusterId, herald, lineage, revision } = readFields(await this.#disk.read(path));
       if (herald !== format) throw new Error('it has another format');
@@ -157,8 +157,8 @@ export class StateFile {
 
 /** Whether `known` has reached the given lineage and revision, or is beyond them. */
 function covers(
-  known: KnownHistory | undefined,
-  { lineage, revision }: Pick<KnownHistory, 'lineage' | 'revision'>,
+  known: KnownLineage | undefined,
+  { lineage, revision }: Pick<KnownLineage, 'lineage' | 'revision'>,
 ): boolean {
   if (known === undefined) return false;
   return known.lineage === lineage ? known.revision >= revision : known.lineage > lineage;

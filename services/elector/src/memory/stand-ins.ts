@@ -1,7 +1,7 @@
-/** In-memory replacements for etcd, its history and the gossip member. None of them can fail. */
+/** In-memory replacements for etcd, its lineage and the gossip member. None of them can fail. */
 import { parseClusterName } from '@herald/core';
 import type { Address, NodeId } from '@herald/core';
-import type { CampaignOptions } from '../campaign/campaign.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import type { Profile } from '../campaign/candidate.ts';
 import type { PauseKeyOptions } from '../campaign/pause-key.ts';
 import type { ElectorMember } from '../elector.ts';
@@ -50,8 +50,8 @@ export class MemoryKeys {
   }
 }
 
-/** What the parts of an in-memory elector ask of etcd and its history. */
-type Needs = CampaignOptions & PauseKeyOptions & ElectorJobsOptions;
+/** What the parts of an in-memory elector ask of etcd and its lineage. */
+type Needs = ElectorContext & PauseKeyOptions & ElectorJobsOptions;
 
 export function etcdOver(keys: MemoryKeys): Needs['etcd'] {
   return {
@@ -73,8 +73,8 @@ export function etcdOver(keys: MemoryKeys): Needs['etcd'] {
   };
 }
 
-/** A history that is never lost. */
-export const intactHistory: Needs['history'] = {
+/** A lineage that is never lost. */
+export const intactLineage: Needs['lineageTracker'] = {
   lineage: 0,
   refusal: undefined,
   refusedLineage: undefined,

@@ -17,10 +17,10 @@ import type { CandidateKey } from '../campaign/election-cache.ts';
 import type { Leadership } from '../term/leadership.ts';
 import { Lease } from '../term/lease.ts';
 import { Candidacy } from '../candidacy.ts';
-import type { CandidacyOptions } from '../candidacy.ts';
+import type { ElectorContext } from '../campaign/context.ts';
 import { invalidArgument } from '../errors.ts';
 import { jobKey, readJob, Schedule } from '../jobs/index.ts';
-import type { Run } from '../jobs/index.ts';
+import type { ElectorJobs, Run } from '../jobs/index.ts';
 import { planned } from '../term/hand-over-mode.ts';
 import type { MemoryKeys } from './stand-ins.ts';
 import { nextTurn } from './still-clock.ts';
@@ -36,14 +36,15 @@ export interface TestRun {
   readonly detail: string;
 }
 
-export interface TestElectionOptions extends CandidacyOptions {
+export interface TestElectionOptions extends ElectorContext {
   /** Each election has its own clock, so that only one job becomes due at a time. */
   readonly clock: StillClock;
+  readonly jobs: ElectorJobs;
   readonly keys: MemoryKeys;
   readonly standbys: readonly Profile[];
 }
 
-const history = { lineage: 0 };
+const firstLineage = { lineage: 0 };
 
 export class TestElection {
   readonly candidacy: Candidacy;
@@ -60,7 +61,7 @@ export class TestElection {
       wake: () => void Promise.resolve().then(() => this.#pass()),
       inBackground: () => undefined,
     });
-    this.candidacy = new Candidacy(this.campaign, { troubleIn: () => '' }, options);
+    this.candidacy = new Candidacy(this.campaign, { troubleIn: () => '' }, options.jobs, options);
     this.#pass();
   }
 
@@ -153,7 +154,7 @@ export class TestElection {
     if (campaign.state !== 'leading') this.#publishSuccessor();
     if (pauseKey.isSet || campaign.nextTicketAtMs === Infinity) return;
     keys.put(campaign.startTicket(this.#lease));
-    campaign.findOwnKey({ ...history, candidates: this.#line });
+    campaign.findOwnKey({ ...firstLineage, candidates: this.#line });
   }
 
   /** The first standby leads; if there is none, nobody does. */
@@ -163,7 +164,7 @@ export class TestElection {
     const first = this.#line.find(({ leaseId }) => leaseId !== this.#lease.id);
     const known = gossip.leader(election)?.sealed.record;
     if (first !== undefined) {
-      publisher.renew(versionOf(history, first), first.proposal.leader, this.#lease.ttlMs);
+      publisher.renew(versionOf(firstLineage, first), first.proposal.leader, this.#lease.ttlMs);
     } else if (known?.kind === 'leader') {
       const version = { ...known.version, sequence: keys.revision, renewal: 0 };
       publisher.publish({ kind: 'vacancy', election, version, issuer: profile.id });

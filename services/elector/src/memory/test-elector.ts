@@ -21,7 +21,7 @@ import type { ElectorOptions } from '../options/options.ts';
 import { ElectorJobs } from '../jobs/index.ts';
 import { ElectorRuntime } from '../runtime.ts';
 import { takeSettings } from '../options/settings.ts';
-import { etcdOver, intactHistory, LoneMember, MemoryKeys, refuseOperator } from './stand-ins.ts';
+import { etcdOver, intactLineage, LoneMember, MemoryKeys, refuseOperator } from './stand-ins.ts';
 import { StillClock } from './still-clock.ts';
 import { TestElection } from './test-election.ts';
 import type { TestRun } from './test-election.ts';
@@ -84,7 +84,7 @@ export class TestElector implements AsyncDisposable {
     const electorAddress = parseAddress('elector.test:7400');
     const member = new LoneMember(id, electorAddress, standbys);
     const keys = new MemoryKeys();
-    const store = { clusterPath: 'test', etcd: etcdOver(keys), history: intactHistory };
+    const store = { clusterPath: 'test', etcd: etcdOver(keys), lineageTracker: intactLineage };
     const clock = new StillClock(dayMs);
     const options = {
       ...settings,
@@ -95,8 +95,6 @@ export class TestElector implements AsyncDisposable {
       jobs: new ElectorJobs({ ...store, clock, logger }),
       keys,
       pauseKey: new PauseKey({ ...store, id, logger }),
-      raise: refuseOperator,
-      readers: { read: refuseOperator, close: () => undefined },
       random: () => 0.5,
       standbys,
       warn,
@@ -114,7 +112,11 @@ export class TestElector implements AsyncDisposable {
         await Promise.all(all.map(({ campaign }) => campaign.close()));
       },
     };
-    const runtime = new ElectorRuntime(loop, candidacies, options, undefined);
+    const readers = { read: refuseOperator, close: () => undefined };
+    const runtime = new ElectorRuntime(
+      { candidacies, jobs: options.jobs, loop, raise: refuseOperator, readers },
+      options,
+    );
     this.#elections = new Map(all.map((each) => [each.candidacy.election, each]));
     this.elector = new Elector(member, runtime, { stop: () => undefined });
     // `close` need not wait for callers to learn of a successor, because a test has no remote

@@ -40,7 +40,7 @@ import type { ListenAddress } from '@herald/program/embedding';
 import type { Credentials, PeerIdentity } from '@herald/wire';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
-import type { LeaseObserver } from '../campaign/lease-keeper.ts';
+import type { LeaseObserver } from '../campaign/context.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
@@ -88,7 +88,7 @@ export interface ElectorExtras {
   readonly connectionsPerAddressMax?: number;
   /** Whether `health` only checks that the service's port is open. `herald status` reports that. Default: false. */
   readonly checksPortOnly?: boolean;
-  /** See `CampaignOptions.changeLevel`. */
+  /** See `ElectorContext.changeLevel`. */
   readonly changeLevel?: 'info' | 'warn';
   /** See `Profile.isMember`. */
   readonly isMember?: boolean;

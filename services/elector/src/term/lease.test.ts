@@ -4,7 +4,8 @@ import type { TestContext } from 'node:test';
 import { fc } from '@herald/testbed/properties';
 import { Clock, processClock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { Lease, Ticket } from './lease.ts';
+import { Lease } from './lease.ts';
+import { Ticket } from './ticket.ts';
 
 const key = { createRevision: 7n, modRevision: 7n };
 

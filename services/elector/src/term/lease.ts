@@ -1,64 +1,26 @@
 /**
- * The lease of an elector, and its tickets. A ticket is one attempt to lead, and there is one per
- * election, each with a key in etcd that is attached to the lease. A ticket lasts until the lease's
- * deadline, unless it is ended earlier. An ended ticket never comes back.
- *
- *     entering ──key is there──▶ waiting ──lowest key──▶ leading
- *         └─────────────────────────┴───────────────────────┴──▶ ended
- *
- * `isLeader()` reads the clock on every call. So its answer is correct even if a timer fires late
- * because the process was paused.
+ * The lease of an elector, with the deadline that each renewal moves. All tickets (`ticket.ts`) end with it.
  *
  * Rule P1.1: `isLeader()` compares its deadline with the clock when it is called. No timer has to fire first. The
  * deadline is the time when the renewal was sent, plus the granted TTL, minus a margin. All leaderships of a process
  * share one lease, so all of them end if it is lost.
  */
 import { assert } from '@herald/core';
-import type { Version } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
-import { ElectorError } from '../errors.ts';
-import type { EtcdKey, GrantedLease } from '../etcd/etcd.ts';
-import type { Cause, CauseCode } from './cause.ts';
-
-type Wording = readonly [text: string, code: CauseCode, detail?: string];
-
-/**
- * Why a ticket (an attempt to lead) ended: its wording in the log, its cause in the history, and a detail if that
- * cause stands for several endings.
- */
-const endings = {
-  deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
-  'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],
-  'key-lost': ['the key is gone from etcd', 'revoked', "the leader's key was gone"],
-  'key-stays': [
-    'the lease was given up because deleting old keys kept failing',
-    'etcd-refused',
-    'old keys could not be deleted, so the leader gave up its lease',
-  ],
-  'set-aside': [
-    'etcd refuses this election',
-    'etcd-refused',
-    "the election's keys could not be read or written",
-  ],
-  'history-lost': ["etcd's history was lost", 'etcd-restored'],
-  'lineage-raised': ['the lineage was raised', 'etcd-restored'],
-  succeeded: ['a successor leads', 'revoked', 'a successor was already leading'],
-  unhealthy: ['unhealthy', 'failed-check'],
-  'stepped-down': ['stepped down', 'step-down'],
-  paused: ['the elector is paused', 'pause'],
-  refused: ['the cluster refuses the elector', 'cluster-refused'],
-  closing: ['the elector is closing', 'shutdown'],
-} as const satisfies Readonly<Record<string, Wording>>;
-
-export type Ending = keyof typeof endings;
-
-export type Phase = 'entering' | 'waiting' | 'leading' | 'ended';
+import type { GrantedLease } from '../etcd/etcd.ts';
+import type { Cause } from './cause.ts';
+import type { Ending } from './ending.ts';
 
 /** The TTL that etcd granted in a renewal, and when the request was sent. */
 export interface Renewal {
   readonly sentAtMs: number;
   readonly ttlMs: number;
+}
+
+/** What a lease needs of a `Ticket`. */
+interface Attached {
+  end(ending: Ending): void;
 }
 
 export class Lease {
@@ -68,7 +30,7 @@ export class Lease {
   readonly clock: Clock;
   /** Why this lease is not being renewed. Its renewer knows that. */
   whyLate = (): Cause => ({ code: 'etcd-unreachable' });
-  readonly #tickets = new Set<Ticket>();
+  readonly #tickets = new Set<Attached>();
   readonly #ended = new AbortController();
   #ending: Ending | undefined;
   #renewedAtMs = -Infinity;
@@ -86,7 +48,7 @@ export class Lease {
   }
 
   /** The tickets that have not ended. */
-  get tickets(): ReadonlySet<Ticket> {
+  get tickets(): ReadonlySet<Attached> {
     return this.#tickets;
   }
 
@@ -155,12 +117,12 @@ export class Lease {
   }
 
   /** Called by the constructor of `Ticket`. */
-  add(ticket: Ticket): void {
+  add(ticket: Attached): void {
     assert(this.#ending === undefined, 'a ticket needs a lease that is held');
     this.#tickets.add(ticket);
   }
 
-  remove(ticket: Ticket): void {
+  remove(ticket: Attached): void {
     this.#tickets.delete(ticket);
   }
 
@@ -177,129 +139,4 @@ export class Lease {
       if (this.isHeld()) this.#armTimer();
     });
   }
-}
-
-/** Called once, synchronously from `Ticket.end`. */
-export type OnEnd = (ticket: Ticket, reason: string, before: Phase) => void;
-
-/** One attempt to lead an election. */
-export class Ticket {
-  readonly lease: Lease;
-  readonly #onEnd: OnEnd;
-  readonly #ended = new AbortController();
-  #phase: Phase = 'entering';
-  #ending: Ending | undefined;
-  #cause: Cause | undefined;
-  #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };
-  #leadsSinceMs = Infinity;
-
-  constructor(lease: Lease, onEnd: OnEnd) {
-    this.lease = lease;
-    this.#onEnd = onEnd;
-    lease.add(this);
-  }
-
-  get phase(): Phase {
-    return this.#phase;
-  }
-
-  get ending(): Ending | undefined {
-    return this.#ending;
-  }
-
-  /** Undefined until the ticket has ended. */
-  get cause(): Cause | undefined {
-    return this.#cause;
-  }
-
-  /** Create revision of the key; 0 before it is known. */
-  get epoch(): bigint {
-    return this.#version.epoch;
-  }
-
-  /** The history of etcd that the key was created in. */
-  get lineage(): number {
-    return this.#version.lineage;
-  }
-
-  /** The version of the record that names this ticket's elector as the leader, without renewals. */
-  get version(): Version {
-    return this.#version;
-  }
-
-  /** Aborts when the ticket ends, with an `ElectorError` that gives the reason. */
-  get signal(): AbortSignal {
-    return this.#ended.signal;
-  }
-
-  /**
-   * Whether this ticket leads at this moment, including during a hand-over (`term.ts`). Once this
-   * has changed from true to false, it stays false.
-   */
-  isLeader(): boolean {
-    return this.#phase === 'leading' && this.lease.isHeld();
-  }
-
-  /** How long this ticket has led, in milliseconds; 0 if it has not begun to lead. */
-  ledForMs(): number {
-    return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
-  }
-
-  /** Records that this ticket's key now exists in etcd, and the lineage that it was created in. */
-  enter(
-    lineage: number,
-    {
-      createRevision: epoch,
-      modRevision: sequence,
-    }: Pick<EtcdKey, 'createRevision' | 'modRevision'>,
-  ): void {
-    assert(this.#phase === 'entering', 'it enters once');
-    this.#phase = 'waiting';
-    this.#version = { lineage, epoch, sequence, renewal: 0 };
-  }
-
-  /**
-   * Called when a linearizable read shows that the key is the lowest. Returns false if the lease
-   * has expired by then.
-   */
-  lead(): boolean {
-    if (this.#phase !== 'waiting' || !this.lease.isHeld()) return false;
-    this.#phase = 'leading';
-    this.#leadsSinceMs = this.lease.clock.nowMs();
-    return true;
-  }
-
-  /** Records the revision at which the key's value was changed. */
-  changed(sequence: bigint): void {
-    if (sequence > this.#version.sequence) this.#version = { ...this.#version, sequence };
-  }
-
-  /** Ends the ticket and its leadership synchronously. Later calls have no effect. */
-  end(ending: Ending, detail = '', cause?: Cause): void {
-    if (this.#phase === 'ended') return;
-    const before = this.#phase;
-    this.#phase = 'ended';
-    this.#ending = ending;
-    this.#cause = cause ?? this.#causeOf(ending, detail);
-    this.lease.remove(this);
-    this.#ended.abort(this.endError(ending, detail));
-    this.#onEnd(this, describeEnding(ending, detail), before);
-  }
-
-  /** The reason with which signals abort. */
-  endError(ending: Ending, detail = ''): ElectorError {
-    const message = `epoch ${this.epoch} ended: ${describeEnding(ending, detail)}`;
-    return new ElectorError('LEADERSHIP_ENDED', message);
-  }
-
-  #causeOf(ending: Ending, detail: string): Cause {
-    if (ending === 'deadline') return this.lease.whyLate();
-    const [, code, fixed]: Wording = endings[ending];
-    return { code, detail: fixed ?? detail };
-  }
-}
-
-function describeEnding(ending: Ending, detail: string): string {
-  const [text] = endings[ending];
-  return detail === '' ? text : `${text}: ${detail}`;
 }

@@ -1,21 +1,17 @@
 /** Edits that break the rules of this folder. scripts/mutations.mjs explains their form. */
+const leaseTests = [
+  './lease',
+  '../../simulation/rules',
+  '../../simulation/leases',
+  '../../simulation/calls',
+  '../../simulation/electors-scenario',
+];
+
 export const lists = [
   {
     file: 'lease.ts',
-    tests: [
-      './lease',
-      '../../simulation/rules',
-      '../../simulation/leases',
-      '../../simulation/calls',
-      '../../simulation/electors-scenario',
-    ],
+    tests: leaseTests,
     edits: [
-      [
-        'P1.1',
-        'isLeader() relies on the timer',
-        "this.#phase === 'leading' && this.lease.isHeld()",
-        "this.#phase === 'leading'",
-      ],
       [
         'P1.1',
         'a late renewal counts',
@@ -28,18 +24,30 @@ export const lists = [
         'for (const ticket of [...this.#tickets]) ticket.end(ending);',
         '',
       ],
-      [
-        'P1.1',
-        'a ticket begins to lead after the deadline',
-        ' || !this.lease.isHeld()) return false;',
-        ') return false;',
-      ],
       ['P1.2', 'the deadline has no margin', ' - pace.marginMs(ttlMs)', ''],
       [
         'P4.3',
         'a lease is valid for its whole TTL at any time',
         'Math.max(0, this.#endsAtMs - this.clock.nowMs())',
         'this.ttlMs',
+      ],
+    ],
+  },
+  {
+    file: 'ticket.ts',
+    tests: leaseTests,
+    edits: [
+      [
+        'P1.1',
+        'isLeader() relies on the timer',
+        "this.#phase === 'leading' && this.lease.isHeld()",
+        "this.#phase === 'leading'",
+      ],
+      [
+        'P1.1',
+        'a ticket begins to lead after the deadline',
+        ' || !this.lease.isHeld()) return false;',
+        ') return false;',
       ],
     ],
   },

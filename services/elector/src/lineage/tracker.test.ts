@@ -9,7 +9,7 @@ import { compareVersions, parseNodeId } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { eventually } from '@herald/testbed';
 import { election } from '../test-support/contest.ts';
-import { order, Scene } from '../test-support/history-scene.ts';
+import { order, Scene } from '../test-support/lineage-scene.ts';
 import { checkOneLeader } from '../test-support/watchful.ts';
 
 const claimOf = (lineage: number, epoch: bigint): LeaderRecord => ({

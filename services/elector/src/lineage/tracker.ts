@@ -29,15 +29,15 @@ import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
 import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
-import type { Etcd, EtcdKey, HistoryRead, KeyHead } from '../etcd/etcd.ts';
+import type { Etcd, EtcdKey, LineageRead, KeyHead } from '../etcd/etcd.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import type { Gossip } from '../gossip.ts';
-import { formatLostMark, formatMark, judgeHistory, markKey, readMark } from './judge.ts';
-import type { AcceptedHistory, HistoryVerdict, KnownBefore, KnownHistory } from './judge.ts';
+import { formatLostMark, formatMark, judgeLineage, markKey, readMark } from './judge.ts';
+import type { AcceptedLineage, LineageVerdict, KnownBefore, KnownLineage } from './judge.ts';
 import type { StateDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
 
-export interface EtcdHistoryOptions {
+export interface LineageTrackerOptions {
   /** The prefix of all of the cluster's keys in etcd. */
   readonly clusterPath: string;
   /** Shown in the command that the refusal suggests. */
@@ -57,28 +57,28 @@ export interface EtcdHistoryOptions {
   readonly logger: Logger;
 }
 
-interface HistoryLoss {
+interface LineageLoss {
   readonly detail: string;
   readonly isElsewhere: boolean;
   readonly lineage: number;
 }
 
-export class EtcdHistory {
+export class LineageTracker {
   readonly markKey: string;
   readonly elections: readonly ElectionName[];
-  readonly #options: EtcdHistoryOptions;
+  readonly #options: LineageTrackerOptions;
   readonly #stateFile: StateFile | undefined;
   readonly #listeners = new Set<() => void>();
   /**
    * The last accepted history. It is kept while this elector refuses etcd, because the next read is
    * still compared with it.
    */
-  #accepted: AcceptedHistory | undefined;
+  #accepted: AcceptedLineage | undefined;
   /** The history that the state folder held at the start. */
-  #remembered: KnownHistory | undefined;
-  #refusal: HistoryLoss | undefined;
+  #remembered: KnownLineage | undefined;
+  #refusal: LineageLoss | undefined;
   /** The read that showed a loss, until that is confirmed or refuted. */
-  #doubt: { readonly read: HistoryRead } | undefined;
+  #doubt: { readonly read: LineageRead } | undefined;
   /**
    * The witness: the latest write seen in the accepted history. An etcd that was rolled back to an
    * earlier point never contains this write again.
@@ -87,7 +87,7 @@ export class EtcdHistory {
   #isMarking = false;
   #hasWarnedOfStatus = false;
 
-  constructor(options: EtcdHistoryOptions) {
+  constructor(options: LineageTrackerOptions) {
     const {
       clock,
       clusterPath,
@@ -106,7 +106,7 @@ export class EtcdHistory {
   }
 
   /** The accepted history; undefined while this elector refuses etcd. */
-  get accepted(): AcceptedHistory | undefined {
+  get accepted(): AcceptedLineage | undefined {
     return this.#refusal === undefined ? this.#accepted : undefined;
   }
 
@@ -176,13 +176,13 @@ export class EtcdHistory {
    *   meanwhile
    * @throws ElectorError `HISTORY_LOST`; `ETCD_UNREACHABLE` if the read was stale
    */
-  async verify<Read extends HistoryRead & { readonly keys?: readonly KeyHead[] }>(
+  async verify<Read extends LineageRead & { readonly keys?: readonly KeyHead[] }>(
     perform: () => Promise<Read>,
     limits?: CallLimits,
   ): Promise<(Read & { readonly lineage: number }) | undefined> {
     const before = this.#before();
     const read = await perform();
-    const verdict = judgeHistory(read, before);
+    const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return undefined;
     const isDoubtful = this.#isDoubtful(verdict);
     if (isDoubtful) await this.#settleDoubt(read, verdict, limits);
@@ -201,9 +201,9 @@ export class EtcdHistory {
    *
    * @throws ElectorError when etcd cannot be reached
    */
-  async look(): Promise<HistoryRead> {
+  async look(): Promise<LineageRead> {
     const before = this.#before();
-    return this.#judge(await this.#options.etcd.readHistory(this.markKey), before);
+    return this.#judge(await this.#options.etcd.readLineage(this.markKey), before);
   }
 
   /**
@@ -214,7 +214,7 @@ export class EtcdHistory {
    */
   async catchUp(): Promise<void> {
     const before = this.#before();
-    await this.#judge(await this.#options.etcd.readHistoryThroughLog(this.markKey), before);
+    await this.#judge(await this.#options.etcd.readLineageThroughLog(this.markKey), before);
   }
 
   /**
@@ -252,12 +252,12 @@ export class EtcdHistory {
    *
    * @returns false if the mark has changed since the read, so nothing was written
    */
-  async replaceMark({ clusterId, markKey }: HistoryRead, lineage: number): Promise<boolean> {
+  async replaceMark({ clusterId, markKey }: LineageRead, lineage: number): Promise<boolean> {
     const { etcd } = this.#options;
     const log = await etcd.readRaftLog().catch(() => undefined);
     // Read the revision after the log index, with a read that cannot be stale. An older revision
     // would overstate the surplus (index minus revision), and all electors would refuse this etcd.
-    const { revision } = await etcd.readHistoryThroughLog(this.markKey);
+    const { revision } = await etcd.readLineageThroughLog(this.markKey);
     const mark = formatMark({ lineage, clusterId, surplus: log && log.index - revision });
     return etcd.putMark(this.markKey, markKey?.modRevision ?? 0n, mark);
   }
@@ -274,8 +274,8 @@ export class EtcdHistory {
     const { etcd } = this.#options;
     this.#remembered ??= await this.#stateFile?.read();
     const before = this.#before();
-    const first = await etcd.readHistory(this.markKey);
-    if (judgeHistory(first, before).kind === 'unmarked') {
+    const first = await etcd.readLineage(this.markKey);
+    if (judgeLineage(first, before).kind === 'unmarked') {
       if (foundingDelayMs > 0) {
         await this.#options.clock.sleep(foundingDelayMs, signal);
         return this.open(0, signal);
@@ -310,8 +310,8 @@ export class EtcdHistory {
   }
 
   /** @returns the read to rely on: `read` itself, or a second read if `read` suggested a loss */
-  async #judge(read: HistoryRead, before: KnownBefore): Promise<HistoryRead> {
-    const verdict = judgeHistory(read, before);
+  async #judge(read: LineageRead, before: KnownBefore): Promise<LineageRead> {
+    const verdict = judgeLineage(read, before);
     if (this.#isOvertaken(verdict, before)) return read;
     if (this.#isDoubtful(verdict)) return this.#settleDoubt(read, verdict);
     this.#take(read, verdict, before);
@@ -319,13 +319,13 @@ export class EtcdHistory {
   }
 
   /** Whether another read has shown a higher lineage since this one began. */
-  #isOvertaken(verdict: HistoryVerdict, before: KnownBefore): boolean {
+  #isOvertaken(verdict: LineageVerdict, before: KnownBefore): boolean {
     const lineage = verdict.kind === 'accepted' ? verdict.accepted.lineage : -1;
     const isRaised = (before.accepted?.lineage ?? -1) < (this.#accepted?.lineage ?? -1);
     return isRaised && lineage < this.lineage;
   }
 
-  #isDoubtful(verdict: HistoryVerdict): boolean {
+  #isDoubtful(verdict: LineageVerdict): boolean {
     if (verdict.kind === 'lost' && verdict.isElsewhere) {
       return this.#refusal === undefined && verdict.lineage > this.lineage;
     }
@@ -343,10 +343,10 @@ export class EtcdHistory {
    *   read calls this method again
    */
   async #settleDoubt(
-    discarded: HistoryRead,
-    { kind }: HistoryVerdict,
+    discarded: LineageRead,
+    { kind }: LineageVerdict,
     limits?: CallLimits,
-  ): Promise<HistoryRead> {
+  ): Promise<LineageRead> {
     const { etcd } = this.#options;
     // Switch to another etcd member, because one that lags would give the same stale answer again.
     if (this.#doubt === undefined) etcd.distrust();
@@ -355,12 +355,12 @@ export class EtcdHistory {
     const doubt = open && kind === 'accepted' ? open : { read: open?.read ?? discarded };
     this.#doubt = doubt;
     const before = this.#before();
-    const read = await etcd.readHistoryThroughLog(this.markKey, limits);
-    let verdict = judgeHistory(read, before);
+    const read = await etcd.readLineageThroughLog(this.markKey, limits);
+    let verdict = judgeLineage(read, before);
     // Also judge by the first read's raft log, because a restored etcd may have caught up in
     // surplus and revision since then.
     if (verdict.kind === 'accepted' && isDeepStrictEqual(read.markKey, doubt.read.markKey)) {
-      verdict = judgeHistory({ ...read, raftLog: doubt.read.raftLog }, before);
+      verdict = judgeLineage({ ...read, raftLog: doubt.read.raftLog }, before);
     }
     if (verdict.kind === 'accepted' && verdict.accepted.lineage === this.lineage) {
       verdict = (await this.#missingWrite(limits)) ?? verdict;
@@ -374,7 +374,7 @@ export class EtcdHistory {
   /**
    * Returns a verdict of loss if etcd's history lacks the latest write that this elector has seen.
    */
-  async #missingWrite(limits?: CallLimits): Promise<HistoryVerdict | undefined> {
+  async #missingWrite(limits?: CallLimits): Promise<LineageVerdict | undefined> {
     const { lineage } = this;
     const witness = this.#witness;
     if (witness === undefined) return undefined;
@@ -389,7 +389,7 @@ export class EtcdHistory {
   }
 
   /** Acts on a verdict that needs no further confirmation. */
-  #take(read: HistoryRead, verdict: HistoryVerdict, { gossip }: KnownBefore): void {
+  #take(read: LineageRead, verdict: LineageVerdict, { gossip }: KnownBefore): void {
     if (verdict.kind === 'accepted' && this.#accept(verdict.accepted)) {
       if (gossip?.lineage === this.lineage) void this.remember(gossip.epoch);
       if (read.markKey !== undefined) this.#noteWrite(read.markKey);
@@ -413,7 +413,7 @@ export class EtcdHistory {
   }
 
   /** @returns false if this elector refuses etcd, and the given history does not end the refusal */
-  #accept(accepted: AcceptedHistory): boolean {
+  #accept(accepted: AcceptedLineage): boolean {
     const refusal = this.#refusal;
     const isRaised = accepted.lineage > (refusal?.lineage ?? -1);
     if (refusal !== undefined && !isRaised && !refusal.isElsewhere) return false;
@@ -432,7 +432,7 @@ export class EtcdHistory {
     return true;
   }
 
-  #refuse(refusal: HistoryLoss): void {
+  #refuse(refusal: LineageLoss): void {
     const before = this.#refusal;
     // Keep the first reason, which is the one to investigate. But a confirmed loss replaces a
     // reason that may only be a wrong endpoint.
@@ -445,7 +445,7 @@ export class EtcdHistory {
     for (const listener of this.#listeners) listener();
   }
 
-  async #markAsLost({ markKey }: HistoryRead): Promise<void> {
+  async #markAsLost({ markKey }: LineageRead): Promise<void> {
     const refusal = this.#refusal;
     const mark = markKey && readMark(markKey.value);
     // Never write to another cluster, because it may belong to other users.

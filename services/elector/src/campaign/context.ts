@@ -1,0 +1,67 @@
+/** The settings and services that the parts of an elector share. `runtime.ts` makes one such object, and all parts get it. */
+import type { ElectionName, NodeId, Random, Warn } from '@herald/core';
+import type { Logger } from '@herald/program/log';
+import type { Etcd, LeaseRoute } from '../etcd/etcd.ts';
+import type { Gossip } from '../gossip.ts';
+import type { LineageTracker } from '../lineage/index.ts';
+import type { Meter } from '../report/meter.ts';
+import type { Ticket } from '../term/ticket.ts';
+import type { Clock } from '../time/clock.ts';
+import type { HealthCheck } from './health.ts';
+import type { PauseKey } from './pause-key.ts';
+
+/** What every elector has, including one in memory. */
+export interface ElectorContext {
+  /** The prefix of all of the cluster's keys in etcd. */
+  readonly clusterPath: string;
+  readonly ttlSeconds: number;
+  /** How long a planned change waits for work in progress. */
+  readonly stopTimeoutMs: number;
+  /** How long a candidate of higher priority must have been on standby before a leader hands over to it. */
+  readonly preemptDelayMs: number;
+  readonly etcd: Pick<Etcd, 'change' | 'getAll' | 'putIf' | 'remove' | typeof Symbol.dispose>;
+  readonly lineageTracker: Pick<
+    LineageTracker,
+    'accepted' | 'lineage' | 'markKey' | 'refusal' | 'refusedLineage' | 'remember'
+  >;
+  readonly pauseKey: PauseKey;
+  readonly gossip: Gossip;
+  /** If set, a campaign becomes a candidate only after the check has passed. */
+  readonly health: HealthCheck | undefined;
+  /** `herald once` and `herald/testing` keep no history of leaderships. */
+  readonly recorder?: LeadershipRecorder | undefined;
+  /** The level of the log lines about a takeover and about the end of a leadership. Default: info. */
+  readonly changeLevel?: 'info' | 'warn' | undefined;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly warn: Warn;
+}
+
+/** What the control loop and its helpers need in addition. `herald/testing` has no such loop. */
+export interface LoopContext extends ElectorContext {
+  readonly etcd: Etcd;
+  readonly lineageTracker: LineageTracker;
+  /** Whether this elector signs for leaders that are not Herald's. */
+  readonly allowForeign: boolean;
+  readonly leaseObserver: LeaseObserver | undefined;
+  readonly meter: Meter;
+}
+
+/** Is told of this elector's leaderships. Only `close` may wait. `HistoryWriter` implements it. */
+export interface LeadershipRecorder {
+  /** @returns the former leader, if this elector has seen it lead */
+  began(election: ElectionName, ticket: Ticket): NodeId | undefined;
+  ended(election: ElectionName, ticket: Ticket): void;
+  /** Records the ends of the leaderships, within the limit. */
+  close(limitMs: number): Promise<void>;
+}
+
+/** Is notified of every lease that this process holds. `LastWill` implements it. */
+export interface LeaseObserver {
+  /**
+   * @param untilMs The time, on the elector's clock, at which a leader with this lease has to stop.
+   */
+  keep(leaseId: bigint, untilMs: number, route: LeaseRoute): void;
+  drop(leaseId: bigint): void;
+}

@@ -1,0 +1,41 @@
+/** Why a ticket or a lease ended. */
+import type { Cause, CauseCode } from './cause.ts';
+
+type Wording = readonly [text: string, code: CauseCode, detail?: string];
+
+/** The wording in the log, the cause in the history, and a detail if that cause stands for several endings. */
+const endings = {
+  deadline: ['own deadline passed without a renewal', 'etcd-unreachable'],
+  'lease-lost': ['etcd no longer knows the lease', 'revoked', 'the lease was gone'],
+  'key-lost': ['the key is gone from etcd', 'revoked', "the leader's key was gone"],
+  'key-stays': [
+    'the lease was given up because deleting old keys kept failing',
+    'etcd-refused',
+    'old keys could not be deleted, so the leader gave up its lease',
+  ],
+  'set-aside': [
+    'etcd refuses this election',
+    'etcd-refused',
+    "the election's keys could not be read or written",
+  ],
+  'lineage-lost': ["etcd's history was lost", 'etcd-restored'],
+  'lineage-raised': ['the lineage was raised', 'etcd-restored'],
+  succeeded: ['a successor leads', 'revoked', 'a successor was already leading'],
+  unhealthy: ['unhealthy', 'failed-check'],
+  'stepped-down': ['stepped down', 'step-down'],
+  paused: ['the elector is paused', 'pause'],
+  refused: ['the cluster refuses the elector', 'cluster-refused'],
+  closing: ['the elector is closing', 'shutdown'],
+} as const satisfies Readonly<Record<string, Wording>>;
+
+export type Ending = keyof typeof endings;
+
+export function causeOf(ending: Ending, detail: string): Cause {
+  const [, code, fixed]: Wording = endings[ending];
+  return { code, detail: fixed ?? detail };
+}
+
+export function describeEnding(ending: Ending, detail: string): string {
+  const [text] = endings[ending];
+  return detail === '' ? text : `${text}: ${detail}`;
+}

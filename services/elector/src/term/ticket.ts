@@ -1,0 +1,130 @@
+/**
+ * One attempt to lead an election, with a key in etcd that is attached to the lease. A ticket lasts until the lease's
+ * deadline, unless it is ended earlier. An ended ticket never comes back.
+ *
+ *     entering ──key is there──▶ waiting ──lowest key──▶ leading
+ *         └─────────────────────────┴───────────────────────┴──▶ ended
+ */
+import { assert } from '@herald/core';
+import type { Version } from '@herald/core';
+import { ElectorError } from '../errors.ts';
+import type { EtcdKey } from '../etcd/etcd.ts';
+import type { Cause } from './cause.ts';
+import { causeOf, describeEnding } from './ending.ts';
+import type { Ending } from './ending.ts';
+import type { Lease } from './lease.ts';
+
+export type Phase = 'entering' | 'waiting' | 'leading' | 'ended';
+
+/** Called once, synchronously from `Ticket.end`. */
+export type OnEnd = (ticket: Ticket, reason: string, before: Phase) => void;
+
+export class Ticket {
+  readonly lease: Lease;
+  readonly #onEnd: OnEnd;
+  readonly #ended = new AbortController();
+  #phase: Phase = 'entering';
+  #ending: Ending | undefined;
+  #cause: Cause | undefined;
+  #version: Version = { lineage: 0, epoch: 0n, sequence: 0n, renewal: 0 };
+  #leadsSinceMs = Infinity;
+
+  constructor(lease: Lease, onEnd: OnEnd) {
+    this.lease = lease;
+    this.#onEnd = onEnd;
+    lease.add(this);
+  }
+
+  get phase(): Phase {
+    return this.#phase;
+  }
+
+  get ending(): Ending | undefined {
+    return this.#ending;
+  }
+
+  /** Undefined until the ticket has ended. */
+  get cause(): Cause | undefined {
+    return this.#cause;
+  }
+
+  /** Create revision of the key; 0 before it is known. */
+  get epoch(): bigint {
+    return this.#version.epoch;
+  }
+
+  /** The lineage of etcd that the key was created in. */
+  get lineage(): number {
+    return this.#version.lineage;
+  }
+
+  /** The version of the record that names this ticket's elector as the leader, without renewals. */
+  get version(): Version {
+    return this.#version;
+  }
+
+  /** Aborts when the ticket ends, with an `ElectorError` that gives the reason. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /**
+   * Whether this ticket leads at this moment, including during a hand-over (`term.ts`). Once this
+   * has changed from true to false, it stays false.
+   */
+  isLeader(): boolean {
+    return this.#phase === 'leading' && this.lease.isHeld();
+  }
+
+  /** How long this ticket has led, in milliseconds; 0 if it has not begun to lead. */
+  ledForMs(): number {
+    return Math.max(0, this.lease.clock.nowMs() - this.#leadsSinceMs);
+  }
+
+  /** Records that this ticket's key now exists in etcd, and the lineage that it was created in. */
+  enter(
+    lineage: number,
+    {
+      createRevision: epoch,
+      modRevision: sequence,
+    }: Pick<EtcdKey, 'createRevision' | 'modRevision'>,
+  ): void {
+    assert(this.#phase === 'entering', 'it enters once');
+    this.#phase = 'waiting';
+    this.#version = { lineage, epoch, sequence, renewal: 0 };
+  }
+
+  /**
+   * Called when a linearizable read shows that the key is the lowest. Returns false if the lease
+   * has expired by then.
+   */
+  lead(): boolean {
+    if (this.#phase !== 'waiting' || !this.lease.isHeld()) return false;
+    this.#phase = 'leading';
+    this.#leadsSinceMs = this.lease.clock.nowMs();
+    return true;
+  }
+
+  /** Records the revision at which the key's value was changed. */
+  changed(sequence: bigint): void {
+    if (sequence > this.#version.sequence) this.#version = { ...this.#version, sequence };
+  }
+
+  /** Ends the ticket and its leadership synchronously. Later calls have no effect. */
+  end(ending: Ending, detail = '', cause?: Cause): void {
+    if (this.#phase === 'ended') return;
+    const before = this.#phase;
+    this.#phase = 'ended';
+    this.#ending = ending;
+    this.#cause = cause ?? (ending === 'deadline' ? this.lease.whyLate() : causeOf(ending, detail));
+    this.lease.remove(this);
+    this.#ended.abort(this.endError(ending, detail));
+    this.#onEnd(this, describeEnding(ending, detail), before);
+  }
+
+  /** The reason with which signals abort. */
+  endError(ending: Ending, detail = ''): ElectorError {
+    const message = `epoch ${this.epoch} ended: ${describeEnding(ending, detail)}`;
+    return new ElectorError('LEADERSHIP_ENDED', message);
+  }
+}
