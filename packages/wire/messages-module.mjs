@@ -6,7 +6,7 @@
 import protobuf from 'protobufjs';
 
 /** What that module exports, for TypeScript. */
-export const messagesTypes = `import type { Writer } from 'protobufjs';
+const exportedTypes = `import type { Writer } from 'protobufjs';
 /** By their names with the package, e.g. \`herald.v1.Frame\`. */
 export const messages: Readonly<Record<string, MessageFunctions>>;
 export const methods: readonly Method[];
@@ -38,6 +38,48 @@ export function messagesModule(root) {
     `export const methods = ${JSON.stringify(ofClass(protobuf.Service).flatMap(methodsOf))};`,
     '',
   ].join('\n');
+}
+
+/**
+ * The declarations of that module, and the types that the compiler checks the tables against (`src/schema.ts`).
+ *
+ * @param root the proto files, resolved
+ */
+export function messagesTypes(root) {
+  const parts = [...partsOf(root)];
+  const messages = parts
+    .filter((part) => part instanceof protobuf.Type)
+    .map((type) => {
+      const fields = type.fieldsArray.map((field) => `${field.name}: ${fieldType(field)}`);
+      return `  '${nameOf(type)}': { ${fields.join('; ')} };\n`;
+    });
+  const calls = parts
+    .filter((part) => part instanceof protobuf.Service)
+    .flatMap(({ methodsArray }) => methodsArray)
+    .map(({ parent, name, resolvedRequestType: request, resolvedResponseType: response }) => {
+      return `  '${parent.name}/${name}': { request: ${typeOf(request)}; response: ${typeOf(response)} };\n`;
+    });
+  return `${exportedTypes}/** By their names without the package. */
+export interface ProtoMessages {\n${messages.join('')}}
+export interface ProtoMethods {\n${calls.join('')}}
+`;
+}
+
+function fieldType({ map, repeated, resolvedType, type, long }) {
+  const scalars = { string: 'string', bool: 'boolean', bytes: 'Uint8Array' };
+  const one = resolvedType ? typeOf(resolvedType) : (scalars[type] ?? (long ? 'bigint' : 'number'));
+  if (map) return `Record<string, ${one}>`;
+  return repeated ? `readonly (${one})[]` : one;
+}
+
+function typeOf(type) {
+  if (type instanceof protobuf.Type) return `ProtoMessages['${nameOf(type)}']`;
+  const names = Object.keys(type.values).filter((name) => !name.endsWith('UNSPECIFIED'));
+  return names.map((name) => `'${name}'`).join(' | ');
+}
+
+function nameOf({ name, parent }) {
+  return parent instanceof protobuf.Type ? `${nameOf(parent)}.${name}` : name;
 }
 
 function* partsOf({ nestedArray }) {

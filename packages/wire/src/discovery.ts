@@ -5,10 +5,11 @@
  */
 import type { Server, ServerDuplexStream } from '@grpc/grpc-js';
 import { limits } from '@herald/core';
+import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { asIs } from './fields.ts';
-import { orMalformed, rawCodec } from './proto.ts';
-import type { Malformed } from './proto.ts';
+import { codecOf, orMalformed, rawCodec } from './proto.ts';
+import type { Malformed, Written } from './proto.ts';
 import { listOf, message } from './schema.ts';
 
 /** The only method; clients call it by this name. */
@@ -57,23 +58,17 @@ const requestFields = message({
   responseNonce: asIs<string>(),
 });
 
-function createCodecs() {
-  return {
-    request: rawCodec('DiscoveryRequest', limits.frameBytesMax),
-    response: rawCodec('DiscoveryResponse'),
-    manager: rawCodec('HttpConnectionManager'),
-    listener: rawCodec('Listener'),
-    cluster: rawCodec('Cluster'),
-    endpoints: rawCodec('ClusterLoadAssignment'),
-  };
+/** The compiler checks a literal against the proto file, so keep nested messages inside it. */
+function encode<Name extends keyof ProtoMessages>(
+  name: Name,
+  raw: Written<ProtoMessages[Name]>,
+): Buffer {
+  return rawCodec(name).encode(raw);
 }
-let created: ReturnType<typeof createCodecs> | undefined;
-/** Created on first use. */
-const codecs = (): ReturnType<typeof createCodecs> => (created ??= createCodecs());
 
 /** @throws WireError */
 function decodeRequest(bytes: Uint8Array): DiscoveryRequest {
-  const raw = requestFields.read(codecs().request.decode(bytes) as never);
+  const raw = codecOf('DiscoveryRequest', requestFields, limits.frameBytesMax).decode(bytes);
   const kinds = Object.keys(typeUrls) as ResourceKind[];
   const wanted = kinds.find((kind) => typeUrls[kind] === raw.typeUrl);
   return { kind: 'request', wanted, names: raw.resourceNames, nonce: raw.responseNonce };
@@ -81,45 +76,58 @@ function decodeRequest(bytes: Uint8Array): DiscoveryRequest {
 
 function encodeResponse({ kind, nonce, resources }: DiscoveryResponse): Buffer {
   const typeUrl = typeUrls[kind];
-  const all = codecs();
-  return all.response.encode({
+  return encode('DiscoveryResponse', {
     versionInfo: nonce,
     nonce,
     typeUrl,
     resources: resources.map(({ name, endpoint }) =>
-      packed(typeUrl, all[kind].encode(contents[kind](name, endpoint))),
+      packed(typeUrl, contents[kind](name, endpoint)),
     ),
   });
 }
 
-/** A `google.protobuf.Any`. */
-function packed(type_url: string, value: Buffer): object {
+function packed(type_url: string, value: Buffer): ProtoMessages['Any'] {
   return { type_url, value };
 }
 
 const contents = {
   listener: (name: string) => {
-    const routes = [{ match: { prefix: '/' }, route: { cluster: name } }];
-    const manager = codecs().manager.encode({
-      routeConfig: { virtualHosts: [{ domains: ['*'], routes }] },
+    const manager = encode('HttpConnectionManager', {
+      routeConfig: {
+        virtualHosts: [
+          { domains: ['*'], routes: [{ match: { prefix: '/' }, route: { cluster: name } }] },
+        ],
+      },
       httpFilters: [{ name: 'router', typedConfig: packed(routerUrl, Buffer.alloc(0)) }],
     });
-    return { name, apiListener: { apiListener: packed(managerUrl, manager) } };
+    return encode('Listener', { name, apiListener: { apiListener: packed(managerUrl, manager) } });
   },
-  cluster: (name: string) => ({
-    name,
-    type: 'EDS',
-    edsClusterConfig: { edsConfig: { ads: {} } },
-    // By default a client allows only 1,024 open calls, which is too few if all go to one leader.
-    circuitBreakers: { thresholds: [{ maxRequests: { value: wireBounds.uint32Max } }] },
-  }),
-  endpoints: (name: string, endpoint: Endpoint | undefined) => {
-    const socketAddress = { address: endpoint?.host, portValue: endpoint?.port };
-    const lbEndpoints = [{ endpoint: { address: { socketAddress } } }];
-    // Clients ignore a locality without a weight.
-    const endpoints = [{ locality: {}, lbEndpoints, loadBalancingWeight: { value: 1 } }];
-    return { clusterName: name, endpoints };
-  },
+  cluster: (name: string) =>
+    encode('Cluster', {
+      name,
+      type: 'EDS',
+      edsClusterConfig: { edsConfig: { ads: {} } },
+      // By default a client allows only 1,024 open calls, which is too few if all go to one leader.
+      circuitBreakers: { thresholds: [{ maxRequests: { value: wireBounds.uint32Max } }] },
+    }),
+  endpoints: (name: string, endpoint: Endpoint | undefined) =>
+    encode('ClusterLoadAssignment', {
+      clusterName: name,
+      endpoints: [
+        {
+          locality: {},
+          lbEndpoints: [
+            {
+              endpoint: {
+                address: { socketAddress: { address: endpoint?.host, portValue: endpoint?.port } },
+              },
+            },
+          ],
+          // Clients ignore a locality without a weight.
+          loadBalancingWeight: { value: 1 },
+        },
+      ],
+    }),
 } as const;
 
 export type IncomingDiscoveryRequest = DiscoveryRequest | Malformed;

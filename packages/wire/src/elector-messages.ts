@@ -51,7 +51,7 @@ export const statusRequest = message({
 });
 export type StatusRequest = ValueOf<typeof statusRequest>;
 
-export const optionalTime = converted<number | undefined, number>(
+export const optionalTime = converted<number | undefined, number, bigint>(
   counter,
   (ms) => ms ?? 0,
   (ms) => (ms === 0 ? undefined : ms),

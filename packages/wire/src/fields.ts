@@ -14,18 +14,21 @@ import type { Field } from './schema.ts';
 const same = <Value>(value: Value): Value => value;
 
 /** A value of any kind that the proto file allows. */
-export function asIs<Value>(): Field<Value> {
+export function asIs<Value, Proto = NonNullable<Value>>(): Field<Value, Proto> {
   return { write: same, read: same };
 }
 export const bool = asIs<boolean>();
 
-export const nodeId: Field<NodeId> = { write: same, read: parseNodeId };
-export const clusterName: Field<ClusterName> = { write: same, read: parseClusterName };
-export const electionName: Field<ElectionName> = { write: same, read: parseElectionName };
-export const address: Field<Address> = { write: same, read: (text: string) => parseAddress(text) };
+export const nodeId: Field<NodeId, string> = { write: same, read: parseNodeId };
+export const clusterName: Field<ClusterName, string> = { write: same, read: parseClusterName };
+export const electionName: Field<ElectionName, string> = { write: same, read: parseElectionName };
+export const address: Field<Address, string> = {
+  write: same,
+  read: (text: string) => parseAddress(text),
+};
 
 /** 0 to 2^32 − 1. Protobuf would wrap anything else around silently. */
-export const uint32: Field<number> = {
+export const uint32: Field<number, number> = {
   write: (value) => {
     if (value >>> 0 === value) return value;
     throw invalid(`must be a whole number from 0 to 2^32 - 1, got ${value}`);
@@ -33,14 +36,14 @@ export const uint32: Field<number> = {
   read: same,
 };
 
-/** A 64-bit integer as proto-loader gives and takes it. */
+/** A 64-bit integer as protobufjs gives and takes it. */
 interface Long {
   readonly low: number;
   readonly high: number;
 }
 
 /** A revision of etcd: 0 to 2^63 − 1. */
-export const revision: Field<bigint> = {
+export const revision: Field<bigint, bigint> = {
   write: (value) => {
     checkRevision(value);
     return { low: Number(value & 0xffff_ffffn), high: Number(value >> 32n) };
@@ -54,7 +57,7 @@ function checkRevision(value: bigint): bigint {
 }
 
 /** A 64-bit counter on the wire, held as a JavaScript number: 0 to 2^53 − 1. */
-export const counter: Field<number> = { write: same, read: readCounter };
+export const counter: Field<number, bigint> = { write: same, read: readCounter };
 
 function readCounter({ low, high }: Long): number {
   const value = (high >>> 0) * 2 ** 32 + (low >>> 0);
@@ -66,7 +69,7 @@ function readCounter({ low, high }: Long): number {
  * A member's start time. A value too far ahead of this machine's clock is rejected, so that the
  * real member can always replace a forged value with a higher one.
  */
-export const generation: Field<number> = {
+export const generation: Field<number, bigint> = {
   write: same,
   read: (raw: Long) => {
     const value = readCounter(raw);
@@ -80,7 +83,10 @@ export const generation: Field<number> = {
 };
 
 /** A duration or other measure from 0 to `max`. A larger value is sent as `max`. */
-export function cappedNumber(max: number, round: (value: number) => number = same): Field<number> {
+export function cappedNumber(
+  max: number,
+  round: (value: number) => number = same,
+): Field<number, number> {
   return {
     write: (value) => round(Math.min(value, max)),
     read: (value: number) => inRange(value, max),
@@ -94,16 +100,20 @@ export function inRange(value: number, max: number): number {
   throw new WireError('LIMIT_EXCEEDED', undefined, `must be at most ${max}, got ${value}`);
 }
 
+type Underscored<Name extends string> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}_${Underscored<Rest>}`
+  : Name;
+
 /**
  * An enum. In the proto file the names are in capitals and follow `prefix`, so `would-raise` is
  * WOULD_RAISE. A value from a newer proto file arrives as a number, and is rejected.
  */
-export function choice<const Name extends string>(
+export function choice<const Name extends string, Prefix extends string = ''>(
   names: readonly Name[],
-  prefix = '',
-): Field<Name> {
+  prefix?: Prefix,
+): Field<Name, `${Prefix}${Uppercase<Underscored<Name>>}`> {
   const rawOf = new Map(
-    names.map((name) => [name, prefix + name.toUpperCase().replaceAll('-', '_')]),
+    names.map((name) => [name, (prefix ?? '') + name.toUpperCase().replaceAll('-', '_')]),
   );
   const nameOf = new Map(Array.from(rawOf, ([name, raw]) => [raw, name]));
   return {
@@ -123,7 +133,7 @@ const notPrintable = /[\uFFFD\p{Cs}\p{Cc}\p{Zl}\p{Zp}]/u;
 const notPrintableAll = new RegExp(notPrintable, 'gu');
 
 /** Text that is safe on one line of a log or a terminal: no control characters, no line ends. */
-export function line(bytesMax: number): Field<string> {
+export function line(bytesMax: number): Field<string, string> {
   return { write: same, read: (text: string) => checkLine(text, bytesMax) };
 }
 
@@ -131,7 +141,10 @@ export function line(bytesMax: number): Field<string> {
  * Like `line`, for text that we do not control, such as an error message. It is sanitised and
  * truncated before sending.
  */
-export const detail: Field<string> = { ...line(limits.detailBytesMax), write: printableText };
+export const detail: Field<string, string> = {
+  ...line(limits.detailBytesMax),
+  write: printableText,
+};
 
 /** @throws WireError unless `text` is one printable line of at most `bytesMax` bytes of UTF-8. */
 export function checkLine(text: string, bytesMax: number): string {
@@ -161,7 +174,7 @@ export function printableText(text: string, bytesMax: number = limits.detailByte
 }
 
 /** Has no prototype, so that a key such as `__proto__` or `constructor` is a key like any other. */
-export const metadata: Field<Readonly<Record<string, string>>> = {
+export const metadata: Field<Readonly<Record<string, string>>, Record<string, string>> = {
   write: same,
   read: (raw: Readonly<Record<string, string>>) => {
     const entries = Object.entries(raw);

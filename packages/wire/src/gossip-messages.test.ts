@@ -9,7 +9,7 @@ import { rawCodec } from './proto.ts';
 import { encodeRecord } from './record-messages.ts';
 import { expectWireError } from './test-support/expect-wire-error.ts';
 
-/** Frames and states in proto-loader's form, so that tests can violate any rule. */
+/** Frames and states as the generated code takes them, so that tests can violate any rule. */
 type RawFrame = Readonly<Record<string, object>>;
 const rawFrame = rawCodec<RawFrame>('Frame');
 const rawState = rawCodec('MemberState');

@@ -11,9 +11,9 @@ import type {
   Liveness,
   MemberState,
   PushFrame,
-  RefuseReason,
   RoundFrame,
 } from '@herald/core';
+import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { errorIn, WireError, within } from './errors.ts';
 import {
@@ -41,7 +41,7 @@ import { carriedRecord, version } from './record-messages.ts';
 import { converted, kind, listOf, message, optional } from './schema.ts';
 import type { Field } from './schema.ts';
 
-export const contact: Field<Contact> = message({
+export const contact: Field<Contact, ProtoMessages['Contact']> = message({
   nodeId,
   generation,
   address,
@@ -90,7 +90,7 @@ const bytesOf = new WeakMap<MemberState, Buffer>();
 const recentStates = new RecentlyDecoded<MemberState>(wireBounds.recentStatesMax);
 
 /** Only a member itself encodes its state. Other members forward those exact bytes. */
-const encodedState: Field<MemberState> = {
+const encodedState: Field<MemberState, Uint8Array> = {
   write: (state) => {
     const bytes = bytesOf.get(state) ?? stateCodec.encode(state);
     bytesOf.set(state, bytes);
@@ -120,7 +120,7 @@ const refuseReasons = choice([
  * A member with a newer protocol may refuse us before we have agreed on a version. An unknown
  * reason is therefore read as `invalid`, and the contacts and the detail are kept.
  */
-const refuseReason: Field<RefuseReason> = {
+const refuseReason: typeof refuseReasons = {
   ...refuseReasons,
   read: (raw: string | number) =>
     typeof raw === 'number' ? 'invalid' : refuseReasons.read(raw as never),
@@ -130,11 +130,11 @@ const refuseReason: Field<RefuseReason> = {
 const word = asIs<number>();
 
 /** A list of 32-bit numbers, which is passed to protobufjs without converting each element. */
-function words(countMax: number): Field<readonly number[]> {
+function words(countMax: number): Field<readonly number[], readonly number[]> {
   return { ...listOf(word, countMax), write: (values) => values };
 }
 
-const hashes: Field<readonly number[]> = {
+const hashes: Field<readonly number[], readonly number[]> = {
   ...words(limits.memberBuckets),
   read: (values: readonly number[]) => {
     if (values.length === limits.memberBuckets) return values;
@@ -144,7 +144,7 @@ const hashes: Field<readonly number[]> = {
 
 const wordsPerMember = 3;
 
-const liveness: Field<readonly Liveness[]> = {
+const liveness: Field<readonly Liveness[], readonly number[]> = {
   write: (members) =>
     members.flatMap(({ idHash, stateHash, incarnation, suspected }) => [
       idHash,
@@ -166,7 +166,7 @@ const liveness: Field<readonly Liveness[]> = {
   },
 };
 
-export const censusEntry: Field<CensusEntry> = message({
+export const censusEntry: Field<CensusEntry, ProtoMessages['CensusEntry']> = message({
   nodeId,
   version: optional(version),
   hops: uint32,
@@ -198,19 +198,24 @@ function checkDigest({ after, upTo, entries }: DigestFrame): void {
 const pushModes = [undefined, 'eager', 'lazy', 'repair'] as const;
 
 interface RawPush {
-  readonly mode?: number;
-  readonly record?: unknown;
-  readonly sentAtMs?: number;
+  readonly mode: number;
+  readonly record: unknown;
+  readonly sentAtMs: number;
+}
+
+interface ProtoPush extends Omit<RawPush, 'mode' | 'record'> {
+  readonly mode: Uppercase<NonNullable<(typeof pushModes)[number]>>;
+  readonly record: ProtoMessages['CarriedRecord'];
 }
 
 /** Needs a codec that leaves it unconverted (`isDirect`). */
-export const push: Field<PushFrame> = {
+export const push: Field<PushFrame, ProtoPush> = {
   write: (frame): RawPush => ({
     mode: pushModes.indexOf(frame.mode),
     record: carriedRecord.write(frame),
     sentAtMs: frame.sentAtMs,
   }),
-  read: (raw: RawPush) => {
+  read: (raw: Partial<RawPush>) => {
     const mode = pushModes[raw.mode ?? 0];
     if (mode === undefined) throw invalid(`must be a known value, got ${raw.mode ?? 0}`, 'mode');
     const carried = within('record', () => carriedRecord.read(raw.record as never));
@@ -219,7 +224,7 @@ export const push: Field<PushFrame> = {
   },
 };
 
-const round: Field<RoundFrame> = {
+const round: Field<RoundFrame, Omit<RoundFrame, 'kind'>> = {
   write: (frame) => frame,
   read: ({ changes, members, nonce, sentAtMs }: RoundFrame) => ({
     kind: 'round',
@@ -232,7 +237,20 @@ const round: Field<RoundFrame> = {
 
 // The frames.
 
-const frames: { readonly [Kind in Frame['kind']]: Field<Extract<Frame, { kind: Kind }>> } = {
+/** `link-messages.ts` handles `pushes`. */
+type ProtoFrames = Omit<ProtoMessages['Frame'], 'pushes'>;
+
+/** `round-reply` for `roundReply`. */
+type KindOf<Name> = Name extends `${infer First}${infer Rest}`
+  ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${KindOf<Rest>}`
+  : '';
+
+const frames: {
+  readonly [Name in keyof ProtoFrames as KindOf<Name>]: Field<
+    Extract<Frame, { kind: KindOf<Name> }>,
+    ProtoFrames[Name]
+  >;
+} = {
   hello: message(
     {
       kind: kind('hello'),
@@ -331,15 +349,17 @@ export interface UnknownFrame {
 export type IncomingFrame = Frame | UnknownFrame | Malformed;
 
 /** In the proto file a frame is a `oneof` with a field for each kind: `round_reply` for `round-reply`. */
-const parts = Object.entries<unknown>(frames).map(([kind, field]) => ({
-  kind,
-  rawName: kind.replace(/-./g, ([, letter = '']) => letter.toUpperCase()),
-  field: field as Field<Frame>,
-}));
+const parts = Object.entries<unknown>(frames satisfies Record<Frame['kind'], unknown>).map(
+  ([kind, field]) => ({
+    kind,
+    rawName: kind.replace(/-./g, ([, letter = '']) => letter.toUpperCase()),
+    field: field as Field<Frame, unknown>,
+  }),
+);
 const partOfKind = new Map(parts.map((part) => [part.kind, part]));
 const partOfRaw = new Map(parts.map((part) => [part.rawName, part]));
 
-/** Proto-loader gives the field that is set, and its name as `frame`. */
+/** The decoder gives the field that is set, and its name as `frame`. */
 export interface RawFrame {
   readonly frame?: string;
   readonly [rawName: string]: unknown;

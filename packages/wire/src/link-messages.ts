@@ -6,10 +6,12 @@
  */
 import { limits } from '@herald/core';
 import type { Frame, PushFrame, SealedRecord } from '@herald/core';
+import type { ProtoMessages } from '../generated/messages.js';
 import { within } from './errors.ts';
 import { encodeFrame, frameCodec, push, readFrame } from './gossip-messages.ts';
 import type { IncomingFrame } from './gossip-messages.ts';
 import { codecOf, orMalformed } from './proto.ts';
+import type { Written } from './proto.ts';
 import { signatureOf } from './record-messages.ts';
 
 /** The first version of the protocol that has `PushesFrame`. */
@@ -40,10 +42,7 @@ export function fitsOneMessage(pushBytes: number): boolean {
   return pushBytes + pushOverheadMax <= limits.frameBytesMax;
 }
 
-interface RawPushes {
-  readonly pushes: readonly Uint8Array[];
-  readonly signature: Uint8Array;
-}
+type RawPushes = ProtoMessages['Frame']['pushes'];
 
 const pushCodec = codecOf('Push', push, limits.frameBytesMax, () => true);
 /** Caches encodings, because the same push is sent to several links. */
@@ -55,7 +54,8 @@ const bytesOf = new WeakMap<PushFrame, Buffer>();
 export function encodeMessage(message: SentMessage): Buffer {
   if (message.kind !== 'pushes') return encodeFrame(message);
   const { pushes, signature } = message;
-  return frameCodec.encode({ pushes: { pushes: pushes.map(encodePush), signature } });
+  const raw: Written<RawPushes> = { pushes: pushes.map(encodePush), signature };
+  return frameCodec.encode({ pushes: raw });
 }
 
 function encodePush(frame: PushFrame): Buffer {

@@ -87,11 +87,13 @@ export const leaderAnswer = message(
 export type LeaderAnswer = ValueOf<typeof leaderAnswer>;
 
 /** The id of the last member on a page. */
-const pageToken: Field<string> = { ...nodeId, write: (token) => token };
+const pageToken: Field<string, string> = { ...nodeId, write: (token) => token };
 
 /** Protobuf does not distinguish an empty list from an absent one. */
-function unlessEmpty<Item>(list: Field<readonly Item[]>): Field<readonly Item[] | undefined> {
-  return converted<readonly Item[] | undefined, readonly Item[]>(
+function unlessEmpty<Item, Proto>(
+  list: Field<readonly Item[], Proto>,
+): Field<readonly Item[] | undefined, Proto> {
+  return converted<readonly Item[] | undefined, readonly Item[], Proto>(
     list,
     (items = []) => items,
     (items) => (items.length > 0 ? items : undefined),
@@ -116,7 +118,7 @@ export const listMembersRequest = sparse(
      */
     addresses: unlessEmpty(listOf(address, wireBounds.addressesToCheckMax)),
     /** Also asks when the certificates of the answering member expire. Older members ignore it. */
-    withCertificates: converted<true | undefined, boolean>(
+    withCertificates: converted<true | undefined, boolean, boolean>(
       bool,
       Boolean,
       (isSet) => isSet || undefined,
@@ -140,9 +142,9 @@ const facts = message({
 export type MemberStanding = ValueOf<typeof facts>;
 
 /** The number has a message of its own, because a phi of 0 must differ from an absent one. */
-const silence = converted<number, { readonly phi: number }>(
+const silence = converted(
   message({ phi: cappedNumber(1000) }),
-  (phi) => ({ phi }),
+  (phi: number) => ({ phi }),
   ({ phi }) => phi,
 );
 

@@ -28,7 +28,7 @@ function claimOf(change: Partial<Leader>): LeaderRecord {
   return claim({ leader: { ...leader, ...change } });
 }
 
-/** Decodes a record from proto-loader's raw form, so that tests can violate any rule. */
+/** Decodes a record from its raw form, so that tests can violate any rule. */
 function decodeRaw(change: object): LeaderRecord {
   const raw = {
     election: 'payments',

@@ -4,6 +4,7 @@
  */
 import { limits } from '@herald/core';
 import type { Leader, LeaderRecord, SealedRecord, Version } from '@herald/core';
+import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { WireError, within } from './errors.ts';
 import {
@@ -24,7 +25,7 @@ import { converted, message, missing, optional, required } from './schema.ts';
 import type { Field } from './schema.ts';
 import type { RecordSigner } from './signing/record-signer.ts';
 
-export const version: Field<Version> = message({
+export const version: Field<Version, ProtoMessages['Version']> = message({
   lineage: uint32,
   epoch: revision,
   sequence: revision,
@@ -46,7 +47,7 @@ const leader = converted(
 );
 
 /** Rounded down: a validity must never be overstated. */
-const validity: Field<number> = {
+const validity: Field<number, number> = {
   write: (ms) => Math.floor(inRange(ms, limits.validityMsMax)),
   read: (ms: number) => inRange(ms, limits.validityMsMax),
 };
@@ -163,23 +164,19 @@ export interface CarriedRecord {
   readonly hops: number;
 }
 
+type ProtoCarried = ProtoMessages['CarriedRecord'];
+
 /** In a push, a field that was not sent is undefined. */
-interface RawCarried {
-  readonly record?: {
-    readonly record?: Uint8Array;
-    readonly keyId?: string;
-    readonly signature?: Uint8Array;
-  } | null;
-  readonly ageMs?: number;
-  readonly hops?: number;
+interface RawCarried extends Partial<Omit<ProtoCarried, 'record'>> {
+  readonly record?: Partial<ProtoCarried['record']> | null;
 }
 
 /**
  * Encoded and decoded by hand, because every push and every answer carries a record, and the
  * generic code for field tables would take a third longer.
  */
-export const carriedRecord: Field<CarriedRecord> = {
-  write: ({ sealed: { bytes, keyId, signature }, ageMs, hops }): RawCarried => ({
+export const carriedRecord: Field<CarriedRecord, ProtoCarried> = {
+  write: ({ sealed: { bytes, keyId, signature }, ageMs, hops }): ProtoCarried => ({
     record: { record: bytes, keyId, signature },
     ageMs: Math.min(ageMs, limits.ageMsMax),
     hops: Math.min(hops, limits.hopsMax),

@@ -25,7 +25,7 @@ const retryDelay = converted(
 const retryInfoCodec = codecOf('RetryInfo', message({ retryDelay }), trailersBytesMax);
 const retryInfoUrl = 'type.googleapis.com/google.rpc.RetryInfo';
 
-const detail = message({ type_url: name, value: asIs<Buffer>() });
+const detail = message({ type_url: name, value: asIs<Buffer, Uint8Array>() });
 const statusCodec = codecOf(
   'Status',
   message({

@@ -3,6 +3,9 @@
  * decoding, validation and type. Field names are those of the proto file, in camel case.
  * `fields.ts` has the scalar fields, and this file has the combinators.
  *
+ * The generated code ignores a field that the proto file lacks. So a table's type also describes the message that it
+ * expects there, and `codecOf` compiles only if the proto file has exactly that message.
+ *
  * A hop uses the generated codec, and V8's default settings. A record arrives about once a second, so most of its cost
  * is cold caches. Nothing tried saved more than a sixth of the main thread's time. Refused: a hand-written codec: 5 %
  * less, for a second parser of untrusted bytes; earlier optimisation by V8: 15 % less, but twice the CPU in all.
@@ -10,9 +13,14 @@
 import { errorIn, WireError, within } from './errors.ts';
 
 /**
- * Converts one value. `write` returns what proto-loader encodes, and `read` takes what it decoded.
+ * Converts one value. `write` returns what the generated code encodes, and `read` takes what it decoded.
+ *
+ * `Proto` is the field's type in the proto file, in the notation of `ProtoMessages`: `bigint` for 64 bits, a union of
+ * names for an enum, an object for a message.
  */
-export interface Field<Value> {
+export interface Field<Value, Proto> {
+  /** Never set. As both parameter and result, `Proto` matches neither a wider nor a narrower type. */
+  readonly proto?: (type: Proto) => Proto;
   /** The name in the proto file, if it differs from the name in the table. */
   readonly rawName?: string;
   readonly write: (value: Value) => unknown;
@@ -25,12 +33,21 @@ export interface Field<Value> {
   readonly read: (raw: never) => Value;
 }
 
-export type AnyField = Pick<Field<never>, 'rawName' | 'write'> & {
+export type AnyField = Pick<Field<never, never>, 'rawName' | 'write'> & {
   readonly read: (raw: never) => unknown;
 };
 
 /** The TypeScript type of the value that the schema of a field or of a message reads. */
 export type ValueOf<Of> = Of extends { readonly read: (raw: never) => infer Value } ? Value : never;
+
+type ProtoOf<Of> = Of extends { readonly proto?: (type: never) => infer Proto } ? Proto : never;
+
+/** The name of a table's field in the proto file, or `never` if it is not sent. */
+type RawNameOf<Of, Name> = [ProtoOf<Of>] extends [undefined]
+  ? never
+  : Of extends { readonly rawName: infer RawName extends string }
+    ? RawName
+    : Name;
 
 export type MessageOf<Fields extends Readonly<Record<string, AnyField>>> = {
   readonly [Name in keyof Fields]: ValueOf<Fields[Name]>;
@@ -44,7 +61,10 @@ export type MessageOf<Fields extends Readonly<Record<string, AnyField>>> = {
 export function message<Fields extends Readonly<Record<string, AnyField>>>(
   fields: Fields,
   check?: (message: MessageOf<Fields>) => void,
-): Field<MessageOf<Fields>> {
+): Field<
+  MessageOf<Fields>,
+  { [Name in keyof Fields as RawNameOf<Fields[Name], Name>]: ProtoOf<Fields[Name]> }
+> {
   const parts = Object.entries<AnyField>(fields).map(([name, field]) => ({
     name,
     rawName: field.rawName ?? name,
@@ -92,11 +112,11 @@ export function missing(field?: string): WireError {
   return new WireError('MALFORMED', field, 'is missing');
 }
 
-/** A field that may be left out. `absent` is what proto-loader gives then: `''` for text, 0 for a number. */
-export function optional<Value>(
-  field: Field<Value>,
+/** A field that may be left out. `absent` is what the decoder gives then: `''` for text, 0 for a number. */
+export function optional<Value, Proto>(
+  field: Field<Value, Proto>,
   absent: string | number | null = null,
-): Field<Value | undefined> {
+): Field<Value | undefined, Proto> {
   return {
     ...field,
     write: (value) => (value === undefined ? absent : field.write(value)),
@@ -114,12 +134,17 @@ export type Sparse<Message> = {
 };
 
 /** Changes only the type of a message: fields that may be undefined become optional. */
-export function sparse<Message>(field: Field<Message>): Field<Sparse<Message>> {
-  return field as unknown as Field<Sparse<Message>>;
+export function sparse<Message, Proto>(
+  field: Field<Message, Proto>,
+): Field<Sparse<Message>, Proto> {
+  return field as unknown as Field<Sparse<Message>, Proto>;
 }
 
 /** A list of at most `countMax` items. */
-export function listOf<Value>(item: Field<Value>, countMax: number): Field<readonly Value[]> {
+export function listOf<Value, Proto>(
+  item: Field<Value, Proto>,
+  countMax: number,
+): Field<readonly Value[], readonly Proto[]> {
   return {
     write: (values) => values.map((value) => item.write(value)),
     read: (raws: readonly never[]) => {
@@ -133,7 +158,10 @@ export function listOf<Value>(item: Field<Value>, countMax: number): Field<reado
 }
 
 /** A field that is called `rawName` in the proto file. */
-export function named<Value>(rawName: string, field: Field<Value>): Field<Value> {
+export function named<RawName extends string, Value, Proto>(
+  rawName: RawName,
+  field: Field<Value, Proto>,
+): Field<Value, Proto> & { readonly rawName: RawName } {
   return { ...field, rawName };
 }
 
@@ -141,16 +169,16 @@ export function named<Value>(rawName: string, field: Field<Value>): Field<Value>
  * The discriminant of a union of messages. It is not sent, because the proto file has a separate
  * field for each kind.
  */
-export function kind<const Kind extends string>(name: Kind): Field<Kind> {
+export function kind<const Kind extends string>(name: Kind): Field<Kind, undefined> {
   return { write: () => undefined, read: () => name };
 }
 
 /** A field whose value has another form here than in the proto file. */
-export function converted<Value, Sent>(
-  field: Field<Sent>,
+export function converted<Value, Sent, Proto>(
+  field: Field<Sent, Proto>,
   toSent: (value: Value) => Sent,
   fromSent: (sent: Sent) => Value,
-): Field<Value> {
+): Field<Value, Proto> {
   return {
     ...field,
     write: (value) => field.write(toSent(value)),
