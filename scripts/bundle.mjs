@@ -1,27 +1,27 @@
 /**
- * Bundles assembled packages. The program gets one file for each command instead of some 700 modules, because Node takes
+ * Bundles the built workspaces. The program gets one file for each command instead of some 700 modules, because Node takes
  * longer to find and link a module than to run it. The library gets one CommonJS file for each entry, which every tool
  * can load. It leaves gRPC outside, so that a program which uses gRPC itself does not load it twice.
  */
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
-import { basename, dirname, join, relative } from 'node:path';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import { basename, dirname, join, resolve } from 'node:path';
 import { rolldown } from 'rolldown';
 import { guardianCode, ownFiles, protoFiles } from './built-in.mjs';
 import { copyDeclarations, importPath } from './declarations.mjs';
 
-/**
- * The files that are started by path, as a process or a worker. Maps the name in the bundle to the file in the package.
- */
+/** The files that are started by path, as a process or a worker, by their names in the bundle. */
 const entries = {
-  main: 'dist/main.js',
-  'last-will/guardian': 'lib/elector/dist/last-will/guardian.js',
-  'node-worker': 'lib/lab/dist/node-worker.js',
-  'obey-cut-off': 'lib/testbed/dist/network/obey-cut-off.js',
+  main: resolve('packages/cli/dist/main.js'),
+  'last-will/guardian': resolve('services/elector/dist/last-will/guardian.js'),
+  'node-worker': resolve('packages/lab/dist/node-worker.js'),
+  'obey-cut-off': resolve('packages/testbed/dist/network/obey-cut-off.js'),
 };
 
 /** Libraries whose unused code is dropped. All others may have side effects when they are loaded. */
 const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
+
+const isOfLibrary = (id) => id.includes('/node_modules/');
 
 /** The bundler would only warn, and the import would then fail on the user's machine. */
 function failIfUnresolved(level, log, handle) {
@@ -29,19 +29,20 @@ function failIfUnresolved(level, log, handle) {
 }
 
 /**
- * @param folder an assembled package; the bundle goes to `program/` in it
+ * Writes `program/` in a package's folder, and copies the files that the program reads, such as the web UI.
+ *
+ * @param placeOf gives the path in `folder` for a file of a workspace
  * @param installed the libraries that are installed with the package
  */
-export async function bundleProgram(folder, installed) {
+export async function bundleProgram(folder, placeOf, installed) {
   const out = join(folder, 'program');
-  const files = Object.entries(entries).map(([name, file]) => [name, join(folder, file)]);
-  const isEntry = (path) => files.some(([, file]) => file === path);
+  const entryOf = (path) => Object.keys(entries).find((name) => entries[name] === path);
   const bundle = await rolldown({
-    input: Object.fromEntries(files),
+    input: entries,
     platform: 'node',
     onLog: failIfUnresolved,
     treeshake: {
-      moduleSideEffects: (id) => !pure.test(id) && (!id.startsWith(folder) || isEntry(id)),
+      moduleSideEffects: (id) => (isOfLibrary(id) ? !pure.test(id) : entryOf(id) !== undefined),
     },
     plugins: [
       ownFiles,
@@ -58,21 +59,21 @@ export async function bundleProgram(folder, installed) {
 
   /** Rewrites relative paths to files, because bundling moves the modules but not those files. */
   function withPaths(code, id) {
-    if (id.includes('/node_modules/')) return withFolderName(code, id, installed);
+    if (isOfLibrary(id)) return withFolderName(code, id, installed);
     return code
       .replace(/new URL\((['"])([^'"]+)\1, import\.meta\.url\)/g, (_, __, path) => {
-        return `new URL('${placeOf(join(dirname(id), path))}', import.meta.url)`;
+        return `new URL('${fromBundle(join(dirname(id), path))}', import.meta.url)`;
       })
-      .replace(/import\.meta\.resolve\((['"])(\.[^'"]+)\1\)/g, (_, __, path) => {
-        return `import.meta.resolve('${placeOf(join(dirname(id), path))}')`;
+      .replace(/import\.meta\.resolve\((['"])([^'"]+)\1\)/g, (_, __, name) => {
+        return `import.meta.resolve('${fromBundle(createRequire(id).resolve(name))}')`;
       });
   }
 
-  function placeOf(path) {
-    const [name] = files.find(([, file]) => file === path) ?? [];
-    if (name === undefined && !existsSync(path)) throw new Error(`the program names ${path}`);
-    if (name !== undefined) return `./${name}.js`;
-    return `${relative(out, path)}${path.endsWith('/') ? '/' : ''}`;
+  /** The path from the bundle to an entry, or to a copy of any other file. */
+  function fromBundle(path) {
+    if (entryOf(path) !== undefined) return `./${entryOf(path)}.js`;
+    cpSync(path, join(folder, placeOf(path)), { recursive: true });
+    return `../${placeOf(path)}${path.endsWith('/') ? '/' : ''}`;
   }
 }
 
@@ -82,19 +83,26 @@ const disposeSymbols = ['dispose', 'asyncDispose']
   .join('\n');
 
 /**
- * Writes `library/` in an assembled package. Each entry has its code in `NAME.js`, and `NAME.mjs` exports the same
+ * Writes `library/` in a package's folder. Each entry has its code in `NAME.js`, and `NAME.mjs` exports the same
  * objects, so `instanceof` holds between `import` and `require`.
  *
+ * @param placeOf gives the path in `folder` for a file of a workspace
  * @param entries by name, each with its module (`default`) and its declarations (`types`)
  * @param installed the libraries that stay outside. All others are built in.
  * @returns those of `installed` that the library imports
  */
-export async function bundleLibrary(folder, entries, installed) {
+export async function bundleLibrary(folder, placeOf, entries, installed) {
   const out = join(folder, 'library');
+  const placeOfTypes = (file) =>
+    join(
+      out,
+      'types',
+      isOfLibrary(file) ? `built-in/${file.split('/node_modules/').at(-1)}` : placeOf(file),
+    );
   const isInstalled = (id) => installed.includes(libraryOf(id));
   const bundle = await rolldown({
     input: Object.fromEntries(
-      Object.entries(entries).map(([name, entry]) => [name, join(folder, entry.default)]),
+      Object.entries(entries).map(([name, entry]) => [name, entry.default]),
     ),
     platform: 'node',
     onLog: failIfUnresolved,
@@ -120,10 +128,10 @@ export async function bundleLibrary(folder, entries, installed) {
   for (const { code, exports, fileName, isEntry, name } of output) {
     const [path] = /.*\b(__dirname|__filename|import\.meta)\b.*/.exec(code) ?? [];
     if (path !== undefined) throw new Error(`${fileName} needs a file beside it: ${path.trim()}`);
-    if (isEntry) writeWrappers(join(out, name), exports, join(out, 'types', entries[name].types));
+    if (isEntry) writeWrappers(join(out, name), exports, placeOfTypes(entries[name].types));
   }
   const declared = Object.values(entries).map(({ types }) => types);
-  const types = copyDeclarations(folder, declared, join(out, 'types'), isInstalled);
+  const types = copyDeclarations(declared, placeOfTypes, isInstalled);
 
   const notices = licences([...output.flatMap(({ moduleIds }) => moduleIds), ...types.files]);
   if (notices !== '') writeFileSync(join(out, 'LICENSES.txt'), notices);

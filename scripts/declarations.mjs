@@ -2,24 +2,21 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { dirname, join, relative, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 /** A comment, which is skipped, or the name of an imported module. */
 const imports = /\/\*[^]*?\*\/|\/\/.*|(?<=\b(?:from |import |import\(|require\()['"])([^'"]+)/g;
 
 /**
- * Copies declarations to `out`. Those of a library that is not installed with the package are copied too.
+ * Copies declarations. Those of a library that is not installed with the package are copied too.
  *
- * @param entries paths in `folder`, which keep their place in `out`
+ * @param placeOf gives the path of a file's copy
  * @param isInstalled tells by the name in an import
  * @returns the files that were copied, and the names that they still import
  */
-export function copyDeclarations(folder, entries, out, isInstalled) {
-  const files = new Set(entries.map((entry) => join(folder, entry)));
+export function copyDeclarations(entries, placeOf, isInstalled) {
+  const files = new Set(entries);
   const imported = new Set();
-  const placeOf = (file) =>
-    file.startsWith(`${folder}/`)
-      ? join(out, relative(folder, file))
-      : join(out, 'built-in', file.split('/node_modules/').at(-1));
 
   for (const file of files) {
     const text = readFileSync(file, 'utf8').replace(imports, (match, name) => {
@@ -54,6 +51,8 @@ function declarationOf(name, importer) {
 }
 
 function typesOfLibrary(name) {
+  // A workspace's declarations are beside its modules.
+  if (name.startsWith('@herald/')) return fileURLToPath(import.meta.resolve(name));
   const folder = resolve('node_modules', name);
   if (!existsSync(join(folder, 'package.json'))) return folder;
   const { types, typings, main } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));

@@ -1,8 +1,7 @@
 /**
  * `npm run pack`: writes the packages that are published to `dist-packages/`, each as one tarball that installs alone.
- * The other packages of this repository that one imports are copied into it, as `lib/NAME/`, and imports of them become
- * relative paths. Then `library/` and `program/` are bundled from these modules, and replace them. The `dependencies` of
- * the root `package.json` and optional peers stay outside the library. All other libraries are built in.
+ * `library/` and `program/` are bundled from the built workspaces. The `dependencies` and optional peers of the root
+ * `package.json` stay outside the library. All other libraries are built in.
  *
  * With `--folder` it only writes their folders to `dist/`. `dist/herald/` is what this repository is when npm installs it from git.
  *
@@ -19,16 +18,8 @@
  * `embedding`. Its main entry brings the command line and its libraries.
  */
 import { execFileSync } from 'node:child_process';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { basename, dirname, join, relative, resolve } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join, relative, resolve } from 'node:path';
 import { withOutsideLinks } from '../site/pages.mjs';
 import { buildIfOutdated, packageStep } from './build-step.mjs';
 import { bundleLibrary, bundleProgram } from './bundle.mjs';
@@ -36,16 +27,9 @@ import { withManual } from './manual.mjs';
 
 const OUT = 'dist-packages';
 
-/** The folders of a package that are needed at run time, and the files in them that are not. */
-const run = ['bin', 'dist', 'generated'];
-const notRun = /\.test\.|\.map$|\.tsbuildinfo$|\/(test-support|simulation|stamp)$/;
-
-/**
- * Matches imports of this repository's packages. They must be rewritten, because these names do not resolve inside a
- * tarball.
- */
-const ownImports =
-  /(?<=(?:from |import |import\(|resolve\()['"])(@herald\/[^/'"]+|herald(?=\/))([^'"]*)/g;
+/** For users who call Herald from another language. */
+const PROTO_FILES = 'packages/wire/generated/proto';
+const CLIENT = 'packages/client';
 
 const readManifest = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 const mapValues = (object, map) =>
@@ -53,37 +37,32 @@ const mapValues = (object, map) =>
 const only = (keys, object) =>
   Object.fromEntries(Object.entries(object).filter(([key]) => keys.includes(key)));
 const writeJson = (path, value) => writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`);
-/** Folders, and the names that they are published under. */
-const { dependencies, homepage, published, workspaces } = readManifest('.');
-const packages = new Map(
-  workspaces.map((folder) => {
-    const manifest = readManifest(folder);
-    return [manifest.name, { folder, manifest }];
-  }),
-);
+/** `published` has folders, and the names that they are published under. */
+const { dependencies, homepage, peerDependencies, published } = readManifest('.');
 
-/**
- * Writes a package as it is published, and returns its folder in `out`.
- *
- * @param out a folder of this repository, from which the bundler finds `node_modules`
- */
+/** Writes a package as it is published, and returns its folder in `out`. */
 export async function assemblePackage(source, out = OUT, name = published[source]) {
   const manifest = readManifest(source);
   const folder = resolve(out, basename(manifest.name));
   rmSync(folder, { recursive: true, force: true });
-  assemble(manifest, folder);
+  const placeOf = (file) => placeIn(source, file);
+  cpSync(PROTO_FILES, join(folder, placeOf(PROTO_FILES)), { recursive: true });
+  cpSync('LICENSE', join(folder, 'LICENSE'));
   // The image is built without documents.
   if (existsSync(join(source, 'README.md'))) {
     writeFileSync(join(folder, 'README.md'), publishedReadme(source, name, folder));
   }
-  const entries = libraryEntries(manifest);
-  const peers = optionalPeers(manifest);
+  const entries = {
+    ...libraryEntries(source, ''),
+    ...(source !== CLIENT && libraryEntries(CLIENT, 'client')),
+  };
   const [imported] = await Promise.all([
-    bundleLibrary(folder, entries, Object.keys({ ...dependencies, ...peers })),
-    manifest.bin && bundleProgram(folder, Object.keys(dependencies)),
+    bundleLibrary(folder, placeOf, entries, Object.keys({ ...dependencies, ...peerDependencies })),
+    manifest.bin && bundleProgram(folder, placeOf, Object.keys(dependencies)),
   ]);
-  removeModules(folder);
+  const peers = only(imported, peerDependencies);
   if (manifest.bin) {
+    cpSync(join(source, 'bin'), join(folder, 'bin'), { recursive: true });
     mkdirSync(join(folder, 'dist'), { recursive: true });
     writeFileSync(join(folder, 'dist/main.js'), "import '../program/main.js';\n");
   }
@@ -113,50 +92,6 @@ if (import.meta.filename === process.argv[1] && process.argv.includes('--folder'
   }
 }
 
-function assemble({ name: packageName }, folder) {
-  const names = withImported(packageName);
-  for (const name of names) {
-    const { folder: from, manifest } = packages.get(name);
-    const place = join(folder, placeOf(name, packageName));
-    for (const part of run.filter((part) => existsSync(join(from, part)))) {
-      const filter = (path) => !notRun.test(path);
-      cpSync(join(from, part), join(place, part), { recursive: true, filter });
-    }
-    const { version, type } = manifest;
-    writeFileSync(join(place, 'package.json'), JSON.stringify({ name, version, type }));
-  }
-  cpSync('LICENSE', join(folder, 'LICENSE'));
-
-  for (const name of readdirSync(folder, { recursive: true })) {
-    if (!/\.(js|d\.ts)$/.test(name)) continue;
-    const path = join(folder, name);
-    const text = readFileSync(path, 'utf8')
-      .replace(/^\/\/# sourceMappingURL=.*\n?/m, '')
-      .replace(ownImports, (_, imported, entry) => {
-        const exported = packages.get(imported).manifest.exports[`.${entry}`];
-        const file = exported.default ?? exported;
-        const target = relative(dirname(name), join(placeOf(imported, packageName), file));
-        return target.startsWith('.') ? target : `./${target}`;
-      });
-    writeFileSync(path, text);
-  }
-}
-
-/** Removes the modules from an assembled package, which leaves the page and the proto files. */
-function removeModules(folder) {
-  const isModule = (name) =>
-    /(\.js|\.d\.ts|\.bin|package\.json)$/.test(name) && !name.includes('/static/');
-  const prune = (path) => {
-    for (const each of readdirSync(path, { withFileTypes: true })) {
-      const inner = join(path, each.name);
-      if (each.isDirectory()) prune(inner);
-      else if (isModule(relative(folder, inner))) rmSync(inner);
-    }
-    if (readdirSync(path).length === 0) rmSync(path, { recursive: true });
-  };
-  for (const part of ['dist', 'lib']) prune(join(folder, part));
-}
-
 /** A package's README. Its samples import the published name, and its links lead to the site or else into the package. */
 function publishedReadme(source, name, folder) {
   // In the repository, samples import the client from `herald/client`.
@@ -167,9 +102,10 @@ function publishedReadme(source, name, folder) {
   return withOutsideLinks(page, source, homepage);
 }
 
-/** Where a package is in another one's tarball. */
-function placeOf(name, within) {
-  return name === within ? '' : join('lib', basename(packages.get(name).folder));
+/** Where a workspace's file is in the tarball of `source`: `packages/wire/x` is `lib/wire/x`, and its own `x` is `x`. */
+function placeIn(source, file) {
+  const [group, workspace, ...rest] = relative('.', file).split('/');
+  return join(group, workspace) === source ? join(...rest) : join('lib', workspace, ...rest);
 }
 
 /** `main`, `types` and `typesVersions` are for tools that ignore `exports`, such as TypeScript with `module: commonjs`. */
@@ -195,31 +131,14 @@ function publishedManifest({ scripts, devDependencies, files, exports, ...manife
   };
 }
 
-/** The `exports` that have types, as `index`, `testing` and so on. `herald/client` is `@herald/client`. */
-function libraryEntries({ name: within }) {
-  const entriesOf = (name, prefix) =>
-    Object.entries(packages.get(name).manifest.exports)
+/** A workspace's `exports` that have types, as `index`, `testing` and so on, or as `PREFIX`, `PREFIX/testing`. */
+function libraryEntries(source, prefix) {
+  return Object.fromEntries(
+    Object.entries(readManifest(source).exports)
       .filter(([, files]) => files.types !== undefined)
       .map(([entry, files]) => [
         join(prefix, entry).replace(/^\.$/, 'index'),
-        mapValues(files, (path) => join(placeOf(name, within), path)),
-      ]);
-  const client = '@herald/client';
-  const ofClient = within === client ? [] : entriesOf(client, 'client');
-  return Object.fromEntries([...entriesOf(within, ''), ...ofClient]);
-}
-
-/** Optional peer dependencies, which users install for some entries. */
-function optionalPeers({ name }) {
-  const parts = [...withImported(name)].map((part) => packages.get(part).manifest);
-  return Object.assign({}, ...parts.map((part) => part.peerDependencies));
-}
-
-/** The package and all of this repository that it imports, directly or not. */
-function withImported(name, found = new Set()) {
-  if (!packages.has(name) || found.has(name)) return found;
-  found.add(name);
-  for (const next of Object.keys(packages.get(name).manifest.dependencies ?? {}))
-    withImported(next, found);
-  return found;
+        mapValues(files, (path) => resolve(source, path)),
+      ]),
+  );
 }
