@@ -28,9 +28,15 @@ const layers = [
 const usesGrpc = /^(wire|member|client|elector|gossip-node|lab|bench|integration-tests)$/;
 const usesEtcd = /^(elector|bench|integration-tests)$/;
 
+const noNode = {
+  regex: '^@herald/gossip-node',
+  message:
+    "Only the elector's command/ may import gossip-node. Shared code belongs in packages/member.",
+};
+
 /** The rules for what each package may import. */
 const arrows = layers.flatMap((layer, level) =>
-  layer.map((name) => {
+  layer.flatMap((name) => {
     const above = layers.slice(0, level).flat();
     const patterns = [
       {
@@ -54,18 +60,23 @@ const arrows = layers.flatMap((layer, level) =>
     if (!usesEtcd.test(name)) {
       patterns.push({ regex: '^etcd3', message: `${name} does not speak to etcd.` });
     }
-    return {
+    const block = (more = []) => ({
       files: [`**/${name}/{src,simulation}/**/*.{ts,tsx}`],
-      rules: { '@typescript-eslint/no-restricted-imports': ['error', { patterns }] },
-    };
+      rules: {
+        '@typescript-eslint/no-restricted-imports': ['error', { patterns: [...patterns, ...more] }],
+      },
+    });
+    return name === 'elector'
+      ? [block(), { ...block([noNode]), ignores: ['**/src/command/**'] }]
+      : block();
   }),
 );
 
 /** Optional features: folders that all other code of their package enters through `index.ts`. */
 const rooms = {
   'packages/client': ['grpc-native', 'memory'],
-  'packages/member': ['tls'],
-  'services/gossip-node': ['dns', 'http', 'metrics', 'page', 'xds'],
+  'packages/member': ['metrics', 'tls'],
+  'services/gossip-node': ['dns', 'http', 'page', 'xds'],
   'services/elector': ['guard', 'history', 'http', 'jobs', 'last-will', 'lineage', 'memory', 'run'],
 };
 

@@ -4,7 +4,7 @@
  */
 import { takeObject } from '@herald/core';
 import type { Warn } from '@herald/core';
-import { register } from '@herald/gossip-node/metrics';
+import { register } from '@herald/member/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
 import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';

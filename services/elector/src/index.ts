@@ -24,7 +24,7 @@ export type {
   GuardMiddleware,
   GuardMiddlewareOptions,
 } from './guard/index.ts';
-export type { MetricsRegistry } from '@herald/gossip-node/metrics';
+export type { MetricsRegistry } from '@herald/member/metrics';
 export type { TokenLike, WholeNumber } from '@herald/core';
 export {
   createRecordSigner,

@@ -1,12 +1,6 @@
 /** The metrics of an elector, the same for `herald elector` and for a program's own registry. */
 import type { ElectionName, HeldRecord } from '@herald/core';
-import {
-  exposeKeys,
-  exposeMember,
-  LeaderMeter,
-  Metrics,
-  samplesOf,
-} from '@herald/gossip-node/metrics';
+import { exposeKeys, exposeMember, LeaderMeter, Metrics, samplesOf } from '@herald/member/metrics';
 import type { Credentials, EtcdMaterial } from '@herald/wire';
 import type { Candidacy } from './candidacy.ts';
 import type { Elector } from './elector.ts';

@@ -1,5 +1,5 @@
 /** The options of `createElector`. `settings.ts` validates them and fills in the defaults. */
-import type { MetricsRegistry } from '@herald/gossip-node/metrics';
+import type { MetricsRegistry } from '@herald/member/metrics';
 import type { MemberObserver } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 import type { HealthCheck } from '../campaign/health.ts';

@@ -27,7 +27,7 @@ import {
   takeYesNo,
 } from '@herald/core';
 import type { Address, ClusterName, ElectionName, NodeId, Random, Take, Warn } from '@herald/core';
-import { registryMethods } from '@herald/gossip-node/metrics';
+import { registryMethods } from '@herald/member/metrics';
 import { defaultNodeId, processNodeId } from '@herald/member';
 import {
   parseListenAddress,

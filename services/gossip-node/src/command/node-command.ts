@@ -2,6 +2,7 @@
 import { checkLabels, InvalidValueError, limits } from '@herald/core';
 import type { MemberLabels } from '@herald/core';
 import { nodeWatchesMax } from '@herald/member';
+import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '@herald/member/metrics';
 import {
   aborted,
   defineCommand,
@@ -28,7 +29,6 @@ import {
   memberOptions,
   takeMemberAddresses,
 } from './member-options.ts';
-import { exposeKeys, exposeMember, LeaderMeter, Metrics, register } from '../metrics/index.ts';
 import { openSecurity } from './security.ts';
 import { serveDns, serveHttp, startError } from './serve.ts';
 import { countXdsAnswers, servePlainXds, xdsListenOption } from './serve-xds.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { memberState, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { HeldRecord, LeaderRecord, MemberStatus, MemberView } from '@herald/core';
-import { claim, vacancy } from '../test-support/held-records.ts';
+import { claim, vacancy } from '@herald/member/test-support';
 import { Timeline } from './timeline.ts';
 import type { TimelineEvent } from './timeline.ts';
 

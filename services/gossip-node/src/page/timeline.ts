@@ -6,7 +6,7 @@
 import type { ElectionName, HeldRecord, MemberView, Version } from '@herald/core';
 import { limits } from '@herald/core';
 import { dropOldest } from '@herald/member';
-import { LeaderSilence } from '../leader-silence.ts';
+import { LeaderSilence } from '@herald/member/metrics';
 
 const entriesMax = 200;
 /** Members named in a shared event. Further ones are only counted. */

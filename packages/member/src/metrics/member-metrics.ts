@@ -2,7 +2,8 @@
  * Metrics of any member, elector or node: known members, cost of links, refusals. The member does the counting, and a
  * scrape copies the values.
  */
-import type { Member, MemberStats } from '@herald/member';
+import type { Member } from '../member.ts';
+import type { MemberStats } from '../stats.ts';
 import { samplesOf } from './metrics.ts';
 import type { Metrics } from './metrics.ts';
 

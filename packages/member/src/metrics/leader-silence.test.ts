@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderSilence } from './leader-silence.ts';
-import { claim, vacancy } from './test-support/held-records.ts';
+import { claim, vacancy } from '../test-support/held-records.ts';
 
 test('a gap counts from the last own record, although another elector has vouched since', () => {
   const silence = new LeaderSilence();

@@ -1,9 +1,9 @@
 /** Metrics of the leaders that this member knows, and of the news from which it learnt of them. */
 import { ageMs, limits, validForMs } from '@herald/core';
 import type { ElectionName, HeldRecord } from '@herald/core';
-import { dropOldest } from '@herald/member';
-import type { Member } from '@herald/member';
-import { LeaderSilence } from '../leader-silence.ts';
+import type { Member } from '../member.ts';
+import { dropOldest } from '../oldest.ts';
+import { LeaderSilence } from './leader-silence.ts';
 import type { Metrics } from './metrics.ts';
 
 /** Spanning trees are shallow, so the buckets are narrow. */
