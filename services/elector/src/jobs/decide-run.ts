@@ -126,11 +126,14 @@ export function decideRun(
   const [dueMs, nextMs] = [schedule.latest(nowMs), schedule.next(nowMs)];
   if (typeof duty === 'object') return { do: 'wait', untilMs: nextMs };
   const record = recordFor(held, self, nowMs);
+  const misdated = findMisdated(
+    last,
+    isOnHold ? undefined : startOf(record, orders),
+    schedule,
+    nowMs,
+  );
+  if (misdated !== undefined) return { do: 'refuse', last: misdated };
   const standing = last === undefined ? 'past' : standingOf(last, schedule, nowMs);
-  if (last !== undefined && standing === 'future') return { do: 'refuse', last };
-  const startedMs = startOf(record, orders) ?? -Infinity;
-  if (!isOnHold && isMisdated(startedMs, schedule, nowMs))
-    return { do: 'refuse', last: { dueMs: startedMs } };
   const isFree = !isOnHold && dueMs >= (orders.release?.atMs ?? -Infinity);
   if (isFree && dueMs >= record.sinceMs && standing === 'past') {
     return { do: 'claim', record: withRun(record, self, { dueMs, attempt: 1 }, nowMs) };
@@ -216,9 +219,16 @@ export function startOf({ hasBegun, sinceMs }: JobRecord, { release }: Orders): 
   return Math.max(hasBegun === true ? sinceMs : 0, release?.atMs ?? 0) || undefined;
 }
 
-/** Whether a start lies so far ahead that a clock must be wrong, and suppresses a run. */
-export function isMisdated(startedMs: number, schedule: DueTimes, nowMs: number): boolean {
-  return startedMs > nowMs + clockErrorMsMax && startedMs > schedule.next(nowMs);
+/** The last run, or else the start, if it lies so far ahead that a clock must be wrong, and suppresses a run. */
+export function findMisdated(
+  last: Misdated | undefined,
+  startedMs: number | undefined,
+  schedule: DueTimes,
+  nowMs: number,
+): Misdated | undefined {
+  if (last !== undefined && standingOf(last, schedule, nowMs) === 'future') return last;
+  if (startedMs === undefined || startedMs <= nowMs + clockErrorMsMax) return undefined;
+  return startedMs > schedule.next(nowMs) ? { dueMs: startedMs } : undefined;
 }
 
 function withRun<Kept extends JobRecord | Orders>(

@@ -6,7 +6,7 @@
  */
 import type { ElectionName } from '@herald/core';
 import type { JobInfo } from '@herald/wire';
-import { futureRunError, isMisdated, standingOf } from './decide-run.ts';
+import { findMisdated, futureRunError } from './decide-run.ts';
 import { noOrders } from './orders.ts';
 import type { Orders } from './orders.ts';
 import type { JobRecord } from './record.ts';
@@ -40,11 +40,9 @@ export function describeMisdating(election: ElectionName, job: JobInfo, nowMs: n
     runs.findLast(({ orderedBy }) => orderedBy === undefined) ?? {};
   if (hold !== undefined || Math.max(dueMs, startedMs) <= nowMs) return '';
   const schedule = scheduleOf(job);
-  if (schedule === undefined) return '';
-  if (by !== undefined && standingOf({ dueMs }, schedule, nowMs) === 'future')
-    return futureRunError(election, { by, dueMs }, nowMs).message;
-  if (!isMisdated(startedMs, schedule, nowMs)) return '';
-  return futureRunError(election, { dueMs: startedMs }, nowMs).message;
+  const last = by === undefined ? undefined : { by, dueMs };
+  const misdated = schedule && findMisdated(last, startedMs, schedule, nowMs);
+  return misdated === undefined ? '' : futureRunError(election, misdated, nowMs).message;
 }
 
 function scheduleOf({
