@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { clientLimits } from '@herald/client';
 import { limits } from '@herald/core';
 import { electorLimits } from '@herald/elector/command';
-import { formatDurationMs, processLimits } from '@herald/program';
+import { processLimits } from '@herald/program';
 import { certificatesMax, keyFileBytesMax, trustedKeysMax } from '@herald/wire';
 import { format } from 'prettier';
 import { showCluster } from '../integration-tests/dist/test-support/shown-cluster.js';
@@ -15,7 +15,7 @@ import { createProgram } from '../packages/cli/dist/program.js';
 import { flagName, valueName } from '../packages/program/dist/command.js';
 import { peerLimits } from '../packages/member/dist/admission.js';
 import { exitCodeHelp } from '../packages/program/dist/process-error.js';
-import { withLogOptions } from '../packages/program/dist/log/service-logger.js';
+import { optionsByCommand } from './options.mjs';
 import { describeErrorCodes, describeLibraries } from './reference-of-libraries.mjs';
 
 const page = 'docs/REFERENCE.md';
@@ -34,7 +34,7 @@ export async function generate(metrics) {
   const [written] = readFileSync(page, 'utf8').split(marker);
   const sections = {
     Commands: table(['command', 'what it does'], commands()),
-    'Options and variables': await options(),
+    'Options and variables': options(),
     'Exit codes': table(['code', 'meaning'], exitCodes()),
     Metrics: table(['metric', 'type', 'labels', 'who', 'meaning'], rowsOf(metrics)),
     Limits: table(['what', 'limit'], Object.entries(limitRows)),
@@ -70,12 +70,10 @@ const commands = () =>
   program.commands.map(({ name, summary }) => [code(`herald ${name}`), inCell(summary)]);
 
 /** Each option once, with the commands that have it. */
-async function options() {
+function options() {
   const found = new Map();
-  for (const { name, load } of program.commands) {
-    const command = await load();
-    const { options } = command.service === undefined ? command : withLogOptions(command);
-    for (const option of Object.values(options)) {
+  for (const [name, options] of optionsByCommand) {
+    for (const option of options) {
       const { description, env, flag } = option;
       const fallback = [option.default ?? []].flat().join(',');
       const about = [code(flag), env ? code(env) : ''];
@@ -159,9 +157,12 @@ const limitRows = {
   'new links from one address, and messages on one link': `${rate(peerLimits.linksOpened)}, and ${rate(peerLimits.framesPerLink)}`,
   'values of a repeatable flag': `${count(processLimits.listItemsMax)}, but as many elections as an elector may have`,
   'seeds, and patterns in `allowTargets`, of one client': `${clientLimits.seedsMax}, and ${clientLimits.allowTargetsMax}`,
-  '`--ttl`': `${formatDurationMs(electorLimits.ttlSecondsMin * 1_000)} to ${formatDurationMs(electorLimits.ttlSecondsMax * 1_000)}, in whole seconds`,
-  '`--priority`': `0 to ${electorLimits.priorityMax}`,
-  '`--preempt-delay`': `${formatDurationMs(electorLimits.preemptDelayMsMin)} to ${formatDurationMs(electorLimits.preemptDelayMsMax)}`,
+  ...Object.fromEntries(
+    [...optionsByCommand.values()]
+      .flat()
+      .filter(({ limit }) => limit !== undefined)
+      .map((option) => [code(flagName(option)), option.limit]),
+  ),
 };
 
 if (import.meta.url === pathToFileURL(process.argv[1]).href) {

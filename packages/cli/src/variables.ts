@@ -1,7 +1,5 @@
-/**
- * Every environment variable of `herald`. They are listed here because a running command does not
- * load the other commands, and so cannot see their options. A test keeps the list complete.
- */
+/** Every environment variable of `herald`. */
+import { optionVariables } from './option-variables.js';
 
 /** `herald run` and `herald once` set these for their command, which may call `herald` in turn. */
 const setForCommands = 'ATTEMPT DUE EPOCH LINEAGE';
@@ -12,14 +10,7 @@ const setByUnits = 'SYSTEMD';
 /** Users export these for `docker-compose.yml`, in the shell in which they run `herald`. */
 const ofCompose = 'HTTP_PORT PORT PORT_PREFIX';
 
-const ofOptions = `
-  ADDRESS ADDRESS_MAP ADVERTISE ALLOW_FOREIGN CHECK CLUSTER CONFIG CONNECTIONS_PER_ADDRESS_MAX DNS_LISTEN ELECTION ELECTOR
-  ETCD ETCD_CA ETCD_CERT ETCD_KEY ETCD_PASSWORD_FILE ETCD_USERNAME ETCD_WAIT FANOUT FINISH_TIMEOUT HTTP_LISTEN
-  ID INSECURE JOIN KEYS KILL_MODE LAST_WILL LISTEN LOG_FORMAT LOG_LEVEL METADATA NO_WAIT PREEMPT_DELAY PREFIX PRIORITY
-  RESTART RETRY SCHEDULE SIGNING_KEY STANDBY START_TIMEOUT STATE STOP_DELAY STOP_TIMEOUT TIMEZONE TLS_CA
-  TLS_CERT TLS_KEY TRUSTED_KEYS TTL WAIT WATCHES_MAX XDS_LISTEN ZONE`;
-
-export const variables: readonly string[] =
-  `${setForCommands} ${setByUnits} ${ofCompose} ${ofOptions}`
-    .split(/\s+/)
-    .map((name) => `HERALD_${name}`);
+export const variables: readonly string[] = `${setForCommands} ${setByUnits} ${ofCompose}`
+  .split(' ')
+  .map((name) => `HERALD_${name}`)
+  .concat(optionVariables);

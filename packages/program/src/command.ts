@@ -22,6 +22,8 @@ interface OptionEntry {
   readonly description: string;
   /** Heading in `--help`; default: `Options`. */
   readonly group?: string;
+  /** The accepted values, for the table of limits in the reference: `1s to 1h`. */
+  readonly limit?: string;
   /** The value never appears in a message. */
   readonly secret?: boolean;
 }

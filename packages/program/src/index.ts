@@ -1,5 +1,5 @@
 /** The parts of every command: options, start and end, errors. */
-export { defineCommand, defineOptions, problemsIn } from './command.ts';
+export { defineCommand, defineOptions, flagName, problemsIn } from './command.ts';
 export type {
   Command,
   CommandContext,

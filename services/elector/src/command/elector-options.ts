@@ -8,6 +8,8 @@ import {
 import {
   defineOptions,
   durationMs,
+  flagName,
+  formatDurationMs,
   keyValues,
   listOf,
   onOff,
@@ -21,11 +23,19 @@ import {
 import type { OptionProblem, ParsedOptions } from '@herald/program';
 import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions } from '../options/options.ts';
-import { parseElection, takeSettings } from '../options/settings.ts';
+import { parseElection, ranges, takeSettings } from '../options/settings.ts';
 import type { GivenOptions } from '../options/settings.ts';
 import { etcdOptions, etcdProblems } from './etcd-options.ts';
 import { parseServiceCheck } from './service-check.ts';
 
+/** The schema and the documented limit of a duration, from the range that `createElector` accepts. */
+function durationIn({ min, max }: { min: number; max: number }, unitMs = 1) {
+  const [minMs, maxMs] = [min * unitMs, max * unitMs];
+  const limit = `${formatDurationMs(minMs)} to ${formatDurationMs(maxMs)}`;
+  return { schema: durationMs({ minMs, maxMs }), limit };
+}
+
+const ttl = durationIn(ranges.ttlSeconds, 1_000);
 const wholeSeconds = 'must be whole seconds, because etcd counts leases in seconds';
 
 const electionsOption = defineOptions({
@@ -62,10 +72,8 @@ export const campaignOptions = defineOptions({
   ttlMs: {
     flag: '--ttl <duration>',
     env: 'HERALD_TTL',
-    schema: durationMs({
-      minMs: electorLimits.ttlSecondsMin * 1_000,
-      maxMs: electorLimits.ttlSecondsMax * 1_000,
-    }).refine((ms) => ms % 1_000 === 0, wholeSeconds),
+    schema: ttl.schema.refine((ms) => ms % 1_000 === 0, wholeSeconds),
+    limit: `${ttl.limit}, in whole seconds`,
     default: `${defaults.ttlSeconds}s`,
     description: 'Lease time: a leader whose machine fails is replaced after it',
     group: 'Election',
@@ -73,7 +81,8 @@ export const campaignOptions = defineOptions({
   priority: {
     flag: '--priority <number>',
     env: 'HERALD_PRIORITY',
-    schema: wholeNumber({ min: 0, max: electorLimits.priorityMax }),
+    schema: wholeNumber(ranges.priority),
+    limit: `${ranges.priority.min} to ${ranges.priority.max}`,
     default: String(defaults.priority),
     description: 'The elector with the highest priority is preferred: others hand over to it',
     group: 'Election',
@@ -81,10 +90,7 @@ export const campaignOptions = defineOptions({
   preemptDelayMs: {
     flag: '--preempt-delay <duration>',
     env: 'HERALD_PREEMPT_DELAY',
-    schema: durationMs({
-      minMs: electorLimits.preemptDelayMsMin,
-      maxMs: electorLimits.preemptDelayMsMax,
-    }),
+    ...durationIn(ranges.preemptDelayMs),
     default: `${defaults.preemptDelayMs / 60_000}m`,
     description:
       'While this elector leads: how long one with a higher priority must have been on standby before it takes over',
@@ -209,21 +215,18 @@ export function toElectorOptions(
   };
 }
 
-/** The flags for those fields of `ElectorOptions` that have another name on the command line. */
-const flags: readonly (readonly [RegExp, string])[] = [
-  [/^elections\..*\.metadata/, '--metadata'],
-  [/^elections/, '--election'],
-  [/^tls/, '--tls-cert'],
-  [/^trustedKeys/, '--trusted-keys'],
-  [/^signingKey/, '--signing-key'],
-  [/^ttlSeconds/, '--ttl'],
-  [/^preemptDelayMs/, '--preempt-delay'],
-];
+/** The fields of `ElectorOptions` whose option has another name. */
+const optionNames = new Map([
+  ['tls', 'tlsCert'],
+  ['ttlSeconds', 'ttlMs'],
+]);
+const optionsByName = new Map(Object.entries(electorOptions));
 
 /** The flag that sets a field, such as `elections.payments`. */
 export function flagOf(field: string, options: CampaignCommandOptions): string {
-  const flag =
-    flags.find(([fields]) => fields.test(field))?.[1] ?? `--${field.replace(/\W.*/, '')}`;
+  const name = /^elections\..*\.metadata/.test(field) ? 'metadata' : field.replace(/\W.*/, '');
+  const option = optionsByName.get(optionNames.get(name) ?? name);
+  const flag = option === undefined ? `--${name}` : flagName(option);
   // `herald run` has one election, and a flag of its own for the address.
   return flag === '--election' && 'address' in options ? '--address' : flag;
 }

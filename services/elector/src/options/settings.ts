@@ -2,7 +2,7 @@
  * Validates an elector's options, and fills in the defaults. Both the library and the commands use
  * this, so they accept and refuse the same values.
  */
-import { harmlessLogger } from '@herald/wire';
+import { harmlessLogger, optionCheck } from '@herald/wire';
 import {
   ifAny,
   ifGiven,
@@ -45,12 +45,11 @@ import type { Clock } from '../time/clock.ts';
 import { defaults, electorLimits } from '../config.ts';
 import type { ElectionOptions, ElectorOptions, EtcdOptions } from './options.ts';
 import { describeTrouble } from '../errors.ts';
-import type { OpenChannel } from '../etcd/channel.ts';
+import type { EtcdTls, OpenChannel } from '../etcd/channel.ts';
 import type { EtcdAccess } from '../etcd/connection.ts';
 import type { StateDisk } from '../lineage/index.ts';
 import type { Meter } from '../report/meter.ts';
 import { isPlainObject } from '../etcd/stored-json.ts';
-import { checkOptionNames } from './option-names.ts';
 
 /** The options as programs pass them, so any field may be undefined. */
 export type GivenOptions = {
@@ -187,7 +186,7 @@ export function takeSettings(
 
 const loggerMethods = ['child', 'debug', 'error', 'info', 'warn'];
 
-const ranges = {
+export const ranges = {
   ttlSeconds: { min: electorLimits.ttlSecondsMin, max: electorLimits.ttlSecondsMax },
   priority: { min: 0, max: electorLimits.priorityMax },
   preemptDelayMs: { min: electorLimits.preemptDelayMsMin, max: electorLimits.preemptDelayMsMax },
@@ -290,4 +289,59 @@ function refusedAs<T>(field: string, read: () => T): T {
   } catch (error) {
     throw new InvalidValueError(field, describeTrouble(error));
   }
+}
+
+const checkElector = optionCheck<ElectorOptions>('createElector', {
+  elections: true,
+  id: true,
+  cluster: true,
+  etcd: true,
+  listen: true,
+  advertise: true,
+  join: true,
+  prefix: true,
+  ttlSeconds: true,
+  priority: true,
+  preemptDelayMs: true,
+  health: true,
+  allowForeign: true,
+  stopTimeoutMs: true,
+  handleSignals: true,
+  lastWill: true,
+  state: true,
+  signal: true,
+  logger: true,
+  metrics: true,
+  observer: true,
+  keys: true,
+  tls: true,
+  trustedKeys: true,
+  signingKey: true,
+  insecure: true,
+});
+const checkElection = optionCheck<ElectionOptions>('elections', {
+  name: true,
+  address: true,
+  metadata: true,
+});
+const checkEtcd = optionCheck<EtcdOptions>('etcd', {
+  endpoints: true,
+  tls: true,
+  user: true,
+  callTimeoutMs: true,
+  waitMs: true,
+});
+const checkEtcdTls = optionCheck<EtcdTls>('etcd.tls', { ca: true, cert: true, key: true });
+
+/** Warns about unknown options. */
+function checkOptionNames(
+  options: { readonly elections?: unknown; readonly etcd?: unknown },
+  warn: Warn,
+): void {
+  const { elections, etcd } = options;
+  checkElector(options, warn);
+  if (Array.isArray(elections)) for (const each of elections) checkElection(each, warn);
+  if (!isPlainObject(etcd) || etcd instanceof URL) return;
+  checkEtcd(etcd, warn);
+  checkEtcdTls(etcd['tls'], warn);
 }

@@ -1,0 +1,151 @@
+/**
+ * Lists all commands of `herald`. Each command is loaded only when it is needed, because commands
+ * import the libraries for gRPC, etcd and HTTP.
+ */
+import type { ListedCommand } from '@herald/program';
+import type { Asking } from './ask/asking.ts';
+import { completionCommand } from './completion.ts';
+
+export function listCommands(given?: Asking): readonly ListedCommand[] {
+  const asking = async () => given ?? (await import('./ask/asking.ts')).overGrpc;
+  const commands: readonly ListedCommand[] = [
+    ...inGroup('Run', [
+      {
+        name: 'elector',
+        summary: 'stand for election on behalf of the service beside it',
+        load: async () => (await import('@herald/elector/command')).electorCommand,
+      },
+      {
+        name: 'run',
+        summary: 'run a command only on the replica that leads',
+        load: async () => (await import('@herald/elector/command')).runCommand,
+      },
+      {
+        name: 'once',
+        summary: 'run a crontab command on one machine',
+        load: async () => (await import('@herald/elector/command')).onceCommand,
+      },
+      {
+        name: 'node',
+        summary: 'know the leaders, and answer clients on this machine',
+        load: async () => (await import('@herald/gossip-node/command')).nodeCommand,
+      },
+      {
+        name: 'dev',
+        summary: 'start a whole cluster on this machine, to watch and to break',
+        load: async () => (await import('@herald/lab')).devCommand,
+      },
+    ]),
+    ...inGroup('Look', [
+      {
+        name: 'status',
+        summary: 'show the whole cluster, and what is wrong',
+        load: async () => (await import('./status/status.ts')).statusCommand(await asking()),
+      },
+      {
+        name: 'top',
+        summary: 'show the same, live',
+        load: async () => (await import('./status/top.ts')).topCommand(await asking()),
+      },
+      {
+        name: 'doctor',
+        summary: 'check this machine, and show remedies',
+        load: async () => (await import('./doctor/doctor.ts')).doctorCommand(await asking()),
+      },
+      {
+        name: 'leader',
+        summary: 'show who leads an election',
+        load: async () => (await import('./ask/leader.ts')).leaderCommand(await asking()),
+      },
+      {
+        name: 'watch',
+        summary: 'show who leads, and each change',
+        load: async () => (await import('./ask/leader.ts')).watchCommand(await asking()),
+      },
+      {
+        name: 'history',
+        summary: 'show the last leaders of an election, and why they ended',
+        load: async () => (await import('./ask/history.ts')).historyCommand(await asking()),
+      },
+      {
+        name: 'runs',
+        summary: 'show when a job is due, and how its last runs ended',
+        load: async () => (await import('./ask/runs.ts')).runsCommand(await asking()),
+      },
+      {
+        name: 'members',
+        summary: 'list the members',
+        load: async () => (await import('./ask/members.ts')).membersCommand(await asking()),
+      },
+      {
+        name: 'links',
+        summary: 'list the links of a member, with their speed',
+        load: async () => (await import('./ask/members.ts')).linksCommand(await asking()),
+      },
+      {
+        name: 'convergence',
+        summary: 'count the members that know the newest leader',
+        load: async () => (await import('./ask/convergence.ts')).convergenceCommand(await asking()),
+      },
+      {
+        name: 'trace',
+        summary: 'show how the last change of leader reached each member',
+        load: async () => (await import('./ask/convergence.ts')).traceCommand(await asking()),
+      },
+    ]),
+    ...inGroup('Act', [
+      {
+        name: 'step-down',
+        summary: 'hand the leadership to a standby',
+        load: async () => (await import('./ask/elector.ts')).stepDownCommand(await asking()),
+      },
+      {
+        name: 'pause',
+        summary: 'keep an elector out of all elections, for maintenance',
+        load: async () => (await import('./ask/elector.ts')).pauseCommand(await asking()),
+      },
+      {
+        name: 'resume',
+        summary: 'let a paused elector take part again',
+        load: async () => (await import('./ask/elector.ts')).resumeCommand(await asking()),
+      },
+      {
+        name: 'lineage raise',
+        summary: 'continue after etcd was restored, wiped or replaced',
+        load: async () => (await import('./ask/lineage.ts')).raiseLineageCommand(await asking()),
+      },
+    ]),
+    ...inGroup('Keys and setup', [
+      {
+        name: 'certs',
+        summary: 'make certificates and keys for a cluster',
+        load: async () => (await import('@herald/certs')).certsCommand,
+      },
+      {
+        name: 'keys new',
+        summary: 'make a pair of keys for signing records',
+        load: async () => (await import('./keys.ts')).keysNewCommand,
+      },
+      {
+        name: 'keys show',
+        summary: 'show the ids of keys in files',
+        load: async () => (await import('./keys.ts')).keysShowCommand,
+      },
+      {
+        name: 'use',
+        summary: 'remember which cluster to look at and act on',
+        load: async () => (await import('./use.ts')).useCommand,
+      },
+      {
+        name: 'completion',
+        summary: 'print a script that completes commands in bash, zsh or fish',
+        load: () => Promise.resolve(completionCommand(commands)),
+      },
+    ]),
+  ];
+  return commands;
+}
+
+function inGroup(group: string, commands: readonly ListedCommand[]): readonly ListedCommand[] {
+  return commands.map((command) => ({ ...command, group }));
+}
