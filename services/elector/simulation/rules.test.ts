@@ -102,6 +102,16 @@ test('P2.4: a record that etcd contradicts ends the leadership at once, and the 
   await never(world, 'a accepts that etcd again', () => !refuses(a));
 });
 
+test('P1.4: no renewal counts at another etcd, although that has the lease and the key', async () => {
+  const { world, a } = await loneLeader();
+  const { model } = world.etcd;
+  // Without a watch, only a renewal reads.
+  a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
+  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  await world.until('a ends', () => !leads(a), world.ttlMs / 3);
+  assert.ok(refuses(a));
+});
+
 test('P2.4: an elector that refuses etcd publishes nothing', async () => {
   const { world, a } = await loneLeader();
   const { model } = world.etcd;

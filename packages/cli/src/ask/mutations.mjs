@@ -54,4 +54,9 @@ export const lists = [
       ],
     ],
   },
+  {
+    file: 'asking.ts',
+    tests: ['./reach'],
+    edits: [['K3', 'a command drops pinnedTo', 'tls, pinnedTo })', 'tls })']],
+  },
 ];

@@ -10,7 +10,7 @@ import { runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd, takeFreePorts, TcpBalancer } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
-import { overGrpc } from './asking.ts';
+import { connect, overGrpc } from './asking.ts';
 
 const host = '127.0.0.1';
 const call = { timeoutMs: patienceMs };
@@ -103,7 +103,7 @@ test('K3: behind a balancer, an order reaches the elector that it names', async 
 });
 
 const pinned = (elector: string, pinnedTo: string) =>
-  createOperator({ elector, transport: overGrpc.transport({ insecure: true, pinnedTo }) });
+  createOperator({ elector, transport: connect(overGrpc, { insecure: true }).pinnedTo(pinnedTo) });
 
 test('K3: an elector refuses a request that names another', async () => {
   await using one = await start('named', 'one', 1);

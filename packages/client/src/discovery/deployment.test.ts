@@ -77,6 +77,21 @@ for (const nodes of [1, 2, 10]) {
   });
 }
 
+for (const behaviour of ['refuses', 'hangs'] as const) {
+  test(`P13.4: an address stays unconfirmed if every member ${behaviour}`, async () => {
+    await using fleet = new Fleet(oneSeed);
+    await fleet.start();
+    const { watched } = fleet;
+    replaceAllBut(fleet, watched, behaviour);
+    await fleet.informedAfterMs(100);
+    fleet.stop(watched, behaviour);
+    const work = () => assert.fail('the work must not run');
+    const call = failureOf(fleet.client.withLeader(work, { minEpoch: 2n, timeoutMs: 2_500 }));
+    await fleet.time.advance(2_500);
+    assert.ok((await call).attempts.some(({ outcome }) => outcome === 'not-listed'));
+  });
+}
+
 for (const awayMs of [2_000, 20_000, 90_000]) {
   test(`P13.2: the only reachable seed is found again after ${awayMs} ms away`, async () => {
     for (const seed of [1, 2, 3]) {

@@ -42,6 +42,12 @@ export const lists = [
         'witnessesMax',
       ],
       ['P13.4', 'a node overrules its witnesses', 'denier ?? ', ''],
+      [
+        'P13.4',
+        'a check that nobody answered confirms an address',
+        'isListed === true',
+        'isListed !== false',
+      ],
     ],
   },
   {
@@ -203,5 +209,10 @@ export const lists = [
         'false',
       ],
     ],
+  },
+  {
+    file: 'search.ts',
+    tests: ['../leader/address-map'],
+    edits: [['P5.1', 'a redirect ignores addressMap', 'targets.routeTo(address) ?? []', 'address']],
   },
 ];

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddressMap } from './address-map.ts';
 import { Targets } from './targets.ts';
+import { claim, fixture } from '../test-support/fixture.ts';
 import { Fleet } from '../test-support/fleet.ts';
 
 test('a map is an object, a Map or a text', () => {
@@ -43,6 +44,22 @@ test('work goes to the mapped address, and allowTargets judges the advertised on
   await using fleet = new Fleet({ addressMap: { [address]: 'near:1' }, allowTargets: [address] });
   await fleet.start();
   assert.equal(await fleet.client.withLeader((leader) => leader.address), 'near:1');
+});
+
+test('a redirect goes to the mapped address', async () => {
+  await using f = fixture({ seeds: ['a:1'], cacheMs: 0, addressMap: { 'b:1': 'near:1' } });
+  const [seed, advertised] = [f.network.at('a:1'), f.network.at('b:1').address];
+  seed.hold(claim(9));
+  seed.members = [advertised];
+  await f.client.getLeader();
+  seed.hold(claim(7));
+  seed.ask = [advertised];
+  f.network.at('near:1').hold(claim(11));
+  const call = f.client.getLeader();
+  await f.clock.advance(1_000);
+  const { redirects, source } = await call;
+  assert.deepEqual([source.endpoint, redirects], ['near:1', 1]);
+  assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== advertised));
 });
 
 test('a key in another letter case is not applied, and causes one warning', (context) => {

@@ -63,6 +63,20 @@ describe('P6.9: among more than ten services', () => {
     assert.deepEqual(linksPushed(bench), []);
   });
 
+  it('P4.3: a copy with another validity or issuer does not replace the record that waits', () => {
+    for (const parts of [{ validityMs: 60_000 }, { issuer: 'e2' }]) {
+      const bench = memberWith(11, 'on the way');
+      const first = record(1, 1);
+      bench.receive(below, push(first), 1_000);
+      bench.take();
+      bench.receive(up, push(record(1, 1, parts)), 1_300);
+      const sent = ofKind(bench.take(), 'send').flatMap(({ frame }) =>
+        frame.kind === 'push' ? frame.sealed : [],
+      );
+      assert.deepEqual(sent, [first, first]);
+    }
+  });
+
   it('a renewal that does not come back goes down after a sixth of the lease, counted from its issue', () => {
     const bench = memberWith(11, 'on the way');
     bench.receive(below, push(record(1, 1), { ageMs: 100 }), 1_100);

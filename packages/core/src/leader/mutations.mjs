@@ -10,6 +10,12 @@ export const lists = [
         ' || !isSameChange(before.sealed.record.version, record.version)',
         '',
       ],
+      [
+        'P4.3',
+        "an aggregated copy replaces a record's validity",
+        ' && validityOf(sealed) === validityOf(slot.held.sealed)',
+        '',
+      ],
       ['P6.9', 'a late renewal waits', 'leftMs < record.validityMs / 2 || ', ''],
       ['P6.9', 'a retraction waits', ' || leftMs > validForMs(held, nowMs)', ''],
       [

@@ -5,7 +5,15 @@ import type { HeldRecord, LeaderRecord, Version } from '@herald/core';
 import { encodeRecord } from '@herald/wire';
 import { fc } from '@herald/testbed/properties';
 import { formatProposal, readProposal } from './candidate.ts';
-import { decide, hasSuccessor, isUrgent, renewalOf, versionOf, vouchedForMs } from './decide.ts';
+import {
+  decide,
+  hasSuccessor,
+  isUrgent,
+  renewalOf,
+  silentInMs,
+  versionOf,
+  vouchedForMs,
+} from './decide.ts';
 import type { OwnKey, ThisElector, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 
@@ -172,10 +180,17 @@ describe('what is published to the tier', () => {
     const before = held('leader', { epoch: 5n });
     assert.equal(does({ revision: 9n, before, deletedAt: 8n }), 'vacancy 0.5.8.0');
     assert.equal(does({ revision: 9n, before }), 'vacancy 0.5.9.0');
+    assert.equal(does({ revision: 9n, before, deletedAt: 5n }), 'vacancy 0.5.9.0');
     assert.equal(does({ revision: 9n, before: held('vacancy', { epoch: 5n, sequence: 7n }) }), '');
   });
 
   test('nothing, while the tier is ahead of the read', () => {
+    const view = viewOf({ revision: 9n, line: [['a', 5n]] });
+    const gossip = held('leader', { epoch: 12n });
+    assert.equal(
+      silentInMs({ self, view, gossip, own: undefined, nowMs: 0, patience: 1 }),
+      Infinity,
+    );
     const now = held('leader', { epoch: 12n });
     assert.equal(does({ revision: 9n, now }), '');
     assert.equal(does({ revision: 9n, line: [['a', 5n]], now }), '');
@@ -198,6 +213,32 @@ describe('what is published to the tier', () => {
     lost({ revision: 9n, line, own: 5n, before: held('leader', { epoch: 12n }) });
   });
 
+  test('P2.4: a refusal names the higher lineage, which a raise has to exceed', () => {
+    const before = held('leader', { epoch: 1n, lineage: 4 });
+    const [step] = stepsOf({ revision: 9n, lineage: 2, before });
+    assert.equal(step?.do === 'refuse' && step.lineage, 4);
+  });
+
+  test('P2.4: leaders are compared by epoch first, and only then by their last change', () => {
+    const before = held('leader', { epoch: 7n });
+    assert.equal(does({ revision: 9n, line: [['a', 5n, 8n]], before }), 'refuse');
+    const changedLate = held('leader', { epoch: 3n, sequence: 8n });
+    assert.equal(does({ revision: 9n, line: [['a', 5n]], before: changedLate }), 'vouch 5');
+  });
+
+  test('P4.3: nothing for a leader that has retracted its record', () => {
+    const before = held('leader', { epoch: 5n });
+    const sealed = encodeRecord({ ...before.sealed.record, validityMs: 0 } as LeaderRecord);
+    assert.equal(does({ revision: 9n, line: [['a', 5n]], before: { ...before, sealed } }), '');
+  });
+
+  test('the leader, if it shares only the id or only the address with this elector', () => {
+    const line: Line = [['me', 5n]];
+    assert.equal(does({ revision: 9n, line }), '');
+    for (const other of [{ id: parseNodeId('b') }, { electorAddress: parseAddress('b:7400') }])
+      assert.equal(does({ revision: 9n, line, self: other }), 'vouch 5');
+  });
+
   test('a higher lineage starts anew', () => {
     const before = held('leader', { epoch: 500n });
     assert.equal(does({ revision: 9n, lineage: 1, before }), '');
@@ -215,6 +256,18 @@ describe('what is published to the tier', () => {
     assert.equal(does({ revision: 9n, self: signing, before }), 'vacancy 0.5.9.0');
     const successor: Line = [['foreign', 7n]];
     assert.equal(does({ revision: 9n, line: successor, self: signing, before }), 'unknown 0.7.7.0');
+    const changed: Line = [['foreign', 5n, 8n]];
+    assert.equal(does({ revision: 9n, line: changed, self: signing, before }), 'unknown 0.5.8.0');
+    const changedLate = held('leader', { epoch: 3n, sequence: 8n });
+    assert.equal(
+      does({ revision: 9n, line, self: signing, before: changedLate }),
+      'unknown 0.5.6.0',
+    );
+    assert.equal(
+      does({ revision: 9n, line, self: { ...signing, allowForeign: true }, before }),
+      'vouch 5',
+    );
+    assert.equal(does({ revision: 9n, line: [['a', 5n]], self: signing }), 'vouch 5');
   });
 
   test('P7.5: a vacancy again, by its issuer, after the signing key was rotated', () => {
@@ -237,6 +290,7 @@ describe('P4.3: vouching for a silent leader', () => {
   test('an elector must have renewed its lease since etcd last gave all leases their full time', () => {
     assert.equal(vouched('a', 60_000, 2_000), 2_000);
     assert.equal(vouched('a', 60_000, 0), 0);
+    assert.deepEqual([vouched('a', 3_999, 2_000), vouched('a', 4_000, 2_000)], [0, 2_000]);
     // A lease that nobody renews: its TTL and etcd's election timeout, from the change of term on.
     const [ttlMs, electionTimeoutMs] = [3_000, 1_000];
     for (let ageMs = 0; ageMs < ttlMs + electionTimeoutMs; ageMs += 100) {
@@ -264,6 +318,7 @@ describe('how soon an elector reads the election after a change', () => {
 
   test('at once when it is the first standby', () => {
     assert.equal(ask(view(three), [1n, 2n], 3n), true);
+    assert.equal(isUrgent([], view([['me', 3n]]), ownKey(3n)), true);
   });
 
   test('at once when no known candidate is left', () => {

@@ -225,6 +225,30 @@ export const lists = [
     ],
   },
   {
+    file: 'election-reader.ts',
+    tests: ['../../simulation/rules'],
+    edits: [
+      [
+        'P1.4',
+        "a renewal's read skips the check of history",
+        'await lineageTracker.verify(\n',
+        'await (async (fetch) => ({ ...(await fetch()), lineage: 0 }))(',
+      ],
+    ],
+  },
+  {
+    file: 'own-keys.ts',
+    tests: ['./own-keys'],
+    edits: [
+      [
+        'P1.4',
+        "a renewal's read takes a re-created key for its own",
+        'heads.get(key)?.createRevision !== epoch',
+        '!heads.has(key)',
+      ],
+    ],
+  },
+  {
     file: 'own-keys.ts',
     tests: ['../../simulation/steadiness'],
     edits: [['P1.4', 'a new key hides a deleted one', 'last.count + created.length', 'last.count']],

@@ -2,43 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName, parseNodeId } from '@herald/core';
 import type { FencingToken } from '@herald/core';
-import { Clock, processClock } from '../time/clock.ts';
 import { callerSilenceMs, linger, lingerMsMax, newsMs, successorWaitMs } from './linger.ts';
+import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
 
 const election = parseElectionName('payments');
 const id = parseNodeId('b');
-
-/** Jumps to its next timer whenever nothing else is left to do. */
-class JumpingClock extends Clock {
-  #atMs = 0;
-  readonly #timers = new Set<{ readonly dueMs: number; readonly then: () => void }>();
-  nowMs = () => this.#atMs;
-  dayMs = () => this.#atMs;
-
-  after(delayMs: number, then: () => void): () => void {
-    const timer = { dueMs: this.#atMs + delayMs, then };
-    this.#timers.add(timer);
-    return () => this.#timers.delete(timer);
-  }
-
-  stall(forMs: number): void {
-    this.#atMs += forMs;
-  }
-
-  /** @returns when `promise` resolved */
-  async runUntil(promise: Promise<void>): Promise<number> {
-    const done = promise.then(() => true);
-    while (!(await Promise.race([done, processClock.sleep(0)]))) {
-      const [next] = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs);
-      assert.ok(next !== undefined, 'it waits for nothing');
-      this.#timers.delete(next);
-      this.#atMs = Math.max(this.#atMs, next.dueMs);
-      next.then();
-    }
-    return this.#atMs;
-  }
-}
 
 function lingerMs({
   led = true,

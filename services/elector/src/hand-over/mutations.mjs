@@ -125,6 +125,18 @@ export const lists = [
         '(elector) => elector.stop()',
         '(elector) => elector.close()',
       ],
+      [
+        'P1.7',
+        "Herald's signal listener is not moved to the front",
+        '      moveToFront(signal);',
+        '',
+      ],
+      [
+        'P1.7',
+        "Herald's signal listener does not stay in front",
+        "process.on('newListener', stayFirst);",
+        '',
+      ],
     ],
   },
   {

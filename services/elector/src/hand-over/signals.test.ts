@@ -1,13 +1,33 @@
 /** SIGTERM starts a planned change in each kind of process that leads. `signals.slow.test.ts` has other listeners too. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { startEtcd, startHerald, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
+import { closeOnSignal } from './signals.ts';
 
 const signalledProgram = fileURLToPath(
   new URL('../test-support/signalled-program.js', import.meta.url),
 );
+
+test("P1.7: Herald's listener runs before those that the program adds earlier or later", async (t) => {
+  const earlier = (): void => undefined;
+  const later = (): void => undefined;
+  const others = process.listeners('SIGTERM');
+  const order = () =>
+    process
+      .listeners('SIGTERM')
+      .filter((each) => !others.includes(each))
+      .map(({ name }) => name);
+  t.after(() => process.off('SIGTERM', earlier).off('SIGTERM', later));
+  process.once('SIGTERM', earlier);
+  t.after(closeOnSignal({ stop: () => Promise.resolve(), hurry: () => undefined }));
+  assert.deepEqual(order(), ['onSignal', 'earlier']);
+  process.prependListener('SIGTERM', later);
+  await nextTurn();
+  assert.deepEqual(order(), ['onSignal', 'later', 'earlier']);
+});
 
 describe('P12: SIGTERM waits for the work', { concurrency: 3 }, () => {
   let etcd: EtcdServer;

@@ -153,6 +153,57 @@ describe('what a leader does about its job', () => {
     assert.equal(decideRun(record(), self, 2 * day, onHold).do, 'wait');
   });
 
+  test('P11.5: a due time at the start or the release is run, and an earlier one is skipped', () => {
+    for (const [atMs, expected] of [
+      [three, 'claim'],
+      [three + 1, 'wait'],
+    ] as const) {
+      const released = { lineage: 1, runs: [], release: { by: 'alice', atMs } };
+      assert.equal(decideRun(record(), me, day, released).do, expected);
+      assert.equal(decideRun({ ...record(), sinceMs: atMs }, me, day).do, expected);
+    }
+  });
+
+  test('P11.6: an order is claimed after a record exists, and not by a leader that runs only due times', () => {
+    const orders = { lineage: 1, runs: [], run: { by: 'alice', atMs: day } };
+    const done = record(run(three, ok));
+    assert.equal(decideRun(done, me, day, orders).do, 'claim');
+    assert.equal(decideRun(undefined, me, day, orders).do, 'write');
+    assert.equal(decideRun(done, { ...me, duty: 'schedule' }, day, orders).do, 'wait');
+  });
+
+  test('a result is written only to the run that this process has begun', () => {
+    const [earlier, own] = [run(three, ok), run(day + three, { attempt: 2 })];
+    const end = { result: 'failed', detail: '', atMs: 2 * day } as const;
+    const results = (begun: Run) =>
+      decide(record(earlier, own), 2 * day, { begun, end }).runs.map(({ result }) => result);
+    assert.deepEqual(results(own), ['ok', 'failed']);
+    for (const other of [{ dueMs: three }, { attempt: 1 }, { epoch: 9n }])
+      assert.deepEqual(results({ ...own, ...other }), ['ok', 'cut-off']);
+  });
+
+  test('P11.8: a new record notes whether its start has passed, and a change of time zone keeps that', () => {
+    const written = (held: JobRecord | undefined, more: Partial<JobLeader>) => {
+      const step = decideRun(held, { ...me, ...more }, day);
+      assert.ok('record' in step);
+      return step.record;
+    };
+    const begun = [day - 1, day, day + 1].map(
+      (sinceMs) => written(undefined, { sinceMs }).hasBegun,
+    );
+    assert.deepEqual(begun, [true, true, undefined]);
+    const held = { ...record(), sinceMs: day + 1, hasBegun: true } as const;
+    const { hasBegun, timezone } = written(held, {
+      schedule: new Schedule('0 3 * * *', 'Asia/Tokyo'),
+    });
+    assert.deepEqual([hasBegun, timezone], [true, 'Asia/Tokyo']);
+  });
+
+  test('P11.8: a start that is dated ahead is not refused if it suppresses no run', () => {
+    for (const sinceMs of [day + three - 1, day + three])
+      assert.equal(decideRun({ ...record(), sinceMs, hasBegun: true }, me, day).do, 'wait');
+  });
+
   test('twenty runs are kept', () => {
     const runs = Array.from({ length: 20 }, (_, index) => run(index * day + three, ok));
     const next = decide(record(...runs), 20 * day + three).runs;

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { KeyHead, KeysRead } from '../etcd/etcd.ts';
+import { isGone, isWorthContinuing, keepsAll, ownKeysOf } from './own-keys.ts';
+
+const leaseId = 0xabn;
+
+function head(key: string, createRevision: bigint, modRevision = createRevision): KeyHead {
+  return { key, createRevision, modRevision };
+}
+
+function read(revision: bigint, keys: readonly KeyHead[], count = keys.length): KeysRead {
+  return { clusterId: '1', raftTerm: '2', markKey: undefined, revision, keys, count };
+}
+
+test('P1.4: a key is gone if a read since its creation lacks it, or shows a new key of that name', () => {
+  for (const [what, shown, expected] of [
+    ['there', read(9n, [head('p/ab', 5n, 8n)]), false],
+    ['not created yet', read(4n, []), false],
+    ['missing at its own revision', read(5n, []), true],
+    ['deleted', read(9n, [head('q/ab', 5n)]), true],
+    ['created again', read(9n, [head('p/ab', 7n)]), true],
+  ] as const)
+    assert.equal(isGone(ownKeysOf(leaseId, shown), 'p/ab', 5n), expected, what);
+});
+
+test('P1.4: a read of changes proves that no key was deleted only if the number of keys adds up', () => {
+  const last = ownKeysOf(leaseId, read(9n, [head('p/ab', 5n), head('p/cd', 9n)]));
+  for (const [what, shown, expected] of [
+    ['no change', read(12n, [], 2), true],
+    ['a new key', read(12n, [head('p/ef', 10n)], 3), true],
+    ['a changed key', read(12n, [head('p/cd', 9n, 11n)], 2), true],
+    ['a deleted key', read(12n, [], 1), false],
+    ['a new key and a deleted one', read(12n, [head('p/ef', 10n)], 2), false],
+    ['another Raft term', { ...read(12n, [], 2), raftTerm: '3' }, false],
+  ] as const)
+    assert.equal(keepsAll(last, shown), expected, what);
+});
+
+test('a read of changes adds to the keys of the lease, and to the last write of any key', () => {
+  const first = ownKeysOf(leaseId, read(9n, [head('p/cab', 8n), head('p/ab', 5n)]));
+  const second = ownKeysOf(leaseId, read(10n, [], 2), first);
+  const third = ownKeysOf(leaseId, read(12n, [head('q/ab', 11n)], 3), second);
+  assert.deepEqual([first.changedAt, second.changedAt, third.changedAt], [8n, 8n, 11n]);
+  assert.deepEqual([...third.heads.keys()], ['p/ab', 'q/ab']);
+});
+
+test('only reads of more than 64 keys are continued', () => {
+  const [few, many] = [64, 65].map((count) => ownKeysOf(leaseId, read(9n, [], count)));
+  assert.deepEqual([undefined, few, many].map(isWorthContinuing), [false, false, true]);
+});
