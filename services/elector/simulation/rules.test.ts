@@ -107,7 +107,7 @@ test('P1.4: no renewal counts at another etcd, although that has the lease and t
   const { model } = world.etcd;
   // Without a watch, only a renewal reads.
   a.network.disturb(({ method }) => (method === 'watch' ? lost : undefined));
-  world.lines.endHistory(() => model.restore(model.snapshot(), { clusterId: '42' }));
+  world.lines.endLineage(() => model.restore(model.snapshot(), { clusterId: '42' }));
   await world.until('a ends', () => !leads(a), world.ttlMs / 3);
   assert.ok(refuses(a));
 });

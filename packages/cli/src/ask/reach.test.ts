@@ -103,7 +103,10 @@ test('K3: behind a balancer, an order reaches the elector that it names', async 
 });
 
 const pinned = (elector: string, pinnedTo: string) =>
-  createOperator({ elector, transport: connect(overGrpc, { insecure: true }).pinnedTo(pinnedTo) });
+  createOperator({
+    elector,
+    transport: connect(overGrpc, { insecure: true } as never).pinnedTo(pinnedTo),
+  });
 
 test('K3: an elector refuses a request that names another', async () => {
   await using one = await start('named', 'one', 1);

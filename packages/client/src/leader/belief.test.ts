@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { transitMs } from './belief.ts';
+import { parseElectionName } from '@herald/core';
+import type { LeaderRecord } from '@herald/core';
+import { anyLeader, shortfall, transitMs } from './belief.ts';
 import type { Observation } from './belief.ts';
-import { claim, fixture, newBelief } from '../test-support/fixture.ts';
+import { claim, fixture, newBelief, version } from '../test-support/fixture.ts';
 
 function observation(renewal: number, ageMs: number, receivedAtMs: number): Observation {
-  const record = claim(7, { renewal });
+  return arrivalOf(claim(7, { renewal }), ageMs, receivedAtMs);
+}
+
+function arrivalOf(record: LeaderRecord, ageMs = 0, receivedAtMs = 0): Observation {
   const sealed = { record, bytes: new Uint8Array(), keyId: '', signature: new Uint8Array() };
   const endpoint = 'a:1' as Observation['source']['endpoint'];
   const source = { endpoint, nodeId: record.issuer, via: 'lookup' } as const;
@@ -49,4 +54,67 @@ test('P4: a client does not treat an answer that waited during its pause as fres
   const leader = await slow;
   assert.equal(leader.version.renewal, 1);
   assert.ok(leader.validForMs <= 102, String(leader.validForMs));
+});
+
+test('P2.3: an older record, or one of another election, neither replaces nor confirms the known one', () => {
+  const belief = newBelief();
+  assert.equal(belief.confirmedAtMs, -Infinity);
+  belief.observe(arrivalOf(claim(7), 0, 100));
+  const other = { ...claim(9), election: parseElectionName('reports') };
+  const verdicts = [claim(5), other].map((record) => belief.observe(arrivalOf(record, 0, 200)));
+  assert.deepEqual(verdicts, ['older', 'refused']);
+  assert.deepEqual([belief.known?.sealed.record, belief.confirmedAtMs], [claim(7), 100]);
+});
+
+test('P4.2: a record expires at the end of its validity, and may be exactly as old as a call allows', () => {
+  const belief = newBelief();
+  belief.observe(arrivalOf(claim(7), 98));
+  const at = (nowMs: number, maxAgeMs = Infinity) =>
+    shortfall(belief.known, { ...anyLeader, maxAgeMs }, nowMs);
+  assert.deepEqual([at(2_899), at(2_900)], [undefined, 'expired']);
+  assert.deepEqual([at(0, 100), at(1, 100)], [undefined, 'too-old']);
+});
+
+test('a bare epoch means the former lineage only until the new one has nearly reached it', () => {
+  const belief = newBelief();
+  const lineages = [
+    version(900),
+    version(5, 5, 0, 1),
+    version(898, 898, 0, 1),
+    version(899, 899, 0, 1),
+  ].map((each) => {
+    belief.observe(arrivalOf({ ...claim(7), version: each }));
+    return belief.lineageOf(900n);
+  });
+  assert.deepEqual(lineages, [0, 0, 0, 1]);
+});
+
+test('P5.8: signs of life add up within one leadership, and do not pass to the next', () => {
+  for (const [next, expectedMs] of [
+    [version(7, 7, 1), 2_998],
+    [version(8), 498],
+    [version(7, 7, 0, 1), 498],
+  ] as const) {
+    const belief = newBelief();
+    belief.observe(arrivalOf(claim(7)));
+    belief.observe(arrivalOf({ ...claim(7, { validityMs: 500 }), version: next }));
+    assert.equal(belief.signs.validUntilMs, expectedMs);
+  }
+});
+
+test('a listener that was removed is not called, and a refusal is announced once', () => {
+  const belief = newBelief();
+  const calls: string[] = [];
+  const stops = [
+    belief.onChange(() => calls.push('change')),
+    belief.onRefusal(() => calls.push('refusal')),
+  ];
+  const refuse = (name: string) =>
+    belief.observe(arrivalOf({ ...claim(9), election: parseElectionName(name) }));
+  belief.observe(arrivalOf(claim(7)));
+  for (const name of ['reports', 'reports']) refuse(name);
+  for (const stop of stops) stop();
+  belief.observe(arrivalOf(claim(8)));
+  refuse('mail');
+  assert.deepEqual(calls, ['change', 'refusal']);
 });

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { claim, electorOf, failureOf, fixture, vacancy } from '../test-support/fixture.ts';
+import { parseNodeId } from '@herald/core';
+import { HeraldClientError } from '../errors.ts';
+import { claim, electorOf, failureOf, fixture, vacancy, version } from '../test-support/fixture.ts';
 import type { Fixture } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
@@ -183,4 +185,98 @@ test('P5: news of a successor ends the back-off', async () => {
   await f.clock.advance(1);
   assert.equal((await call).epoch, 9n);
   assert.ok(f.clock.nowMs() - asked <= 1);
+});
+
+test('P4: only a leading elector with the newest record and time left verifies it', async () => {
+  for (const [what, held, fields, expected] of [
+    ['as it should be', claim(7), {}, 7n],
+    ['not leading', claim(7), { leading: false }, 'failed'],
+    ['no time left', claim(7), { leadingForMs: 0 }, 'failed'],
+    ['an older record', claim(5), {}, 'failed'],
+    ['no record', undefined, {}, 'failed'],
+  ] as const) {
+    await using f = fixture({ seeds: ['a:1'] });
+    const elector = f.network.at(electorOf(7));
+    f.network.at('a:1').hold(claim(7));
+    if (held !== undefined) elector.hold(held);
+    const answer = {
+      ...elector.confirm(claim(7).election, undefined),
+      leading: true,
+      leadingForMs: 1_000,
+    };
+    elector.confirm = () => ({ ...answer, ...fields });
+    const call = f.client.getLeader({ verify: true, timeoutMs: 100 });
+    const result = call.then(
+      ({ epoch }) => epoch,
+      (error: unknown) => (error instanceof HeraldClientError ? 'failed' : error),
+    );
+    await f.clock.advance(100);
+    assert.equal(await result, expected, what);
+  }
+});
+
+test('P5.10: a request to an elector is given up for a later leadership, but not for a renewal or a vacancy', async () => {
+  for (const [update, expected] of [
+    [claim(7, { renewal: 1 }), 'leading'],
+    [vacancy(7), 'leading'],
+    [claim(9), 'pending'],
+    [{ ...claim(7), version: version(7, 7, 0, 1) }, 'pending'],
+  ] as const) {
+    const outcomes: string[] = [];
+    await using f = fixture({
+      seeds: ['a:1'],
+      hooks: {
+        onAttempt: ({ outcome, what }) => {
+          if (what === 'confirm') outcomes.push(outcome);
+        },
+      },
+    });
+    lead(f, 7);
+    f.network.at(electorOf(7)).latencyMs = 100;
+    f.client.follow(() => undefined);
+    const call = f.client.getLeader({ verify: true, timeoutMs: 150 }).catch(() => undefined);
+    await f.clock.advance(50);
+    f.network.at('a:1').hold(update);
+    await f.clock.advance(100);
+    await call;
+    assert.equal(outcomes[0], expected);
+  }
+});
+
+test('a busy elector is not asked again before the time that it asked for', async () => {
+  await using f = fixture({ seeds: ['a:1'] });
+  lead(f, 7, 9_000);
+  Object.assign(f.network.at(electorOf(7)), { behaviour: 'busy', pushbackMs: 2_000 });
+  const call = failureOf(f.client.getLeader({ verify: true, timeoutMs: 2_500 }));
+  await f.clock.advance(2_500);
+  await call;
+  const asked = f.network.questions.filter(({ what }) => what === 'confirm');
+  assert.deepEqual(
+    asked.map(({ atMs }) => atMs),
+    [0, 2_000],
+  );
+});
+
+test("verify takes turns between the advertised address and the one at which the leader's elector has answered", async () => {
+  for (const [id, leadsAtSeed, expected] of [
+    ['node-a-1', true, ['elector-7:70', 'a:1', 'a:1']],
+    ['node-a-1', false, ['elector-7:70', 'a:1', 'elector-7:70']],
+    ['another', true, ['elector-7:70', 'elector-7:70', 'elector-7:70']],
+  ] as const) {
+    await using f = fixture({ seeds: ['a:1'] });
+    const seed = f.network.at('a:1');
+    seed.hold({ ...claim(7), leader: { ...claim(7).leader, id: parseNodeId(id) } });
+    seed.leadsUntilMs = leadsAtSeed ? 9_000 : 0;
+    f.network.at(electorOf(7)).behaviour = 'refuses';
+    for (let count = 0; count < 2; count++) {
+      const call = f.client.getLeader({ verify: true, timeoutMs: 500 }).catch(() => undefined);
+      await f.clock.advance(500);
+      await call;
+    }
+    const asked = f.network.questions.filter(({ what }) => what === 'confirm');
+    assert.deepEqual(
+      asked.slice(0, 3).map(({ endpoint }) => endpoint),
+      expected,
+    );
+  }
 });

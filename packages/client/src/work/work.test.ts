@@ -6,7 +6,15 @@ import type { ClientOverOptions } from '../client.ts';
 import { HeraldClientError } from '../errors.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 import type { LeaderResult } from '../leader/results.ts';
-import { claim, electorOf, failureOf, fixture, vacancy } from '../test-support/fixture.ts';
+import {
+  claim,
+  electorOf,
+  failureOf,
+  fixture,
+  revocable,
+  vacancy,
+  version,
+} from '../test-support/fixture.ts';
 import type { Fixture } from '../test-support/fixture.ts';
 import { clientLimits, defaults } from '../base/tuning.ts';
 import type { WorkContext } from './work.ts';
@@ -478,4 +486,95 @@ test('P5: without a leader the work never runs, and the call ends with NO_LEADER
   await f.clock.advance(500);
   assert.equal((await call).code, 'NO_LEADER');
   assert.equal((await call).mayHaveRun, false);
+});
+
+test('the work has one signal, which no longer aborts once the work has returned', async () => {
+  await using f = start();
+  hold(f, claim(7));
+  f.client.follow(() => undefined);
+  const work = (_: LeaderResult, context: WorkContext) => [context.signal, context.signal] as const;
+  const [first, second] = await f.client.withLeader(work, { idempotent: true });
+  hold(f, claim(9));
+  await f.clock.advance(1_000);
+  assert.deepEqual([first === second, first.aborted, f.client.leader?.epoch], [true, false, 9n]);
+});
+
+test('the same epoch in a later lineage is another leader, which the headers name at once', async () => {
+  await using f = start();
+  hold(f, claim(7));
+  const call = f.client.withLeader(async (_, context) => {
+    await untilAborted(context.signal).catch(() => undefined);
+    return [context.headers['herald-lineage'], String(context.signal.reason)];
+  });
+  await f.clock.advance(100);
+  hold(f, { ...claim(7), version: version(7, 7, 0, 1) });
+  await f.clock.advance(5_000);
+  const [lineage, reason] = await call;
+  assert.equal(lineage, '1');
+  assert.match(reason!, /was overtaken by epoch 7/);
+});
+
+test('P7.4: work in progress goes on if its record loses the trust of the client', async () => {
+  const { distrust, trust } = revocable();
+  await using f = start({ trustedKeys: trust });
+  hold(f, claim(7));
+  const result = await f.client.withLeader((_, context) => {
+    distrust();
+    return [context.signal.aborted, context.headers['herald-epoch']];
+  });
+  assert.deepEqual(result, [false, '7']);
+});
+
+test('P5.3: work that fails with a cancellation after its leader was replaced ends with ABORTED', async () => {
+  for (const cancellation of [
+    new Error('cancelled by a library'),
+    new DOMException('', 'AbortError'),
+  ]) {
+    await using f = start();
+    hold(f, claim(7));
+    const work = (_: LeaderResult, { signal }: WorkContext) =>
+      untilAborted(signal).catch(() => Promise.reject(cancellation));
+    const failure = failureOf(f.client.withLeader(work));
+    await f.clock.advance(100);
+    hold(f, claim(9));
+    await f.clock.advance(lastAnswerMs + 1_000);
+    const { attempts, code } = await failure;
+    assert.deepEqual([code, attempts.at(-1)?.outcome], ['ABORTED', 'overtaken']);
+  }
+});
+
+test('P5.3: only idempotent work is repeated at a busy leader, after the time that it asked for', async () => {
+  for (const [idempotent, expectedMs] of [
+    [true, [0, 2_000]],
+    [false, [0]],
+  ] as const) {
+    await using f = start({ readFailure: () => ({ kind: 'busy', retryAfterMs: 2_000 }) });
+    hold(f, claim(7));
+    const [busy, ranAtMs] = [new Error('busy'), [] as number[]];
+    const work = (): void => {
+      if (ranAtMs.push(f.clock.nowMs()) === 1) throw busy;
+    };
+    const call = f.client.withLeader(work, { idempotent }).catch((error: unknown) => error);
+    await f.clock.advance(2_000);
+    assert.deepEqual([await call, ranAtMs], [idempotent ? undefined : busy, expectedMs]);
+  }
+});
+
+test('P13.4: work goes to a leader without an elector, and to any that allowTargets allows', async () => {
+  for (const [electorAddress, options] of [
+    [undefined, {}],
+    ['stranger:70', { allowTargets: ['leader-9:80'] }],
+  ] as const) {
+    await using f = start({ seeds: ['a:1'], ...options });
+    const node = f.network.at('a:1');
+    const list = node.list();
+    node.list = () => list;
+    node.hold(vacancy(7));
+    f.client.follow(() => undefined);
+    await f.clock.advance(100);
+    node.hold(claim(9, { electorAddress }));
+    const call = f.client.withLeader(({ epoch }) => epoch, { timeoutMs: 100 });
+    await f.clock.advance(100);
+    assert.equal(await call, 9n);
+  }
 });

@@ -88,6 +88,28 @@ test('only the first end of a ticket counts', () => {
   assert.match((place.signal.reason as Error).message, /stepped down: asked/);
 });
 
+test('P1.1: a ticket leads only after its key is there, and never after its end', (t) => {
+  const { place, lease, ends } = hold(t);
+  assert.deepEqual([place.epoch, place.lead()], [0n, false]);
+  place.enter(0, key);
+  place.end('key-lost');
+  place.end('closing');
+  assert.deepEqual([place.lead(), place.ending, ends.length], [false, 'key-lost', 1]);
+  assert.equal((place.signal.reason as { code: string }).code, 'LEADERSHIP_ENDED');
+  assert.throws(() => place.enter(0, key));
+  lease.end('lease-lost');
+  lease.end('closing');
+  assert.deepEqual([lease.ending, lease.signal.aborted], ['lease-lost', true]);
+  assert.throws(() => new Ticket(lease, () => undefined));
+});
+
+test("P2: a late answer does not lower the version of a ticket's record", (t) => {
+  const { place } = hold(t);
+  place.enter(0, key);
+  for (const sequence of [9n, 8n]) place.changed(sequence);
+  assert.equal(place.version.sequence, 9n);
+});
+
 test('a ticket can end alone, and all tickets end with the lease', (t) => {
   const { lease, place, newPlace, ends } = hold(t);
   const [other, another] = [newPlace(), newPlace()];

@@ -1,0 +1,174 @@
+/** The steps of a hand-over, in virtual time. `simulation/planned-change.test.ts` has whole electors. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { JumpingClock } from '../test-support/jumping-clock.ts';
+import { ownMode, planned } from './hand-over-mode.ts';
+import { Lease } from './lease.ts';
+import { abandonedMs, Term } from './term.ts';
+import type { HandOverRequest } from './term.ts';
+import { Ticket } from './ticket.ts';
+import { callingWork, runAs } from './work.ts';
+import type { WorkKind, WorkOptions } from './work.ts';
+
+function lead(stopTimeoutMs = 1_000) {
+  const clock = new JumpingClock();
+  const lease = new Lease({ leaseId: 1n, ttlMs: 600_000 }, 0, clock);
+  const ticket = new Ticket(lease, () => undefined);
+  ticket.enter(1, { createRevision: 7n, modRevision: 7n });
+  ticket.lead();
+  const warnings: string[] = [];
+  const logger = { info: () => undefined, warn: (_: object, text: string) => warnings.push(text) };
+  const term = new Term(ticket, { clock, logger: logger as never, stopTimeoutMs });
+  /** When new work was refused, and when the ticket ended. */
+  const timesMs: number[] = [];
+  for (const { signal } of [term.open, term.held]) {
+    signal.addEventListener('abort', () => timesMs.push(clock.nowMs()));
+  }
+  const begin = (kind: WorkKind, lastsMs: number, options?: WorkOptions) => {
+    const work = term.begin(kind, options);
+    clock.after(lastsMs, work.end);
+    return work;
+  };
+  const handOver = (request: Partial<HandOverRequest> = {}): Promise<void> =>
+    term.handOver({ ending: 'stepped-down', ...planned, ...request });
+  return { begin, clock, handOver, lease, term, ticket, timesMs, warnings };
+}
+
+test('P12.3: a hand-over waits for the work that its mode names, up to the limit of each step', async () => {
+  for (const [request, kind, lastsMs, expectedMs, warningCount] of [
+    [planned, 'run', 300, [300, 300], 0],
+    [planned, 'result', 300, [300, 300], 0],
+    [planned, 'run', 1_300, [1_000, 1_300], 1],
+    [planned, 'run', 9_000, [1_000, 2_000], 2],
+    [planned, 'call', 300, [0, 300], 0],
+    [planned, 'call', 9_000, [0, 1_000], 1],
+    [{ waitsFor: 'work' }, 'run', 300, [0, 300], 0],
+    [{ waitsFor: 'none' }, 'run', 300, [0, 0], 0],
+    [{ waitsFor: 'none' }, 'call', 300, [0, 0], 0],
+    [{ waitsFor: 'none' }, 'result', 1_300, [0, 1_300], 0],
+    [{ waitsFor: 'none', resultMs: 200 }, 'result', 300, [0, 200], 1],
+  ] as const) {
+    const { begin, clock, handOver, timesMs, warnings } = lead();
+    begin(kind, lastsMs);
+    await clock.runUntil(handOver(request));
+    const what = `${request.waitsFor}: ${kind} of ${lastsMs} ms`;
+    assert.deepEqual([timesMs, warnings.length], [expectedMs, warningCount], what);
+  }
+});
+
+test('P12.2: once a run has had its own time to finish, only work in progress still leads', async () => {
+  const { begin, clock, handOver, term } = lead();
+  begin('call', 9_000);
+  begin('call', 9_000);
+  begin('run', 9_000, { finishMs: 400 });
+  const state = () => [
+    term.progress?.step,
+    term.progress?.waitingFor,
+    term.progress?.leftMs,
+    term.open.leadingForMs(),
+    term.held.leadingForMs(),
+  ];
+  const handing = handOver();
+  await clock.advance(100);
+  assert.deepEqual(state(), ['finishing', 'a run of the job', 300, 598_900, 598_900]);
+  await clock.advance(400);
+  assert.deepEqual(state(), ['stopping', '2 guarded calls, a run of the job', 900, 0, 598_500]);
+  await clock.runUntil(handing);
+  assert.deepEqual(state(), [undefined, undefined, undefined, 0, 0]);
+});
+
+test('P1.1: a leadership is over at its deadline, before any timer has aborted its signal', () => {
+  const { clock, lease, term } = lead();
+  clock.stall(lease.untilMs);
+  assert.equal(term.open.isLeader(), false);
+});
+
+test("P12.5: the program's own hand-over waits for all work but the run that asks for it", async () => {
+  for (const [mode, expectedMs] of [
+    [ownMode(true), [0, 200]],
+    [planned, [500, 500]],
+  ] as const) {
+    const { begin, clock, handOver, timesMs } = lead();
+    begin('call', 200);
+    await clock.runUntil(runAs(begin('run', 500), () => handOver(mode)));
+    assert.deepEqual(timesMs, expectedMs);
+  }
+});
+
+test('P12.5: a run is still recognised after another run has ended', async () => {
+  const { begin, clock } = lead();
+  const run = begin('run', 500);
+  const calling = runAs(run, () => clock.sleep(100).then(callingWork));
+  await runAs(begin('run', 0), () => undefined);
+  await clock.advance(100);
+  assert.equal(await calling, run);
+});
+
+test('P1.10: work that can be killed is killed at the limit, and awaited until it has ended', async () => {
+  const { begin, clock, handOver, timesMs } = lead();
+  const killedAtMs: number[] = [];
+  begin('call', 9_000);
+  begin('command', 5_000, { kill: () => killedAtMs.push(clock.nowMs()) });
+  await clock.runUntil(handOver());
+  assert.deepEqual([killedAtMs, timesMs], [[1_000], [0, 5_000]]);
+});
+
+test('all waits end with the ticket, and nothing is prepared afterwards', async () => {
+  for (const kind of ['run', 'call'] as const) {
+    const { begin, clock, handOver, ticket, warnings } = lead();
+    begin(kind, 9_000);
+    clock.after(100, () => ticket.end('key-lost'));
+    const prepare = () => (ticket.isLeader() ? Promise.resolve() : assert.fail('prepared'));
+    const { signal } = new AbortController();
+    assert.equal(await clock.runUntil(handOver({ prepare, signal })), 100);
+    assert.deepEqual([ticket.ending, warnings], ['key-lost', []]);
+  }
+});
+
+test('a request that is withdrawn, or whose preparation fails, leaves the leadership open', async () => {
+  const { begin, clock, handOver, term } = lead();
+  begin('run', 500);
+  const caller = new AbortController();
+  clock.after(100, () => caller.abort());
+  assert.equal(await clock.runUntil(handOver({ signal: caller.signal })), 100);
+  assert.equal(await clock.runUntil(handOver({ signal: caller.signal })), 100);
+  await clock.runUntil(
+    assert.rejects(handOver({ prepare: () => Promise.reject(new Error('no')) })),
+  );
+  assert.deepEqual([term.open.isLeader(), term.isHandingOver], [true, false]);
+});
+
+test('the shortest of several requests decides, and closing joins a planned one', async () => {
+  const { begin, clock, handOver, term, timesMs } = lead();
+  const hurried = { waitsFor: 'none', resultMs: 200 } as const;
+  begin('result', 9_000);
+  assert.deepEqual(term.join(hurried), hurried);
+  const handing = Promise.all([handOver(), handOver(hurried)]).then(() => undefined);
+  await clock.advance(0);
+  assert.deepEqual(term.join(hurried), { ...hurried, waitsFor: 'all' });
+  assert.deepEqual([await clock.runUntil(handing), timesMs], [200, [0, 200]]);
+});
+
+test('abandoned work counts for a minute or the stop timeout, and leaves no timer after the end', async () => {
+  for (const stopTimeoutMs of [1_000, 2 * abandonedMs]) {
+    const { clock, lease, term } = lead(stopTimeoutMs);
+    term.abandon(term.begin('call'));
+    await clock.advance(Math.max(abandonedMs, stopTimeoutMs) - 1);
+    assert.deepEqual([term.has(), term.has('call'), term.has('run')], [true, true, false]);
+    await clock.advance(1);
+    assert.equal(term.has(), false);
+    term.abandon(term.begin('call'));
+    lease.end('closing');
+    term.abandon(term.begin('loop'));
+    assert.deepEqual([clock.pendingTimers, term.has('loop')], [0, false]);
+  }
+});
+
+test('only a caller that names this leadership counts as its caller', () => {
+  const { term } = lead();
+  term.noteCaller({ lineage: 0, epoch: 7n });
+  term.noteCaller({ lineage: 1, epoch: 8n });
+  assert.equal(term.calledAtMs, -Infinity);
+  term.noteCaller({ lineage: 1, epoch: 7n });
+  assert.equal(term.calledAtMs, 0);
+});
