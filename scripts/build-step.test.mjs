@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { eventually } from '@herald/testbed';
+import { eventually, temporaryFolder } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate } from './build-step.mjs';
 
 /** A step that copies `in/` to `out/`, and has run once. */
-async function builtStep(t) {
-  const home = fs.mkdtempSync(join(tmpdir(), 'herald-step-'));
-  t.after(() => fs.rmSync(home, { recursive: true }));
+async function builtStep() {
+  const { path: home } = await temporaryFolder('herald-step');
   const at = (path) => join(home, path);
   fs.mkdirSync(at('in/deep'), { recursive: true });
   fs.writeFileSync(at('in/deep/a'), 'one');
@@ -37,8 +35,8 @@ const changes = {
 };
 
 for (const [name, change] of Object.entries(changes)) {
-  it(`a step is skipped until there is ${name}`, async (t) => {
-    const { at, step, copy } = await builtStep(t);
+  it(`a step is skipped until there is ${name}`, async () => {
+    const { at, step, copy } = await builtStep();
     await buildIfOutdated(step, () => assert.fail('nothing has changed'));
     await change(at);
     assert.equal(isUpToDate(step), false);
@@ -48,8 +46,8 @@ for (const [name, change] of Object.entries(changes)) {
   });
 }
 
-it('a step stays outdated if it fails, or if an input changes while it runs', async (t) => {
-  const { at, step } = await builtStep(t);
+it('a step stays outdated if it fails, or if an input changes while it runs', async () => {
+  const { at, step } = await builtStep();
   fs.writeFileSync(at('in/b'), '');
   await assert.rejects(buildIfOutdated(step, () => Promise.reject(new Error('failed'))));
   assert.equal(isUpToDate(step), false);

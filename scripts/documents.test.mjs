@@ -1,10 +1,10 @@
 /** The links and imports in the documents. Their code is compiled and run by `published.slow.test.mjs`. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { describe, it } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
 import { isStatusForRootOnly, judgeVersion } from '../packages/cli/dist/doctor/etcd-versions.js';
 import { sections, slugOf, withOutsideLinks } from '../site/pages.mjs';
 import { documents, pages } from './documents.mjs';
@@ -111,9 +111,8 @@ describe('links in the README of a published package', () => {
     checkPackage('dist/herald'),
   );
 
-  it("lead into the client's package too", (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'herald-manual-'));
-    t.after(() => rmSync(folder, { recursive: true }));
+  it("lead into the client's package too", async () => {
+    const { path: folder } = await temporaryFolder('herald-manual');
     const readme = readFileSync('packages/client/README.md', 'utf8');
     writeFileSync(join(folder, 'README.md'), withManual(readme, 'packages/client', folder));
     checkPackage(folder);

@@ -9,10 +9,9 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { putEtcdOnPath, readFlags } from '@herald/testbed';
+import { putEtcdOnPath, readFlags, temporaryFolder } from '@herald/testbed';
 import ts from 'typescript';
 import { mutate, mutations } from './mutations.mjs';
 import { built } from './test-files.mjs';
@@ -40,15 +39,12 @@ if (chosen.length === 0) {
 // Before anything runs, so that an edit that no longer fits is reported at once.
 const mutants = chosen.map((each) => ({ ...each, code: translate(mutate(each), each.file) }));
 
-const copy = fs.mkdtempSync(join(tmpdir(), 'herald-mutate-'));
+const { path: copy } = await temporaryFolder('herald-mutate');
 await putEtcdOnPath();
 
 /** The test file that runs. */
 let running;
-process.on('exit', () => {
-  running?.kill('SIGKILL');
-  fs.rmSync(copy, { recursive: true, force: true, maxRetries: 5 });
-});
+process.on('exit', () => running?.kill('SIGKILL'));
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 copyTree();
 

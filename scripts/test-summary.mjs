@@ -1,8 +1,9 @@
 /** The summary of a test run: its slowest files, the tests that were skipped, and its totals. */
 import { relative } from 'node:path';
+import { isTestFile } from './test-progress.mjs';
 import { isAllowedSkip } from './test-skips.mjs';
 
-const SLOWEST_FILES = 25;
+const SLOWEST_FILES = 10;
 
 export class TestSummary {
   hasFailed = false;
@@ -26,8 +27,7 @@ export class TestSummary {
           [skip, todo].find((each) => each?.length > 0) ?? 'NOT RUN, and no reason is given';
         this.skip({ file: file ?? '', name, reason });
       }
-      // A process is named after its file, and so is each suite of a group.
-      if (event.type === 'test:complete' && /^\S+\.test\.(ts|m?js)$/.test(name)) {
+      if (event.type === 'test:complete' && isTestFile(name)) {
         this.#secondsByFile.set(relative('.', name), details.duration_ms / 1000);
       }
       // The totals are the diagnostics that belong to no file.

@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { runProgram } from '@herald/testbed';
+import { runProgram, temporaryFolder } from '@herald/testbed';
 
 /** Runs test files with these names and contents under Node's real runner. */
 async function summaryOf(t, options, sources) {
-  const cwd = mkdtempSync(join(tmpdir(), 'herald-summary-'));
-  t.after(() => rmSync(cwd, { recursive: true }));
+  const { path: cwd } = await temporaryFolder('herald-summary');
   for (const [name, source] of Object.entries(sources)) {
     writeFileSync(join(cwd, name), `import { describe, it } from 'node:test';\n${source}`);
   }

@@ -1,6 +1,6 @@
 /**
  * Runs the tests: `npm test -- [FILTER …]`, where a filter is a part of a test file's path. `--except FILTER` leaves
- * files out. What a file is called decides when it runs:
+ * files out, and `--verbose` also lists the tests that pass. What a file is called decides when it runs:
  *
  *   *.test.ts          with `npm test`. The files of a group share a process, and several groups run at a time
  *   *.timing.test.ts   judges how long things take, so it has the machine to itself
@@ -21,6 +21,7 @@ import { spec } from 'node:test/reporters';
 import { putEtcdOnPath, readFlags } from '@herald/testbed';
 import { buildIfOutdated, isUpToDate, packageStep } from './build-step.mjs';
 import { built, ciScriptOf, ciScripts, hasAny, testFiles } from './test-files.mjs';
+import { withoutPasses } from './test-progress.mjs';
 import { TestSummary } from './test-summary.mjs';
 
 /**
@@ -54,10 +55,11 @@ const TIMEOUT_MS = { fast: 15 * 60_000, slow: 30 * 60_000 };
 const options = {
   all: { type: 'boolean' },
   slow: { type: 'boolean' },
+  verbose: { type: 'boolean' },
   ci: { type: 'string' },
   except: { type: 'string', multiple: true, default: [] },
 };
-const usage = 'npm test -- [--slow | --all] [--ci SCRIPT] [--except FILTER] [FILTER …]';
+const usage = 'npm test -- [--slow | --all] [--verbose] [--ci SCRIPT] [--except FILTER] [FILTER …]';
 const { values, positionals: filters } = readFlags(usage, { options, allowPositionals: true });
 
 const isFast = !values.all && !values.slow;
@@ -112,7 +114,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt
 
 // A run that does not reach its summary has failed.
 process.exitCode = 1;
-Readable.from(results()).compose(new spec()).pipe(process.stdout);
+const shown = values.verbose ? results() : withoutPasses(results(), { fileCount: files.length });
+Readable.from(shown).compose(new spec()).pipe(process.stdout);
 
 /** One file for each process to start. */
 function entriesOf(paths) {

@@ -1,14 +1,11 @@
 /** For tests that install Herald: an empty folder that is removed after the tests, projects in it, and a trial run. */
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after } from 'node:test';
-import { startEtcd } from '@herald/testbed';
+import { startEtcd, temporaryFolder } from '@herald/testbed';
 import { execute } from '../../scripts/documents.mjs';
 
-export const scratch = mkdtempSync(join(tmpdir(), 'herald-published-'));
-after(() => rmSync(scratch, { recursive: true, force: true }));
+export const { path: scratch } = await temporaryFolder('herald-published');
 
 /** A project in an empty folder, with these installed. */
 export async function project(name, ...installed) {

@@ -1,9 +1,9 @@
 /** Runs the tests of the published packages on the oldest supported Node and on the newest. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
 import { execute } from '../../scripts/documents.mjs';
 
 const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
@@ -25,9 +25,8 @@ const dispatch = `
     process.stdout.write(await response.text(), () => process.exit());
   });`;
 
-describe('tests of what is published', () => {
-  const home = mkdtempSync(join(tmpdir(), 'herald-node-'));
-  after(() => rmSync(home, { recursive: true, force: true }));
+describe('tests of what is published', async () => {
+  const { path: home } = await temporaryFolder('herald-node');
 
   before(async () => {
     writeFileSync(join(home, 'package.json'), '{}');

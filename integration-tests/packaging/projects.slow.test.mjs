@@ -6,11 +6,10 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { eventually, startEtcd, takeFreePorts } from '@herald/testbed';
+import { eventually, startEtcd, takeFreePorts, temporaryFolder } from '@herald/testbed';
 import { execute } from '../../scripts/documents.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
 import { bun, deno, runtimeVersions } from './runtimes.mjs';
@@ -32,7 +31,7 @@ const toolVersions = [
   'yarn@1.22.22',
 ];
 
-const scratch = mkdtempSync(join(tmpdir(), 'herald-projects-'));
+const { path: scratch } = await temporaryFolder('herald-projects');
 
 /** The tools send no reports, look for no updates, and keep their caches in `scratch`. */
 const environment = {
@@ -64,7 +63,6 @@ before(async () => {
 
 after(async () => {
   await etcd?.[Symbol.asyncDispose]();
-  rmSync(scratch, { recursive: true, force: true });
 });
 
 /** Packs outside of `dist-packages`, which another test rewrites meanwhile. */

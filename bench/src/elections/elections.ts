@@ -17,7 +17,7 @@ import type { BenchContext } from '../benchmark.ts';
 import { percent, sum, tableOf, unknown, withUnit } from '../figures.ts';
 import { buildGoProgram } from '../go-program.ts';
 import { makeKeys } from '../keys.ts';
-import { costsAtRest, electionNames, Fleet, ttlSeconds, warmUp } from './fleet.ts';
+import { costsAtRest, electionNames, ElectionsCluster, ttlSeconds, warmUp } from './fleet.ts';
 
 const contenderCount = 3;
 const pollMs = 20;
@@ -77,7 +77,7 @@ export const elections = defineBenchmark({
 
 async function measureHerald(bench: Plan, keys: string | undefined): Promise<Measured> {
   await using etcd = await startEtcd({ signal: bench.signal });
-  await using fleet = new Fleet(etcd.endpoint, keys);
+  await using fleet = new ElectionsCluster(etcd.endpoint, keys);
   const elections = electionNames(bench.options.elections);
   const start = async (id: string): Promise<Contender> => {
     const program = fleet.startWorker(id);
@@ -107,7 +107,7 @@ async function measure(
   { options: { elections: wanted }, signal }: Plan,
   server: EtcdServer,
   start: (id: string) => Contender | Promise<Contender>,
-  fleet?: Fleet,
+  fleet?: ElectionsCluster,
 ) {
   const contenders: Contender[] = [];
   const countLed = (): Promise<number[]> =>

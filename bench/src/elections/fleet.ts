@@ -17,7 +17,7 @@ export function electionNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `shard-${index}`);
 }
 
-export class Fleet implements AsyncDisposable {
+export class ElectionsCluster implements AsyncDisposable {
   readonly nodes: Program[] = [];
   readonly #workers: Program[] = [];
   readonly #seeds: string[] = [];

@@ -9,7 +9,7 @@ import { countOption, defineBenchmark } from '../benchmark.ts';
 import type { BenchContext } from '../benchmark.ts';
 import { grouped, percent, tableOf, unknown, withUnit } from '../figures.ts';
 import { makeKeys } from '../keys.ts';
-import { costsAtRest, electionNames, Fleet, warmUp } from './fleet.ts';
+import { costsAtRest, electionNames, ElectionsCluster, warmUp } from './fleet.ts';
 import type { RestCost } from './fleet.ts';
 import { publisherCount, Publishers } from './publishers.ts';
 
@@ -69,7 +69,7 @@ async function measure(
   const keys = await makeKeys(`${folder.path}/keys`, ...named);
   await using publishers = new Publishers();
   await publishers.start(keys, signers);
-  await using fleet = new Fleet('', keys);
+  await using fleet = new ElectionsCluster('', keys);
   await fleet.startNodes(publishers.addresses);
   for (const [service, elections] of all.entries()) publishers.lead(service, elections);
   await eventually('all nodes to know', () => fleet.haveNodesHeardOf(all.flat().length), limits);
@@ -86,7 +86,7 @@ async function measure(
 
 /** A node that receives no renewals would look cheap. */
 async function checkCurrent(
-  fleet: Fleet,
+  fleet: ElectionsCluster,
   keys: string,
   elections: readonly string[],
   signal: AbortSignal,

@@ -1,14 +1,13 @@
 /** A copy of a service with an embedded elector. It records its leaderships, and how late its event loop is. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createElector } from '@herald/elector';
 import type { Elector } from '@herald/elector';
 import { labNames } from '@herald/lab';
 import { monotonicNowMs } from '@herald/program/clock';
-import { serveWorker } from '@herald/testbed';
+import { portOf, serveWorker } from '@herald/testbed';
 import type { HeldLeadership } from './recovery.ts';
 
 export interface ServicePlan {
@@ -38,7 +37,7 @@ const functions = {
   start: async (plan: ServicePlan): Promise<string> => {
     const server = createServer((_, response) => response.end()).listen(0, host);
     await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
+    const port = portOf(server);
     const elector = await createElector({
       ...plan,
       handleSignals: false,

@@ -47,7 +47,7 @@ function grpcAddresses({ address }: OwnNetwork): Record<string, string> {
   return Object.fromEntries(hosts.map((host) => [`${host}:${http}`, `${host}:${grpc}`]));
 }
 
-export class Fleet implements AsyncDisposable {
+export class DayFleet implements AsyncDisposable {
   readonly #network: OwnNetwork;
   readonly #project: string;
   readonly #setting: Setting;

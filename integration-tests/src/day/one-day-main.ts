@@ -5,7 +5,7 @@
 import { ownNetwork, temporaryFolder } from '@herald/testbed';
 import { judge } from './checks.ts';
 import type { Span, Verdict, Violation } from './checks.ts';
-import { Fleet } from './fleet.ts';
+import { DayFleet } from './fleet.ts';
 import { describeEvent } from './plan.ts';
 import type { DayPlan } from './plan.ts';
 import { nowMs } from './programs/journal.ts';
@@ -47,7 +47,7 @@ function printVerdict({ check, violations }: Verdict): void {
 }
 
 await using folder = await temporaryFolder('herald-day-keys');
-await using fleet = new Fleet(network, project, folder.path, setting);
+await using fleet = new DayFleet(network, project, folder.path, setting);
 
 async function step(title: string, act: () => Promise<void>): Promise<void> {
   const sinceMs = nowMs();

@@ -44,7 +44,7 @@ export async function rollMixedFleet(
   say: (line: string) => void,
 ): Promise<MixedFleetOutcome> {
   await using etcd = await startEtcd();
-  await using fleet = await Fleet.lay(etcd);
+  await using fleet = await MixedFleet.lay(etcd);
   const [one, other] = fleet.places;
   if (one === undefined || other === undefined) throw new Error('the fleet has two places');
 
@@ -83,7 +83,7 @@ export async function rollMixedFleet(
   return fleet.judge();
 }
 
-class Fleet implements AsyncDisposable {
+class MixedFleet implements AsyncDisposable {
   readonly places: readonly ElectorSlot[];
   readonly #etcd: EtcdServer;
   readonly #running = new Map<ElectorSlot, { readonly build: Build; readonly program: Program }>();
@@ -96,14 +96,14 @@ class Fleet implements AsyncDisposable {
     this.places = places;
   }
 
-  static async lay(etcd: EtcdServer): Promise<Fleet> {
+  static async lay(etcd: EtcdServer): Promise<MixedFleet> {
     const ports = await takeFreePorts(4);
     const places = ['elector-1', 'elector-2'].map((id, index) => ({
       id,
       address: `127.0.0.1:${ports[2 * index]}`,
       url: `http://127.0.0.1:${ports[2 * index + 1]}`,
     }));
-    return new Fleet(etcd, places);
+    return new MixedFleet(etcd, places);
   }
 
   has(build: Build): boolean {

@@ -3,12 +3,18 @@
  * `herald history` with what this test saw. All processes share one monotonic clock.
  */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
-import { etcdctl, eventually, runHerald, startEtcd, startHerald, TcpProxy } from '@herald/testbed';
+import {
+  etcdctl,
+  eventually,
+  listenOnLoopback,
+  runHerald,
+  startEtcd,
+  startHerald,
+  TcpProxy,
+} from '@herald/testbed';
 import type { Program } from '@herald/testbed';
 import type { ListedLeadership } from '@herald/wire';
 
@@ -38,10 +44,9 @@ test('the history has the cause of each end and the gap after it, after a restar
   const health = createServer(({ url = '' }, response) => {
     passed.add(url);
     response.writeHead(sick.has(url) ? 500 : 200).end();
-  }).listen(0, '127.0.0.1');
+  });
   t.after(() => health.close());
-  await once(health, 'listening');
-  const { port } = health.address() as AddressInfo;
+  const port = await listenOnLoopback(health);
 
   const copies: Copy[] = [];
   async function start(): Promise<Copy> {

@@ -4,9 +4,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { eventually, ownNetwork, runProgram, startEtcd, startHerald } from '@herald/testbed';
+import {
+  eventually,
+  ownNetwork,
+  portOf,
+  runProgram,
+  startEtcd,
+  startHerald,
+} from '@herald/testbed';
 
 const network = ownNetwork();
 
@@ -18,7 +24,7 @@ test('a leader whose service has a host name keeps leading while names do not re
   const service = createServer((_, response) => response.end()).listen(0, network.address);
   service.on('connection', () => asked++);
   await once(service, 'listening');
-  const place = `pay.test:${(service.address() as AddressInfo).port}`;
+  const place = `pay.test:${portOf(service)}`;
   await using etcd = await startEtcd();
   try {
     for (const check of ['tcp', `http://${place}/`]) {

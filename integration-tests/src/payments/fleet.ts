@@ -1,14 +1,14 @@
 /** Three copies of `examples/payments`, with all that they need: keys, etcd, PostgreSQL and a bank. */
-import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { createClient } from '@herald/client';
 import {
   eventually,
+  listenOnLoopback,
+  portOf,
   runHerald,
   startEtcd,
   startProgram,
@@ -55,7 +55,7 @@ export class Copy {
   }
 }
 
-export interface Fleet {
+export interface PaymentsFleet {
   readonly copies: readonly Copy[];
   readonly client: ReturnType<typeof createClient>;
   readonly database: pg.Pool;
@@ -75,7 +75,7 @@ export interface FleetOptions {
 /** Calls `use` before any copy is started, and ends everything afterwards. */
 export async function withFleet(
   { env, onSent, postgres }: FleetOptions,
-  use: (fleet: Fleet) => Promise<void>,
+  use: (fleet: PaymentsFleet) => Promise<void>,
 ): Promise<void> {
   await using folder = await temporaryFolder('herald-payments');
   const keys = folder.path;
@@ -95,11 +95,11 @@ export async function withFleet(
         (error: unknown) => response.writeHead(500).end(String(error)),
       );
     });
-    await once(bank.listen(0, '127.0.0.1'), 'listening');
+    await listenOnLoopback(bank);
 
     const shared = {
       PATH: process.env['PATH'],
-      BANK_URL: `http://127.0.0.1:${(bank.address() as AddressInfo).port}/`,
+      BANK_URL: `http://127.0.0.1:${portOf(bank)}/`,
       DATABASE_URL: url,
       HERALD_ETCD: etcd.endpoint,
       HERALD_KEYS: join(keys, 'elector'),
@@ -122,7 +122,7 @@ export async function withFleet(
 
 /** One call, which the client repeats only if it is sure that the call did not run. */
 export function pay(
-  { client }: Fleet,
+  { client }: PaymentsFleet,
   id: string,
   limit?: { timeoutMs: number },
 ): Promise<Response> {

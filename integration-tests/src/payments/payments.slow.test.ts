@@ -10,7 +10,7 @@ import { WebSocket } from 'ws';
 import { messageOf } from '@herald/core';
 import { eventually, runHerald, runProgram, startProgram } from '@herald/testbed';
 import { pay, withFleet } from './fleet.ts';
-import type { Copy, Fleet } from './fleet.ts';
+import type { Copy, PaymentsFleet } from './fleet.ts';
 import { addLedger, isHeld, keysOf, noteSent, overlapsIn } from './ledger.ts';
 import { findPostgres, postgresAdvice } from './postgres.ts';
 
@@ -27,11 +27,11 @@ const env = { TTL_SECONDS: '30', LOG_LEVEL: 'warn' };
 class Load {
   readonly paid: string[] = [];
   readonly failures: string[] = [];
-  readonly #fleet: Fleet;
+  readonly #fleet: PaymentsFleet;
   readonly #calling: Promise<void>[];
   #isStopped = false;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: PaymentsFleet) {
     this.#fleet = fleet;
     this.#calling = Array.from({ length: callers }, (_, caller) => this.#keepPaying(caller));
   }
@@ -55,7 +55,7 @@ class Load {
   }
 }
 
-async function leaderOf({ client, copies }: Fleet): Promise<Copy> {
+async function leaderOf({ client, copies }: PaymentsFleet): Promise<Copy> {
   const leader = await client.getLeader({ verify: true, timeoutMs: 60_000 });
   return copies.find(({ address }) => address === leader.address)!;
 }
@@ -81,7 +81,7 @@ async function restart(copy: Copy): Promise<void> {
   await copy.start();
 }
 
-async function runs({ copies, keys }: Fleet, ...words: string[]): Promise<string> {
+async function runs({ copies, keys }: PaymentsFleet, ...words: string[]): Promise<string> {
   const { exit, stderr, stdout } = await runHerald(
     ['runs', 'payments', '--timeout', '60s', ...words],
     {
@@ -95,7 +95,7 @@ async function runs({ copies, keys }: Fleet, ...words: string[]): Promise<string
 }
 
 /** Restarts the leader ten times, so the three copies take turns. It always has a WebSocket open. */
-async function deployUnder(load: Load, fleet: Fleet): Promise<void> {
+async function deployUnder(load: Load, fleet: PaymentsFleet): Promise<void> {
   const { copies, database } = fleet;
   for (let round = 1; round <= restarts; round++) {
     const leader = await leaderOf(fleet);
@@ -120,7 +120,7 @@ async function deployUnder(load: Load, fleet: Fleet): Promise<void> {
 }
 
 /** Log lines about a hand-over that gave up waiting, a refusal by the fence, or any error. */
-function signsOfCutWork({ copies }: Fleet): object[] {
+function signsOfCutWork({ copies }: PaymentsFleet): object[] {
   return copies
     .flatMap(({ programs }) => programs.flatMap(({ lines }) => lines))
     .filter(

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { messageOf } from '@herald/core';
 import { pay, withFleet } from './fleet.ts';
-import type { Fleet } from './fleet.ts';
+import type { PaymentsFleet } from './fleet.ts';
 import { findPostgres, postgresAdvice } from './postgres.ts';
 
 const postgres = findPostgres();
@@ -30,7 +30,7 @@ await withFleet({ postgres }, async (fleet) => {
   }
 });
 
-async function describePayment(fleet: Fleet, id: string): Promise<string> {
+async function describePayment(fleet: PaymentsFleet, id: string): Promise<string> {
   const { status, url } = await pay(fleet, id);
   const { host } = new URL(url);
   const leader = fleet.copies.find(({ address }) => address === host);

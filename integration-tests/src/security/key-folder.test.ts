@@ -1,13 +1,12 @@
 /** Electors and clients are given the folder of `herald certs` by its path. */
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { createClient } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { CertificateAuthority } from '@herald/certs';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
 import { generateKeyPair, keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
 import type { KeyFile } from '@herald/wire';
 import { materialOf } from '../test-support/tls-party.ts';
@@ -20,10 +19,9 @@ describe('P10: a folder of keys', () => {
   const pair = generateKeyPair();
 
   before(async () => {
-    root = await mkdtemp(join(tmpdir(), 'herald-keys-'));
+    root = (await temporaryFolder('herald-keys')).path;
     authority = await CertificateAuthority.create();
   });
-  after(() => rm(root, { recursive: true, force: true }));
 
   const write = async (holder: string, texts: Texts): Promise<string> => {
     const folder = join(root, holder);

@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { before, describe, it } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { CertificateAuthority } from '@herald/certs';
 import { openKeyFiles } from '@herald/program';
+import { temporaryFolder } from '@herald/testbed';
 import {
   checkEtcdMaterial,
   generateKeyPair,
@@ -33,16 +33,13 @@ let foreign: CertificateAuthority;
 let good: Record<'ca' | 'cert' | 'key' | 'trustedKeys' | 'signingKey', string>;
 
 before(async () => {
-  root = mkdtempSync(join(tmpdir(), 'herald-forms-'));
+  root = (await temporaryFolder('herald-forms')).path;
   [authority, foreign] = await Promise.all([
     CertificateAuthority.create('ours'),
     CertificateAuthority.create('theirs'),
   ]);
   const { signingKey, trustedKey: trustedKeys } = generateKeyPair();
   good = { ...(await materialOf(authority, uriOf('elector', 'a'))), signingKey, trustedKeys };
-});
-after(() => {
-  rmSync(root, { recursive: true });
 });
 
 /** Reads a valid folder in which one file is replaced by `saved`. */

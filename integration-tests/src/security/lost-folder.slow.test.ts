@@ -1,10 +1,8 @@
 /** Follows "A folder was lost" in docs/CERTIFICATES.md, while a client calls the leader without a pause. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,7 +12,9 @@ import { createElector, leaderGuard } from '@herald/elector';
 import {
   eventually,
   heraldProgram,
+  listenOnLoopback,
   patienceMs,
+  portOf,
   runHerald,
   startEtcd,
   takeFreePorts,
@@ -58,9 +58,9 @@ test('the recipe for a lost folder fails no call, and shuts that folder out', as
   const startCopy = async (listen: string) => {
     const keys = open('elector');
     const service = createServer();
-    await once(service.listen(0, '127.0.0.1'), 'listening');
+    await listenOnLoopback(service);
     const elector = await createElector({
-      elections: { payments: `127.0.0.1:${(service.address() as AddressInfo).port}` },
+      elections: { payments: `127.0.0.1:${portOf(service)}` },
       etcd: { endpoints: etcd.endpoints, tls: () => keys.etcd, waitMs: patienceMs },
       listen,
       ttlSeconds: 20,

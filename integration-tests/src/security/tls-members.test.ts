@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { connect, createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { before, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
@@ -14,7 +14,7 @@ import { parseAddress } from '@herald/core';
 import { createAskElector } from '@herald/gossip-node';
 import type { Member } from '@herald/member';
 import { MemberError } from '@herald/member';
-import { eventually, patienceMs } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { channelOptions, NodeClient, TlsKeeper, WireError } from '@herald/wire';
 import {
   ask,
@@ -279,7 +279,7 @@ for (const [when, secures] of [
     const accepted = once(server, 'connection');
     const silent = once(server, 'silent');
     await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
+    const port = portOf(server);
     const client = new NodeClient(`127.0.0.1:${port}`, tls.channel('member'), channelOptions.query);
     client.getChannel().getConnectivityState(true);
     const [[socket]] = (await Promise.all([accepted, silent])) as [[Socket], unknown];
@@ -301,8 +301,7 @@ test('the page sends no IP address as the server name, which Node 20 warns of an
     },
   });
   t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const address = parseAddress(`127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const address = parseAddress(`127.0.0.1:${await listenOnLoopback(server)}`);
   const page = createAskElector(await keeperOf(authority, 'node'));
   await eventually('a handshake', async () => {
     await assert.rejects(page.status(address));

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
-import type { AddressInfo, Server } from 'node:net';
+import type { Server } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import type { TestContext } from 'node:test';
 import { createClient } from '@herald/client';
 import { createElector, createRecordSigner, leaderGuard } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { channelOptions, generateKeyPair, NodeClient } from '@herald/wire';
 import { Registry } from 'prom-client';
@@ -18,9 +18,9 @@ import type { Issued } from '../test-support/temporary-certificates.ts';
 import { keeperOf, leaderRecord, startMember, tlsCluster } from '../test-support/tls-party.ts';
 
 async function listen(t: TestContext, server: Server): Promise<string> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listenOnLoopback(server);
   t.after(() => server.close());
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `127.0.0.1:${portOf(server)}`;
 }
 
 describe('a real elector with keys', () => {

@@ -1,12 +1,12 @@
 /** Tests that `herald certs` gives each holder the right files, keeps valid ones, and renews those that expire soon. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { parseClusterName, parseNodeId } from '@herald/core';
 import { heraldWith, runHere } from '@herald/program/test-support';
+import { temporaryFolder } from '@herald/testbed';
 import { parseSigningKey, parseTrustedKeys, TlsKeeper, trustedKeysMax } from '@herald/wire';
 import { certsCommand } from './certs.ts';
 import { writeClusterKeys } from './cluster-keys.ts';
@@ -21,9 +21,8 @@ const holders = [...electors, 'node', 'client', 'operator'];
 
 let folder: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'herald-keys-'));
+  folder = (await temporaryFolder('herald-keys')).path;
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
 
 describe('the keys of a cluster', () => {
   const write = async (afterMs = 0, changes: Partial<ClusterKeysOptions> = {}) => {

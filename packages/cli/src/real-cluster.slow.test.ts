@@ -6,9 +6,10 @@ import { startLab } from '@herald/lab';
 import type { Lab } from '@herald/lab';
 import { exitCodes } from '@herald/program';
 import { runHere } from '@herald/program/test-support';
-import { eventually, takeFreePorts } from '@herald/testbed';
+import { takeFreePorts } from '@herald/testbed';
 import type { EndedProgram } from '@herald/testbed';
 import { createProgram } from './program.ts';
+import { untilStatus } from './test-support/until-status.ts';
 
 let lab: Lab;
 before(async () => {
@@ -16,38 +17,28 @@ before(async () => {
 });
 after(() => lab.close());
 
-/** Runs a command with the keys of `holder`, through the first node. */
-function herald(holder: string, ...words: readonly string[]): Promise<EndedProgram> {
-  const keys = join(lab.keys ?? '', holder);
-  // The timeout is long because the machine may be busy.
-  const at = ['--keys', keys, '--join', lab.nodes.live[0]?.address ?? '', '--timeout', '20s'];
-  return runHere(createProgram(), [...words, ...at]);
+/** The options for the keys of `holder`, and the first node. */
+function asHolder(holder: string): readonly string[] {
+  return ['--keys', join(lab.keys ?? '', holder), '--join', lab.nodes.live[0]?.address ?? ''];
 }
 
-async function untilStatus(what: string, code: number, pattern: RegExp): Promise<void> {
-  let last: EndedProgram | undefined;
-  const isSo = async (): Promise<boolean> => {
-    last = await herald('client', 'status');
-    return last.exit === code && pattern.test(last.stdout);
-  };
-  // Poll slowly, because members rate-limit these questions.
-  await eventually(what, isSo, { pollMs: 500 }).catch((error: unknown) => {
-    throw new Error(JSON.stringify(last), { cause: error });
-  });
+/** The timeout is long because the machine may be busy. */
+function herald(holder: string, ...words: readonly string[]): Promise<EndedProgram> {
+  return runHere(createProgram(), [...words, ...asHolder(holder), '--timeout', '20s']);
 }
 
 test('status: reports a paused standby with its remedy, and nothing after it is resumed', async () => {
   await untilStatus(
-    'all to be well',
+    asHolder('client'),
     exitCodes.ok,
     /next to lead[^]*5 members: 5 live\n\nAll is well/,
   );
   const paused = await herald('operator', 'pause', 'elector-2');
   assert.equal(paused.exit, exitCodes.ok, paused.stderr);
-  await untilStatus('the pause to show', exitCodes.unwell, /herald resume elector-2/);
+  await untilStatus(asHolder('client'), exitCodes.unwell, /herald resume elector-2/);
   const resumed = await herald('operator', 'resume', 'elector-2');
   assert.equal(resumed.exit, exitCodes.ok, resumed.stderr);
-  await untilStatus('all to be well again', exitCodes.ok, /All is well/);
+  await untilStatus(asHolder('client'), exitCodes.ok, /All is well/);
 });
 
 test('links: each elector has a link in the tree', async () => {

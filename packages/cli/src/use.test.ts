@@ -1,21 +1,18 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { afterEach, beforeEach, describe, test } from 'node:test';
+import { beforeEach, describe, test } from 'node:test';
 import { runHere } from '@herald/program/test-support';
+import { temporaryFolder } from '@herald/testbed';
 import { createProgram } from './program.ts';
 import { withRemembered } from './remembered.ts';
 
 describe('the cluster that commands ask', () => {
   let folder: string;
   let env: { readonly HERALD_CONFIG: string };
-  beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'herald-use-'));
+  beforeEach(async () => {
+    folder = (await temporaryFolder('herald-use')).path;
     env = { HERALD_CONFIG: join(folder, 'herald', 'cluster.env') };
-  });
-  afterEach(() => {
-    rmSync(folder, { recursive: true });
   });
   const use = (...words: readonly string[]) => runHere(createProgram(), ['use', ...words], env);
 

@@ -16,7 +16,7 @@ import { Admission, hostOf, peerLimits } from './admission.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { MemberLogger } from './options.ts';
 import { silentLogger } from './options.ts';
-import { portOf, startMember } from './test-support/members.ts';
+import { listenPortOf, startMember } from './test-support/members.ts';
 
 /** The part of a socket that `Admission` uses. */
 class FakeSocket extends EventEmitter {
@@ -108,7 +108,7 @@ test('a flood of connections is logged at a limited rate, with the number of sup
 
 test('silent connections beyond the share of their address are closed, and closed ones make room', async () => {
   const member = await startMember('crowded', { connectionsPerAddressMax: 4 });
-  const port = portOf(member);
+  const port = listenPortOf(member);
   const silent = Array.from({ length: 4 }, () => connect(port, '127.0.0.1'));
   await Promise.all(silent.map((socket) => once(socket, 'connect')));
   const beyond = connect(port, '127.0.0.1').resume();
@@ -125,7 +125,7 @@ test('silent connections beyond the share of their address are closed, and close
 
 test('a member that closes ends silent connections, too', async () => {
   const member = await startMember('closing');
-  const port = portOf(member);
+  const port = listenPortOf(member);
   const silent = connect(port, '127.0.0.1').resume();
   silent.on('error', () => undefined); // it may be reset or ended
   await once(silent, 'connect');

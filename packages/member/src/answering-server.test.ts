@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { it } from 'node:test';
 import { ServerCredentials, status } from '@grpc/grpc-js';
 import type { sendUnaryData } from '@grpc/grpc-js';
-import { eventually } from '@herald/testbed';
+import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
 import { AnsweringServer } from './answering-server.ts';
 import type { AnswerBounds } from './answering-server.ts';
 
@@ -46,13 +46,13 @@ async function stage(bounds: Partial<AnswerBounds>): Promise<Stage> {
   const listener = createServer((socket) => {
     sockets.set(`${socket.remoteAddress}:${socket.remotePort}`, socket);
     injector.injectConnection(socket);
-  }).listen(0, '127.0.0.1');
-  await once(listener, 'listening');
+  });
+  await listenOnLoopback(listener);
   const sessions: ClientHttp2Session[] = [];
   return {
     server,
     connect: () => {
-      const session = connect(`http://127.0.0.1:${(listener.address() as AddressInfo).port}`);
+      const session = connect(`http://127.0.0.1:${portOf(listener)}`);
       session.on('error', () => undefined);
       sessions.push(session);
       return session;

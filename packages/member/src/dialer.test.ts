@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { describe, it } from 'node:test';
 import { linkId, parseAddress } from '@herald/core';
 import type { CloseCause } from '@herald/core';
+import { listenOnLoopback } from '@herald/testbed';
 import { causeIn, Dialer } from './dialer.ts';
 import { FrameCounter } from './frame-counter.ts';
 
 describe('a dial', () => {
   it('for a look ends when the connection is accepted, and is refused if no process listens', async () => {
-    const server = createServer((socket) => socket.resume()).listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    const { port } = server.address() as AddressInfo;
+    const server = createServer((socket) => socket.resume());
+    const port = await listenOnLoopback(server);
     const look = (): Promise<CloseCause> =>
       new Promise((resolve, reject) => {
         const dialer = new Dialer(undefined, new FrameCounter(), {

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { it } from 'node:test';
 import { parseAddress, parseClusterName } from '@herald/core';
 import type { LinkId } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, portOf } from '@herald/testbed';
 import { tlsTroubleIn } from '@herald/wire';
 import { JoinLog } from './join-log.ts';
 import { silentLogger } from './options.ts';
@@ -31,7 +31,7 @@ function keptLog() {
 
 async function listen(server: Server, port = 0): Promise<number> {
   await once(server.listen(port, '127.0.0.1'), 'listening');
-  return (server.address() as AddressInfo).port;
+  return portOf(server);
 }
 
 it('the cause of a failed join is logged once, and again when it changes; the first join is logged with the number of members', async () => {

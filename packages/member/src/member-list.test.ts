@@ -14,7 +14,7 @@ function contactOf(index: number, role: Role = 'node'): Contact {
 }
 
 /** The members that an engine knows. It counts how many of them are looked at. */
-class Fleet {
+class KnownMembers {
   readonly self = contactOf(0);
   readonly lists = new MemberLists(testCluster, this, seededRandom(1));
   readonly views = new Map<NodeId, MemberView>();
@@ -77,7 +77,7 @@ class Fleet {
 const idsOf = ({ members }: MemberList): string[] => members.map(({ contact }) => contact.nodeId);
 
 test('pages list no member twice while members join and leave', () => {
-  const fleet = new Fleet(1_200);
+  const fleet = new KnownMembers(1_200);
   const ids = [...fleet.views.keys()].sort();
   const pages = [fleet.lists.answer({ pageSize: 10_000 }, 0)];
   for (let token = pages[0]?.nextPageToken; token; token = pages.at(-1)?.nextPageToken) {
@@ -95,11 +95,11 @@ test('pages list no member twice while members join and leave', () => {
 });
 
 test('a full last page has no token', () => {
-  assert.equal(new Fleet(500).lists.answer({}, 0).nextPageToken, undefined);
+  assert.equal(new KnownMembers(500).lists.answer({}, 0).nextPageToken, undefined);
 });
 
 test('P13.7: pages and samples look only at the members that they list', () => {
-  const fleet = new Fleet(5_000, 3);
+  const fleet = new KnownMembers(5_000, 3);
   fleet.lists.answer({}, 0);
   fleet.looks = 0;
   fleet.lists.answer({ pageToken: 'm-2000' }, 0);
@@ -112,16 +112,18 @@ test('P13.7: pages and samples look only at the members that they list', () => {
 test('P13.7: a sample of 5,000 members is no larger than the list of 50', () => {
   const bytes = (list: MemberList): number =>
     nodeService.listMembers.responseSerialize(list).length;
-  const sample = new Fleet(5_000, 100).lists.answer({ sampleSize: 32 }, 0);
-  assert.ok(bytes(sample) <= bytes(new Fleet(50).lists.answer({}, 0)));
+  const sample = new KnownMembers(5_000, 100).lists.answer({ sampleSize: 32 }, 0);
+  assert.ok(bytes(sample) <= bytes(new KnownMembers(50).lists.answer({}, 0)));
   assert.equal(sample.nextPageToken, undefined);
   assert.equal(sample.members.filter(({ contact }) => contact.role === 'elector').length, 16);
   assert.equal(sample.members.filter(({ self }) => self).length, 1);
-  assert.ok(new Fleet(5_000).lists.answer({ sampleSize: 9_999 }, 0).members.length <= 64 + 1);
+  assert.ok(
+    new KnownMembers(5_000).lists.answer({ sampleSize: 9_999 }, 0).members.length <= 64 + 1,
+  );
 });
 
 test('samples spread over all reachable members, and leave out the others', () => {
-  const fleet = new Fleet(100, 2);
+  const fleet = new KnownMembers(100, 2);
   fleet.lists.answer({ sampleSize: 8 }, 0);
   fleet.set(contactOf(1), 'unreachable');
   fleet.set(contactOf(2), 'left');
@@ -133,7 +135,7 @@ test('samples spread over all reachable members, and leave out the others', () =
 });
 
 test('a sample has each member of the full list whose address is named', () => {
-  const fleet = new Fleet(1_000);
+  const fleet = new KnownMembers(1_000);
   fleet.set(contactOf(1), 'unreachable');
   fleet.set(contactOf(2), 'left');
   fleet.set({ ...contactOf(3), address: contactOf(1).address });
@@ -148,7 +150,7 @@ test('a sample has each member of the full list whose address is named', () => {
 });
 
 test('P13: a sample costs no more after many members have gone', () => {
-  const fleet = new Fleet(10);
+  const fleet = new KnownMembers(10);
   for (let index = 10; index < 2000; index++) fleet.set(contactOf(index), 'unreachable');
   fleet.lists.answer({ sampleSize: 8 }, 0);
   assert.ok(fleet.looks < 30, `${fleet.looks} members were looked at`);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { describe, it } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import {
@@ -11,14 +11,14 @@ import {
   protocolVersions,
 } from '@herald/core';
 import type { Frame, HeldRecord, Version } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, listenOnLoopback } from '@herald/testbed';
 import { GossipClient, channelOptions } from '@herald/wire';
 import type { IncomingFrame, LeaderAnswer } from '@herald/wire';
 import { MemberError } from './errors.ts';
 import type { Member } from './member.ts';
 import {
   leaderRecord,
-  portOf,
+  listenPortOf,
   startMember,
   testCluster,
   testElection,
@@ -49,8 +49,7 @@ async function relayTo(target: number): Promise<{
     near.pipe(far).pipe(near);
     sockets.push(near, far);
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   const close = (): void => {
     for (const socket of sockets) socket.destroy();
     server.close();
@@ -166,7 +165,7 @@ describe('a member over gRPC', () => {
       );
       await c.close();
       await eventually('b is isolated', () => b.isIsolated());
-      const a2 = await startMember('a2', { listen: { host: '127.0.0.1', port: portOf(a) } });
+      const a2 = await startMember('a2', { listen: { host: '127.0.0.1', port: listenPortOf(a) } });
       await closing([a2], () =>
         eventually('b is back', () => !b.isIsolated() && b.links().length === 1),
       );
@@ -251,7 +250,7 @@ describe('a member over gRPC', () => {
         logger: { debug: note, info: quiet, warn: quiet, error: quiet },
       });
       await closing([a], async () => {
-        const { port, sockets, close } = await relayTo(portOf(a));
+        const { port, sockets, close } = await relayTo(listenPortOf(a));
         const client = new GossipClient(
           parseAddress(`127.0.0.1:${port}`),
           credentials.createInsecure(),
@@ -373,8 +372,7 @@ describe('a member over gRPC', () => {
 
   it('a port in use is named in the error', async () => {
     const blocker = createServer();
-    await new Promise<void>((resolve) => blocker.listen(0, '127.0.0.1', resolve));
-    const { port } = blocker.address() as AddressInfo;
+    const port = await listenOnLoopback(blocker);
     await assert.rejects(
       startMember('a', { listen: { host: '127.0.0.1', port } }),
       (error: unknown) =>

@@ -1,14 +1,13 @@
 /** The node service of real members, asked over gRPC on loopback. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { credentials, status } from '@grpc/grpc-js';
 import type { ClientReadableStream, ServiceError } from '@grpc/grpc-js';
 import { parseAddress } from '@herald/core';
 import type { parseElectionName } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, listenOnLoopback } from '@herald/testbed';
 import { addNodeService, channelOptions, NodeClient } from '@herald/wire';
 import type { GetLeaderRequest, LeaderAnswer, ListMembersRequest, MemberList } from '@herald/wire';
 import type { Member } from './member.ts';
@@ -17,7 +16,7 @@ import type { NodeServiceOptions } from './node-service.ts';
 import type { MemberOptions } from './create-member.ts';
 import {
   leaderRecord,
-  portOf,
+  listenPortOf,
   startMember,
   testCluster,
   testElection,
@@ -284,12 +283,11 @@ test('the watch of a client that vanishes silently ends', async () => {
   // The relay between the two can go silent, so that connections stay open but carry nothing.
   const sockets: Socket[] = [];
   const relay = createServer((inbound) => {
-    const outbound = connect(portOf(asked.member), '127.0.0.1');
+    const outbound = connect(listenPortOf(asked.member), '127.0.0.1');
     inbound.pipe(outbound).pipe(inbound);
     for (const socket of [inbound, outbound]) sockets.push(socket.on('error', () => undefined));
   });
-  await once(relay.listen(0, '127.0.0.1'), 'listening');
-  const { port } = relay.address() as AddressInfo;
+  const port = await listenOnLoopback(relay);
   const client = new NodeClient(
     `127.0.0.1:${port}`,
     credentials.createInsecure(),

@@ -1,9 +1,8 @@
-import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, listenOnLoopback } from '@herald/testbed';
 import { quickTuning, startMember } from './test-support/members.ts';
 
 test('P6: dialling a frozen member leaves no connection open', async () => {
@@ -15,9 +14,8 @@ test('P6: dialling a frozen member leaves no connection open', async () => {
     open.add(socket);
     socket.on('error', () => undefined).on('close', () => open.delete(socket));
     socket.resume();
-  }).listen(0, '127.0.0.1');
-  await once(frozen, 'listening');
-  const { port } = frozen.address() as AddressInfo;
+  });
+  const port = await listenOnLoopback(frozen);
   const member = await startMember('a', {
     seeds: [parseAddress(`127.0.0.1:${port}`)],
     tuning: { ...quickTuning, handshakeMs: 50 },

@@ -3,12 +3,18 @@ import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { eventually, needsLinux, startProgram, temporaryFolder } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  needsLinux,
+  portOf,
+  startProgram,
+  temporaryFolder,
+} from '@herald/testbed';
 import type { EndedProgram, Output, Program } from '@herald/testbed';
 import { sampleCommand } from './test-support/sample-command.ts';
 import { programOf } from './run-program.ts';
@@ -138,9 +144,9 @@ describe('while it runs', () => {
 
   test('a port in use ends with 3 and names the address', async () => {
     const holder = createServer();
-    await new Promise<void>((resolve) => holder.listen(0, '127.0.0.1', resolve));
+    await listenOnLoopback(holder);
     try {
-      const address = `127.0.0.1:${(holder.address() as AddressInfo).port}`;
+      const address = `127.0.0.1:${portOf(holder)}`;
       const { exit, stderr } = await run(['--listen', address]);
       assert.equal(exit, 3);
       assert.ok(

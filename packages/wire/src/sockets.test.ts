@@ -5,14 +5,14 @@ import { once } from 'node:events';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { connectivityState, credentials, status } from '@grpc/grpc-js';
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import { eventually, needsLinux } from '@herald/testbed';
+import { eventually, listenOnLoopback, needsLinux } from '@herald/testbed';
 import { channelOptions } from './channel-options.ts';
 import { NodeClient } from './services.ts';
 
@@ -39,8 +39,7 @@ async function listen(t: TestContext, server: Server): Promise<string> {
     t.after(() => socket.destroy());
   });
   t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `127.0.0.1:${await listenOnLoopback(server)}`;
 }
 
 /** A listener that never accepts and whose queue is full, so the system drops each further dial. */

@@ -5,14 +5,14 @@
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { JobOrderRequest } from '@herald/wire';
+import { HandOverChecks } from './hand-over-checks.ts';
+import type { Machine } from './machine.ts';
+import type { World } from './world.ts';
 import type { AwaitedWork } from '#src/term/hand-over-mode';
 import type { Candidacy } from '#src/candidacy';
 import { defaults } from '#src/config';
 import type { DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
-import { HandOverChecks } from './hand-over-checks.ts';
-import type { Machine } from './machine.ts';
-import type { World } from './world.ts';
 
 export interface ApplicationOptions {
   /** The election that has the job. */

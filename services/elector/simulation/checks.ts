@@ -7,12 +7,12 @@ import { formatVersion } from '@herald/core';
 import type { ElectionName, FencingToken, LeaderRecord, NodeId } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { PromiseCode } from '@herald/simulator';
-import type { Leadership } from '#src/term/leadership';
-import { compareTokens } from '#src/guard/index';
 import { nameOf } from './lines.ts';
 import type { Lines } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
+import { compareTokens } from '#src/guard/index';
+import type { Leadership } from '#src/term/leadership';
 
 /**
  * P6.1: the limit on an elector's calls to etcd within one window. At rest it makes ten, and a few

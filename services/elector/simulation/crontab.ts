@@ -6,17 +6,17 @@
 import { assert } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
+import { HandOverChecks } from './hand-over-checks.ts';
+import type { Life, Machine } from './machine.ts';
+import { daySpeed } from './virtual-process.ts';
+import type { ClockErrors } from './virtual-process.ts';
+import type { World } from './world.ts';
 import { isElectorError } from '#src/errors';
 import type { ElectorError } from '#src/errors';
 import { Schedule } from '#src/jobs/index';
 import type { DueRun } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 import { planned } from '#src/term/hand-over-mode';
-import { HandOverChecks } from './hand-over-checks.ts';
-import type { Life, Machine } from './machine.ts';
-import { daySpeed } from './virtual-process.ts';
-import type { ClockErrors } from './virtual-process.ts';
-import type { World } from './world.ts';
 
 export interface CrontabOptions {
   readonly election: ElectionName;

@@ -25,8 +25,6 @@
 import { seededRandom } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
 import type { GuestScenario } from '@herald/simulator';
-import { pace } from '#src/config';
-import { planned } from '#src/term/hand-over-mode';
 import { Application } from './application.ts';
 import { driftMax } from './checks.ts';
 import { checkClockSteps } from './clock-steps.ts';
@@ -38,6 +36,8 @@ import { findUnrest } from './recovery.ts';
 import type { ClockErrors } from './virtual-process.ts';
 import { World } from './world.ts';
 import type { WorldOptions } from './world.ts';
+import { planned } from '#src/term/hand-over-mode';
+import { pace } from '#src/config';
 
 const strikeCount = 24;
 /** How long a fault lasts at most, in leases. */

@@ -4,8 +4,6 @@
  */
 import { assert, pickOne } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import type { HandOverMode } from '#src/term/hand-over-mode';
-import { defaults } from '#src/config';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
@@ -15,6 +13,8 @@ import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Fate } from './network.ts';
 import type { World } from './world.ts';
+import { defaults } from '#src/config';
+import type { HandOverMode } from '#src/term/hand-over-mode';
 
 /** Where a fault strikes, and for how long. */
 interface MachineStrike {

@@ -4,14 +4,14 @@ import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
 import { parseElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
-import { ElectorError } from '#src/errors';
-import { planned } from '#src/term/hand-over-mode';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import type { Call } from './network.ts';
 import { candidacyOf, election, join, restore, threeInLine, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
+import { planned } from '#src/term/hand-over-mode';
+import { ElectorError } from '#src/errors';
 
 const key = `${clusterPath}/.history/${election}`;
 

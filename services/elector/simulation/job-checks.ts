@@ -1,12 +1,12 @@
 /** P11, checked from outside: against the runs that applications begin, and against each record that is written to etcd. */
 import type { ElectionName } from '@herald/core';
 import { BrokenPromise } from '@herald/simulator';
-import { markKey, readMark } from '#src/lineage/index';
-import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '#src/jobs/index';
-import type { DueRun, Order, Orders, Run } from '#src/jobs/index';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
+import { markKey, readMark } from '#src/lineage/index';
+import { formatTime, jobKey, ordersKey, orderToRun, readJob, readOrders } from '#src/jobs/index';
+import type { DueRun, Order, Orders, Run } from '#src/jobs/index';
 
 export interface CheckedRun {
   readonly returned: () => void;

@@ -1,7 +1,7 @@
 /** An outside view of the candidates in etcd, and of the keys that a fault has removed. */
 import type { ElectionName, FencingToken } from '@herald/core';
-import { markKey, readMark } from '#src/lineage/index';
 import type { EtcdModel, StoredKey } from './etcd-model/index.ts';
+import { markKey, readMark } from '#src/lineage/index';
 
 export const clusterPath = 'herald/default';
 

@@ -5,6 +5,11 @@
 import { parseAddress, parseNodeId } from '@herald/core';
 import type { ElectionName, NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import { Network } from './network.ts';
+import type { Surroundings } from './surroundings.ts';
+import { VirtualDisk } from './virtual-disk.ts';
+import { VirtualProcess } from './virtual-process.ts';
+import type { ClockErrors } from './virtual-process.ts';
 import type { Candidacy } from '#src/candidacy';
 import { isElectorError } from '#src/errors';
 import { startRuntime } from '#src/runtime';
@@ -13,11 +18,6 @@ import { takeSettings } from '#src/options/settings';
 import type { GivenOptions } from '#src/options/settings';
 import { noMeter } from '#src/report/meter';
 import { MemoryGossip } from '#src/test-support/memory-gossip';
-import { Network } from './network.ts';
-import type { Surroundings } from './surroundings.ts';
-import { VirtualDisk } from './virtual-disk.ts';
-import { VirtualProcess } from './virtual-process.ts';
-import type { ClockErrors } from './virtual-process.ts';
 
 export const endpoints = ['http://127.0.0.1:1', 'http://127.0.0.1:2', 'http://127.0.0.1:3'];
 

@@ -2,10 +2,10 @@
 import type { ITxnRequest, IWatchCreateRequest, IWatchResponse } from 'etcd3';
 import type { Random } from '@herald/core';
 import type { VirtualTime } from '@herald/simulator';
-import type { EtcdChannel, Method, RequestOf, ResponseOf } from '#src/etcd/channel';
-import { Changes } from '#src/time/wait';
 import type { EtcdCluster } from './etcd-cluster.ts';
 import type { VirtualProcess } from './virtual-process.ts';
+import type { EtcdChannel, Method, RequestOf, ResponseOf } from '#src/etcd/channel';
+import { Changes } from '#src/time/wait';
 
 export interface Call {
   readonly method: Method | 'watch';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
-import { noOrders, ordersIn, orderToRun } from '#src/jobs/orders';
 import { Application } from './application.ts';
 import { candidacyOf, election, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
+import { noOrders, ordersIn, orderToRun } from '#src/jobs/orders';
 
 /** `a` leads, and has begun its first run. Runs that are cut off are retried. */
 async function running(runMs: number) {

@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
+import { clusterPath } from './lines.ts';
+import type { Machine } from './machine.ts';
+import { lost } from './network.ts';
+import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
+import { World } from './world.ts';
 import { ElectorError } from '#src/errors';
 import { planned } from '#src/term/hand-over-mode';
 import type { DueRun, ScheduleOptions } from '#src/jobs/index';
 import { jobKey, readJob } from '#src/jobs/index';
 import type { ElectorRuntime } from '#src/runtime';
 import type { GivenOptions } from '#src/options/settings';
-import { clusterPath } from './lines.ts';
-import type { Machine } from './machine.ts';
-import { lost } from './network.ts';
-import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
-import { World } from './world.ts';
 
 const own = { waitsFor: 'none', isOwn: true } as const;
 const graceful = { waitsFor: 'all', isOwn: true } as const;

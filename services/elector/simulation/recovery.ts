@@ -1,10 +1,10 @@
 /** What has to be true some time after the last fault. */
 import { isSameChange, recordStatus } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { readProposal } from '#src/campaign/candidate';
 import type { Application } from './application.ts';
 import type { Crontab } from './crontab.ts';
 import type { World } from './world.ts';
+import { readProposal } from '#src/campaign/candidate';
 
 /** Two due times of the job, and the errors of two clocks. */
 const lastRunAgeMsMax = 3 * 60_000;

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
+import { candidacyOf, election, threeInLine } from './scene.ts';
 import { successorOf } from '#src/hand-over/successor';
 import { compareTokens, fence, leaderGuard } from '#src/guard/index';
 import { MemoryGossip } from '#src/test-support/memory-gossip';
-import { candidacyOf, election, threeInLine } from './scene.ts';
 
 const throughJson = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
 

@@ -1,14 +1,14 @@
 /** For tests that script what happens: electors in one election, queued in the order of their names. */
 import type { ITxnRequest } from 'etcd3';
 import { assert, parseElectionName, recordStatus } from '@herald/core';
-import type { Candidacy } from '#src/candidacy';
-import type { GivenOptions } from '#src/options/settings';
 import { isRead } from './etcd-cluster.ts';
 import type { EtcdSnapshot } from './etcd-model/index.ts';
 import type { Machine } from './machine.ts';
 import type { Call } from './network.ts';
 import { World } from './world.ts';
 import type { WorldOptions } from './world.ts';
+import type { GivenOptions } from '#src/options/settings';
+import type { Candidacy } from '#src/candidacy';
 
 export const election = parseElectionName('payments');
 

@@ -1,7 +1,7 @@
 /** A machine's state folder. A write takes time, and is lost if its process dies before it ends. */
 import { join } from 'node:path';
-import type { StateDisk } from '#src/lineage/index';
 import type { VirtualProcess } from './virtual-process.ts';
+import type { StateDisk } from '#src/lineage/index';
 
 export class VirtualDisk {
   /** How long a write takes. */

@@ -8,7 +8,6 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ageMs, parseElectionName, seededRandom } from '@herald/core';
 import type { ElectionName, NodeId, Random } from '@herald/core';
 import { BrokenPromise, VirtualTime } from '@herald/simulator';
-import type { GivenOptions } from '#src/options/settings';
 import { Checks } from './checks.ts';
 import { EtcdCluster } from './etcd-cluster.ts';
 import type { EtcdModelOptions } from './etcd-model/index.ts';
@@ -17,6 +16,7 @@ import { Lines } from './lines.ts';
 import { endpoints, Machine } from './machine.ts';
 import type { Surroundings } from './surroundings.ts';
 import type { ClockErrors } from './virtual-process.ts';
+import type { GivenOptions } from '#src/options/settings';
 
 export interface WorldOptions {
   readonly seed?: number;

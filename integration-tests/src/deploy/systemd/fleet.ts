@@ -72,7 +72,7 @@ export class Host extends Container {
   }
 }
 
-export interface Fleet {
+export interface SystemdFleet {
   readonly hosts: readonly [Host, Host, Host];
   /** The operator's folder, which all machines see. */
   readonly home: string;
@@ -84,7 +84,7 @@ export interface Fleet {
 export async function startFleet(
   network: OwnNetwork,
   own: <Part extends AsyncDisposable>(part: Part) => Part,
-): Promise<Fleet> {
+): Promise<SystemdFleet> {
   const { path } = own(await temporaryFolder('herald-systemd'));
   const home = join(path, 'home');
   const keys = join(home, 'keys');

@@ -1,6 +1,6 @@
 /** A row of the test of `herald status`: a fault that stays until an operator acts, and the cause that must be reported. */
-import assert from 'node:assert/strict';
-import { eventually, runHerald } from '@herald/testbed';
+import { runHerald, runUntil } from '@herald/testbed';
+import type { EndedProgram } from '@herald/testbed';
 import type { Cluster } from '../../test-support/cluster.ts';
 
 /** A busy machine can take long to start a command, and each look waits for the members that are away. */
@@ -34,33 +34,30 @@ export function through(cluster: Cluster, nodeId = cluster.nodeIds.at(-1) ?? '')
 
 /** Asks until `herald status` ends with 5 and names the cause. */
 export function untilReported(target: readonly string[], cause: RegExp): Promise<void> {
-  return untilStatus(target, `the problem ${String(cause)}`, (exit, problems) => {
+  return untilProblems(target, `the problem ${String(cause)}`, (exit, problems) => {
     return exit === 5 && problems.some((problem) => cause.test(problem));
   });
 }
 
 /** So that no row passes on what an earlier one has left. */
 export function untilWell(target: readonly string[]): Promise<void> {
-  return untilStatus(target, 'that all is well', (exit) => exit === 0);
+  return untilProblems(target, 'that all is well', (exit) => exit === 0);
 }
 
-async function untilStatus(
+function untilProblems(
   target: readonly string[],
   what: string,
   isSo: (exit: unknown, problems: readonly string[]) => boolean,
 ): Promise<void> {
-  let last = '';
-  const ask = async (): Promise<boolean> => {
-    const words = ['status', '--json', ...target];
-    const { exit, stderr, stdout } = await runHerald(words, { HERALD_INSECURE: '' });
+  const ask = () => runHerald(['status', '--json', ...target], { HERALD_INSECURE: '' });
+  const check = ({ exit, stdout }: EndedProgram): boolean => {
     const { problems = [] } = JSON.parse(stdout || '{}') as {
       problems?: readonly { problem: string; remedy: string }[];
     };
-    const lines = problems.map(({ problem, remedy }) => `${problem} -> ${remedy}`);
-    last = [`exit code ${String(exit)}`, ...lines, stderr].join('\n');
-    return isSo(exit, lines);
+    return isSo(
+      exit,
+      problems.map(({ problem, remedy }) => `${problem} -> ${remedy}`),
+    );
   };
-  await eventually(what, ask, patience).catch((error: unknown) => {
-    assert.fail(`herald status did not report ${what}: ${String(error)}\n${last}`);
-  });
+  return runUntil(`herald status to report ${what}`, ask, check, patience);
 }

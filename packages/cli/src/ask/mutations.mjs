@@ -32,7 +32,7 @@ export const lists = [
   },
   {
     file: 'route.ts',
-    tests: ['./targets', '../program'],
+    tests: ['./targets', './elector'],
     edits: [
       [
         'K3',

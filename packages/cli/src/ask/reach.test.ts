@@ -2,12 +2,18 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
 import { createClient, createOperator } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd, takeFreePorts, TcpBalancer } from '@herald/testbed';
+import {
+  eventually,
+  patienceMs,
+  portOf,
+  startEtcd,
+  takeFreePorts,
+  TcpBalancer,
+} from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
 import { connect, overGrpc } from './asking.ts';
@@ -54,7 +60,7 @@ const untilListed = (id: string, at: string) =>
 
 for (const how of ['refusing', 'silent']) {
   test(`commands and verify work through a forwarded port if the advertised address is ${how}`, async () => {
-    const port = how === 'silent' ? (silent.address() as AddressInfo).port : 1;
+    const port = how === 'silent' ? portOf(silent) : 1;
     await using one = await start(how, 'one', port);
     const join = `--join ${one.at}`;
     await Promise.all([

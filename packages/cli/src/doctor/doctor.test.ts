@@ -4,12 +4,11 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
 import { rootCertificates } from 'node:tls';
-import { temporaryFolder } from '@herald/testbed';
+import { listenOnLoopback, portOf, temporaryFolder } from '@herald/testbed';
 import { checkEnd, checkFiles } from './certificates.ts';
 import { checkEtcd, checkLocalEtcd, judgeEtcd } from './etcd.ts';
 import type { EtcdFacts } from './etcd.ts';
@@ -71,9 +70,8 @@ test('a certificate is reported from two weeks before it expires', () => {
 });
 
 test('a port is reported as free, as taken by a member, or as taken by another program', async () => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
+  const server = createServer();
+  const port = await listenOnLoopback(server);
   const address = { host: '127.0.0.1', port };
   const ours = await checkPort(address, (asked) => Promise.resolve(asked === `127.0.0.1:${port}`));
   assert.deepEqual([ours.found, ours.remedy], ['taken by a member of the cluster', undefined]);
@@ -89,7 +87,7 @@ test('a member that holds a port is found at any loopback address in --join', as
   const server = createServer().listen(0, '0.0.0.0');
   t.after(() => server.close());
   await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = portOf(server);
   const address = { host: '0.0.0.0', port };
   const through = async (seed: string): Promise<string> =>
     (await checkPort(address, (asked) => Promise.resolve(asked === seed), [seed])).state;
@@ -104,10 +102,9 @@ async function serveEtcd(
 ): Promise<string> {
   const server = createHttpServer((request, response) => {
     response.end(JSON.stringify(answers[request.url ?? ''] ?? { health: 'true', reason: '' }));
-  }).listen(0, '127.0.0.1');
+  });
   t.after(() => server.close());
-  await once(server, 'listening');
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `http://127.0.0.1:${await listenOnLoopback(server)}`;
 }
 
 /** The answers of etcd 3.6 if authentication is on. */

@@ -9,7 +9,6 @@ import { parseClusterName } from '@herald/core';
 import { createElector } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
-import { runHere } from '@herald/program/test-support';
 import {
   eventually,
   patienceMs,
@@ -18,8 +17,8 @@ import {
   takeFreePorts,
   temporaryFolder,
 } from '@herald/testbed';
-import type { EndedProgram, EtcdServer, TemporaryFolder } from '@herald/testbed';
-import { createProgram } from '../program.ts';
+import type { EtcdServer, TemporaryFolder } from '@herald/testbed';
+import { untilStatus } from '../test-support/until-status.ts';
 
 const dayMs = 24 * 3_600_000;
 let root: TemporaryFolder;
@@ -52,22 +51,12 @@ const start = (
     ...more,
   });
 
-async function untilStatus(
-  asked: Elector,
-  keys: string,
-  code: number,
-  ...patterns: RegExp[]
-): Promise<void> {
-  let last: EndedProgram | undefined;
-  const argv = ['status', '--keys', pathOf(keys, 'operator'), '--join', asked.address];
-  const isSo = async (): Promise<boolean> => {
-    const { exit, stdout } = (last = await runHere(createProgram(), [...argv, '--timeout', '10s']));
-    return exit === code && patterns.every((pattern) => pattern.test(stdout));
-  };
-  await eventually(patterns.join(), isSo, { pollMs: 500 }).catch((error: unknown) => {
-    throw new Error(`${last?.stdout ?? ''}${last?.stderr ?? ''}`, { cause: error });
-  });
-}
+const through = ({ address }: Elector, keys: string) => [
+  '--keys',
+  pathOf(keys, 'operator'),
+  '--join',
+  address,
+];
 
 test('P1.13: a leader with foreign keys is reported while callers fail, and yields to two electors', async () => {
   await using etcd = await startEtcd();
@@ -75,8 +64,7 @@ test('P1.13: a leader with foreign keys is reported while callers fail, and yiel
   await eventually('the stranger to lead', () => stranger.election('payments').isLeader());
   await using a = await start('a', 'ours', etcd);
   await untilStatus(
-    a,
-    'ours',
+    through(a, 'ours'),
     exitCodes.unwell,
     /stranger at 127\.0\.0\.1:\d+ leads payments, but is not a member/,
     /a: the cluster refuses this elector.* not signed by an authority that we trust/,
@@ -87,7 +75,7 @@ test('P1.13: a leader with foreign keys is reported while callers fail, and yiel
   await eventually('a to yield', () => a.election('payments').state === 'joining');
 
   await using b = await start('b', 'ours', etcd);
-  await untilStatus(b, 'ours', exitCodes.ok, /^All is well/m);
+  await untilStatus(through(b, 'ours'), exitCodes.ok, /^All is well/m);
   const { leaderId } = await client.getLeader({ verify: true, timeoutMs: patienceMs });
   assert.match(leaderId, /^[ab]$/);
   assert.equal(stranger.election('payments').state, 'joining');
@@ -122,7 +110,7 @@ test("a node's CA that expires soon is a note and a metric, and an expired certi
   );
   await node.logged('node ready');
   const note = /^Note: n: the certificate "CN=soon" in ca\.pem expires in 4 days 23 h/m;
-  await untilStatus(b, 'aging', exitCodes.ok, note);
+  await untilStatus(through(b, 'aging'), exitCodes.ok, note);
   const metrics = await (await fetch(`http://127.0.0.1:${httpPort}/metrics`)).text();
   const sample = `^herald_certificate_file_expiry_timestamp_seconds{.*file="ca".*} ${expiresAtMs / 1_000}$`;
   assert.match(metrics, new RegExp(sample, 'm'));
@@ -134,5 +122,5 @@ test("a node's CA that expires soon is a note and a metric, and an expired certi
   await writeFile(tls.client.key, expired.key);
   await writeFile(tls.client.cert, expired.cert);
   const problem = /a.*b: the certificate "CN=elector" in etcd\.pem expired .* ago/;
-  await untilStatus(b, 'aging', exitCodes.unwell, problem);
+  await untilStatus(through(b, 'aging'), exitCodes.unwell, problem);
 });

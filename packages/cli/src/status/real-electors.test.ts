@@ -8,6 +8,7 @@ import { runHere } from '@herald/program/test-support';
 import { eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EndedProgram, EtcdServer } from '@herald/testbed';
 import { createProgram } from '../program.ts';
+import { untilStatus } from '../test-support/until-status.ts';
 
 let etcd: EtcdServer;
 before(async () => {
@@ -27,18 +28,7 @@ const start = (id: string, options: Partial<ElectorOptions> = {}): Promise<Elect
     ...options,
   });
 
-/** Repeats `herald status` through one elector, until its exit code and output match. */
-async function untilStatus(asked: Elector, code: number, pattern: RegExp): Promise<void> {
-  let last: EndedProgram | undefined;
-  const argv = ['status', '--insecure', '--join', asked.address, '--timeout', '10s'];
-  const isSo = async (): Promise<boolean> => {
-    last = await runHere(createProgram(), argv);
-    return last.exit === code && pattern.test(last.stdout);
-  };
-  await eventually(String(pattern), isSo, { pollMs: 500 }).catch((error: unknown) => {
-    throw new Error(`${last?.stdout ?? ''}${last?.stderr ?? ''}`, { cause: error });
-  });
-}
+const through = ({ address }: Elector) => ['--insecure', '--join', address];
 
 test('an elector with the --advertise of another one is noticed', async () => {
   // The lease is short, because an elector reports the other one only after that has outlived a lease.
@@ -48,7 +38,7 @@ test('an elector with the --advertise of another one is noticed', async () => {
   await using two = await start('two', { ...copied, advertise: address, join: [address] });
   assert.equal(two.address, address);
   await untilStatus(
-    one,
+    through(one),
     exitCodes.unwell,
     /another elector, two, advertises the address of this one/,
   );
@@ -58,7 +48,7 @@ test('a cluster is reported as healthy even with more elections than a member ca
   const elections = Array.from({ length: 24 }, (_, index) => `e${index}`);
   await using one = await start('one', { cluster: 'many', elections });
   await using two = await start('two', { cluster: 'many', elections, join: [one.address] });
-  await untilStatus(two, exitCodes.ok, /^All is well/m);
+  await untilStatus(through(two), exitCodes.ok, /^All is well/m);
 });
 
 test('status says that its view is narrowed, if an election is given and others exist', async () => {
@@ -70,7 +60,7 @@ test('status says that its view is narrowed, if an election is given and others 
 
   const orders = { cluster: 'narrowed', elections: ['orders'], join: [one.address] };
   await using two = await start('two', orders);
-  await untilStatus(one, exitCodes.unwell, new RegExp(`^orders +${two.id} `, 'm'));
+  await untilStatus(through(one), exitCodes.unwell, new RegExp(`^orders +${two.id} `, 'm'));
   const text = await narrowed();
   assert.match(text, /^Note: this view is limited to payments, and leaves out orders; /m);
   assert.match(text, /^two +in other elections /m);
@@ -88,7 +78,7 @@ test('each command names the elections that exist, if it is given an unknown one
     elections: ['orders'],
     join: [one.address],
   });
-  await untilStatus(one, exitCodes.unwell, /^orders +gone .* 2 of 2 /m);
+  await untilStatus(through(one), exitCodes.unwell, /^orders +gone .* 2 of 2 /m);
   const join = ['--join', one.address];
   const direct = ['--etcd', etcd.endpoint, '--cluster', 'typo'];
   const typo = ['--election', 'paymnets'];

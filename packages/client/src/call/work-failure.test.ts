@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { listenOnLoopback } from '@herald/testbed';
 import { firstOf, NotLeaderError, readSocketFailure } from './work-failure.ts';
 import type { HttpResponseHead } from './work-failure.ts';
 
@@ -19,8 +19,7 @@ async function thrownBy(work: () => Promise<unknown>): Promise<unknown> {
 /** A port of loopback at which nobody listens. */
 async function freePort(): Promise<number> {
   const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   await new Promise((resolve) => server.close(resolve));
   return port;
 }
@@ -36,8 +35,7 @@ test('a fetch whose connection closes during the request may have run', async ()
   const server = createServer((socket) => {
     socket.once('data', () => socket.destroy());
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   const error = await thrownBy(() => fetch(`http://127.0.0.1:${String(port)}/`));
   server.close();
   assert.deepEqual(readSocketFailure(error, at), { kind: 'lost', retryAfterMs: 0 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom, pickSome } from '@herald/core';
 import { NotLeaderError } from '../call/work-failure.ts';
-import { Fleet } from '../test-support/fleet.ts';
+import { WatchedFleet } from '../test-support/fleet.ts';
 
 const seeds = [1, 2, 3, 4, 5];
 
@@ -13,14 +13,14 @@ function atMost(value: number, limit: number, what: string): void {
 
 test('P13.2: a client at rest has two connections, however far away its nodes are', async () => {
   for (const roundTripMs of [2, 80]) {
-    await using fleet = new Fleet({ roundTripMs, elections: 20 });
+    await using fleet = new WatchedFleet({ roundTripMs, elections: 20 });
     assert.equal((await fleet.start()).handshakes, 2);
     assert.equal(fleet.client.stats().hedges, 0);
   }
 });
 
 test('P13.2: the spare is asked before members would close its connection as idle', async () => {
-  await using fleet = new Fleet({ nodes: 3 });
+  await using fleet = new WatchedFleet({ nodes: 3 });
   await fleet.start();
   const spare = fleet.network.questions.findLast(({ what }) => what === 'lookup');
   const cost = await fleet.costOf(280_000);
@@ -32,7 +32,7 @@ test('P13.2: the spare is asked before members would close its connection as idl
 for (const elections of [1, 20]) {
   for (const how of ['silence', 'vacancy', 'withdrawal'] as const) {
     test(`P13.1: a minute of ${how} in ${elections} elections costs few questions`, async () => {
-      await using fleet = new Fleet({ elections, nodes: 10, electors: 3, seed: elections });
+      await using fleet = new WatchedFleet({ elections, nodes: 10, electors: 3, seed: elections });
       await fleet.start();
       if (how === 'silence') fleet.epoch = undefined;
       else fleet.vacate(how);
@@ -59,7 +59,7 @@ for (const elections of [1, 20]) {
 
 test("P13.1: a leader's crash costs no handshake, even while calls fail at it", async () => {
   for (const seed of seeds) {
-    await using fleet = new Fleet({ seed });
+    await using fleet = new WatchedFleet({ seed });
     await fleet.start();
     fleet.epoch = undefined;
     const work = ({ epoch }: { epoch: bigint }): bigint => {
@@ -77,7 +77,7 @@ test("P13.1: a leader's crash costs no handshake, even while calls fail at it", 
 });
 
 test('P13.1: if opinions are slow, further connections are postponed', async () => {
-  await using fleet = new Fleet();
+  await using fleet = new WatchedFleet();
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_500;
   fleet.epoch = undefined;
@@ -85,7 +85,7 @@ test('P13.1: if opinions are slow, further connections are postponed', async () 
 });
 
 test('P13.1: a leader that is late repeatedly counts as one incident', async () => {
-  await using fleet = new Fleet({ nodes: 5 });
+  await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   let questions = 0;
   for (let round = 0; round < 20; round++) {
@@ -98,7 +98,7 @@ test('P13.1: a leader that is late repeatedly counts as one incident', async () 
 
 test('P13.1: a client whose node is cut off finds the leader within 2.5 s, without a handshake', async () => {
   for (const seed of seeds) {
-    await using fleet = new Fleet({ seed, nodes: 5, elections: seed === 1 ? 20 : 1 });
+    await using fleet = new WatchedFleet({ seed, nodes: 5, elections: seed === 1 ? 20 : 1 });
     await fleet.start();
     const before = [...fleet.connections];
     fleet.cutOff.add(fleet.watched);
@@ -109,7 +109,7 @@ test('P13.1: a client whose node is cut off finds the leader within 2.5 s, witho
 });
 
 test('P13.1: an election that never has a leader does not delay the opinion on another one', async () => {
-  await using fleet = new Fleet({ nodes: 5 });
+  await using fleet = new WatchedFleet({ nodes: 5 });
   fleet.client.election('nobody-campaigns').follow(() => undefined);
   await fleet.start(60_000);
   fleet.cutOff.add(fleet.watched);
@@ -119,7 +119,12 @@ test('P13.1: an election that never has a leader does not delay the opinion on a
 
 test('P13.1: if half of the nodes are cut off with its own, a client finds the leader within 10 s', async () => {
   for (let seed = 1; seed <= 16; seed++) {
-    await using fleet = new Fleet({ seed, nodes: 12, electors: 3, elections: 1 + (seed % 3) });
+    await using fleet = new WatchedFleet({
+      seed,
+      nodes: 12,
+      electors: 3,
+      elections: 1 + (seed % 3),
+    });
     await fleet.start(4_000);
     for (const node of [fleet.watched, ...pickSome(fleet.nodes, 6, seededRandom(seed))]) {
       fleet.cutOff.add(node);
@@ -130,7 +135,7 @@ test('P13.1: if half of the nodes are cut off with its own, a client finds the l
 });
 
 test('P13.1: after a vacancy, a client whose nodes are all cut off still finds the leader', async () => {
-  await using fleet = new Fleet({ nodes: 10, electors: 2 });
+  await using fleet = new WatchedFleet({ nodes: 10, electors: 2 });
   await fleet.start();
   fleet.vacate();
   for (const node of fleet.nodes) fleet.cutOff.add(node);
@@ -139,7 +144,7 @@ test('P13.1: after a vacancy, a client whose nodes are all cut off still finds t
 });
 
 test("P13.3: the client's own pauses cost no question", async () => {
-  await using fleet = new Fleet({ nodes: 5 });
+  await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   for (const pauseMs of [1_500, 1_500, 3_000, 8_000, 1_500]) {
     fleet.pauseClient(pauseMs);
@@ -152,7 +157,7 @@ test("P13.3: the client's own pauses cost no question", async () => {
 });
 
 test("P12: the client's own pause does not abort a call whose answer is waiting to be read", async () => {
-  await using fleet = new Fleet({ nodes: 5 });
+  await using fleet = new WatchedFleet({ nodes: 5 });
   await fleet.start();
   const call = fleet.client.withLeader(async (_, { signal }) => {
     await new Promise<void>((resolve) => void fleet.time.startTimer(1_250, resolve));
@@ -168,7 +173,7 @@ test("P12: the client's own pause does not abort a call whose answer is waiting 
 
 test('P13.3: members that take 1.2 s, or 3 s, to answer are waited for', async () => {
   for (const latencyMs of [1_200, 3_000]) {
-    await using fleet = new Fleet({ nodes: 10 });
+    await using fleet = new WatchedFleet({ nodes: 10 });
     for (const node of fleet.nodes) node.latencyMs = latencyMs;
     const first = await fleet.start(latencyMs + 10);
     assert.ok(fleet.client.leader !== undefined, 'the first answer was used');
@@ -181,7 +186,7 @@ test('P13.3: members that take 1.2 s, or 3 s, to answer are waited for', async (
 });
 
 test('P13.3: a watch whose first answer was slow does not make later records look expired', async () => {
-  await using fleet = new Fleet({ nodes: 1 });
+  await using fleet = new WatchedFleet({ nodes: 1 });
   const [node] = fleet.nodes;
   node!.latencyMs = 900;
   await fleet.start(1_000);
@@ -191,7 +196,7 @@ test('P13.3: a watch whose first answer was slow does not make later records loo
 });
 
 test('P13.3: listMembers waits longer for each further node', async () => {
-  await using fleet = new Fleet();
+  await using fleet = new WatchedFleet();
   await fleet.start();
   for (const node of fleet.nodes) node.latencyMs = 1_200;
   const list = fleet.client.listMembers();
@@ -200,7 +205,11 @@ test('P13.3: listMembers waits longer for each further node', async () => {
 });
 
 test('P13.3: delays that the program has set hold exactly', async () => {
-  await using fleet = new Fleet({ attemptTimeoutMs: 700, hedgeDelayMs: 100, roundTripMs: 0 });
+  await using fleet = new WatchedFleet({
+    attemptTimeoutMs: 700,
+    hedgeDelayMs: 100,
+    roundTripMs: 0,
+  });
   for (const node of fleet.nodes) node.behaviour = 'hangs';
   const call = fleet.client.getLeader({ timeoutMs: 750 }).catch((error: unknown) => error);
   await fleet.costOf(750);
@@ -211,7 +220,7 @@ test('P13.3: delays that the program has set hold exactly', async () => {
 });
 
 test('P13.3: a call with a short time limit succeeds although a seed hangs', async () => {
-  await using fleet = new Fleet({ random: () => 0 });
+  await using fleet = new WatchedFleet({ random: () => 0 });
   fleet.nodes[0]!.behaviour = 'hangs';
   const call = fleet.client.getLeader({ timeoutMs: 200 });
   await fleet.costOf(100);
@@ -219,7 +228,7 @@ test('P13.3: a call with a short time limit succeeds although a seed hangs', asy
 });
 
 test('P4: a valid record is served after a second while all nodes hang', async () => {
-  await using fleet = new Fleet({ cacheMs: 0 });
+  await using fleet = new WatchedFleet({ cacheMs: 0 });
   await fleet.start();
   for (const node of fleet.nodes) node.behaviour = 'hangs';
   const call = fleet.client.getLeader();
@@ -228,7 +237,7 @@ test('P4: a valid record is served after a second while all nodes hang', async (
 });
 
 test('P13.3: nodes that stall again and again cost handshakes only the first time', async () => {
-  await using fleet = new Fleet({ elections: 3, nodes: 10 });
+  await using fleet = new WatchedFleet({ elections: 3, nodes: 10 });
   await fleet.start();
   const handshakes: number[] = [];
   for (let stall = 0; stall < 5; stall++) {
@@ -250,7 +259,7 @@ for (const { client, settleMs, limitMs } of [
   test(`P4.4: ${client} knows the leader within ${limitMs} ms if two nodes hang`, async () => {
     for (const seed of seeds) {
       for (const other of [0, 1, 2, 3]) {
-        await using fleet = new Fleet({ seed, nodes: 5 });
+        await using fleet = new WatchedFleet({ seed, nodes: 5 });
         await fleet.start(settleMs);
         const { watched } = fleet;
         watched.behaviour = 'hangs';
@@ -264,7 +273,7 @@ for (const { client, settleMs, limitMs } of [
 
 test('P13.2: while no member answers, 20 elections cost little more than one', async () => {
   for (const behaviour of ['refuses', 'busy', 'hangs'] as const) {
-    await using fleet = new Fleet({ elections: 20, nodes: 10 });
+    await using fleet = new WatchedFleet({ elections: 20, nodes: 10 });
     await fleet.start();
     for (const node of fleet.nodes) {
       node.behaviour = behaviour;
@@ -280,13 +289,13 @@ test('P13.2: while no member answers, 20 elections cost little more than one', a
 });
 
 test('P13.3: two busy members keep a client from dialling a third one at once', async () => {
-  await using fleet = new Fleet();
+  await using fleet = new WatchedFleet();
   for (const node of fleet.nodes) node.behaviour = 'busy';
   assert.equal((await fleet.start(900)).handshakes, 2);
 });
 
 test('P13.3: a spare that is busy keeps its connection', async () => {
-  await using fleet = new Fleet({ seeds: 'electors', electors: 2, nodes: 0 });
+  await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 0 });
   await fleet.start();
   fleet.epoch = undefined;
   for (const elector of fleet.electors) elector.behaviour = 'busy';
@@ -296,7 +305,13 @@ test('P13.3: a spare that is busy keeps its connection', async () => {
 
 test('P13.4: a client leaves its elector for a node, and returns only if no node is left', async () => {
   for (const seed of seeds) {
-    await using fleet = new Fleet({ seed, seeds: 'electors', electors: 2, nodes: 4, elections: 3 });
+    await using fleet = new WatchedFleet({
+      seed,
+      seeds: 'electors',
+      electors: 2,
+      nodes: 4,
+      elections: 3,
+    });
     assert.equal((await fleet.start()).handshakes, 3);
     assert.deepEqual(
       [...fleet.connections].filter((address) => address.startsWith('elector')),
@@ -313,7 +328,7 @@ test('P13.4: a client leaves its elector for a node, and returns only if no node
 
 test('P13.4: a client stays with its elector while the nodes are cut off, or out of its reach', async () => {
   for (const trouble of ['cut off', 'out of reach']) {
-    await using fleet = new Fleet({ seeds: 'electors', electors: 2, nodes: 10 });
+    await using fleet = new WatchedFleet({ seeds: 'electors', electors: 2, nodes: 10 });
     for (const node of fleet.nodes) {
       if (trouble === 'cut off') fleet.cutOff.add(node);
       else node.behaviour = 'hangs';
@@ -327,7 +342,7 @@ test('P13.4: a client stays with its elector while the nodes are cut off, or out
 
 test('P13.4: a client outlives its nodes, which are replaced one after the other', async () => {
   for (const seed of seeds) {
-    await using fleet = new Fleet({ seed, nodes: 3, electors: 1 });
+    await using fleet = new WatchedFleet({ seed, nodes: 3, electors: 1 });
     await fleet.start();
     for (let round = 0; round < 9; round++) {
       fleet.addNode();
@@ -341,7 +356,7 @@ test('P13.4: a client outlives its nodes, which are replaced one after the other
 });
 
 test('P13.2: the connection of a second opinion replaces the spare at once', async () => {
-  await using fleet = new Fleet();
+  await using fleet = new WatchedFleet();
   await fleet.start();
   fleet.vacate();
   let crowdedMs = 0;

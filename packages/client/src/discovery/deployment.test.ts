@@ -3,12 +3,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemoryEndpoint } from '../memory/index.ts';
 import { failureOf } from '../test-support/fixture.ts';
-import { Fleet } from '../test-support/fleet.ts';
+import { WatchedFleet } from '../test-support/fleet.ts';
 import { NotLeaderError } from '../call/work-failure.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
 
-function replaceAllBut(fleet: Fleet, kept: MemoryEndpoint, behaviour: 'refuses' | 'hangs'): void {
+function replaceAllBut(
+  fleet: WatchedFleet,
+  kept: MemoryEndpoint,
+  behaviour: 'refuses' | 'hangs',
+): void {
   for (const each of [...fleet.electors, ...fleet.nodes]) {
     if (each !== kept) fleet.stop(each, behaviour);
   }
@@ -17,23 +21,28 @@ function replaceAllBut(fleet: Fleet, kept: MemoryEndpoint, behaviour: 'refuses' 
 }
 
 /** The result of `call`, or 'pending' if it takes longer than `limitMs`. */
-async function within<T>(fleet: Fleet, limitMs: number, call: Promise<T>): Promise<T | string> {
+async function within<T>(
+  fleet: WatchedFleet,
+  limitMs: number,
+  call: Promise<T>,
+): Promise<T | string> {
   await fleet.time.advance(limitMs);
   return Promise.race([call, Promise.resolve('pending')]);
 }
 
-const callAt = (fleet: Fleet) => fleet.client.withLeader(({ epoch }) => epoch, { minEpoch: 2n });
+const callAt = (fleet: WatchedFleet) =>
+  fleet.client.withLeader(({ epoch }) => epoch, { minEpoch: 2n });
 
 for (const behaviour of ['refuses', 'hangs'] as const) {
   test(`P13.4: the seed confirms a new leader at once, while every former address ${behaviour}`, async () => {
-    await using fleet = new Fleet(oneSeed);
+    await using fleet = new WatchedFleet(oneSeed);
     await fleet.start();
     replaceAllBut(fleet, fleet.watched, behaviour);
     assert.equal(await within(fleet, 50, callAt(fleet)), 2n);
   });
 
   test(`P13.4: the watched node confirms a new leader if every other address ${behaviour}`, async () => {
-    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     assert.match(fleet.watched.address, /^node/);
     replaceAllBut(fleet, fleet.watched, behaviour);
@@ -43,7 +52,7 @@ for (const behaviour of ['refuses', 'hangs'] as const) {
 
 for (const trouble of ['dead', 'behind']) {
   test(`P13.4: a third member confirms what a node has named if the spare is ${trouble}`, async () => {
-    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     const { network, watched } = fleet;
     const spare = network.at([...fleet.connections].find((each) => each !== watched.address)!);
@@ -64,7 +73,7 @@ for (const trouble of ['dead', 'behind']) {
 
 for (const nodes of [1, 2, 10]) {
   test(`P13.4: one of ${nodes} nodes cannot confirm an address that the other members deny`, async () => {
-    await using fleet = new Fleet({ ...oneSeed, electors: 1, nodes });
+    await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, nodes });
     await fleet.start();
     for (const each of [...fleet.electors, ...fleet.nodes]) {
       const before = each.list();
@@ -95,7 +104,7 @@ for (const behaviour of ['refuses', 'hangs'] as const) {
 for (const awayMs of [2_000, 20_000, 90_000]) {
   test(`P13.2: the only reachable seed is found again after ${awayMs} ms away`, async () => {
     for (const seed of [1, 2, 3]) {
-      await using fleet = new Fleet({ ...oneSeed, seed, elections: seed });
+      await using fleet = new WatchedFleet({ ...oneSeed, seed, elections: seed });
       const [only, ...others] = fleet.electors;
       for (const each of others) each.behaviour = 'hangs';
       await fleet.start(13_000);
@@ -112,7 +121,7 @@ for (const awayMs of [2_000, 20_000, 90_000]) {
 
 for (const verify of [false, true]) {
   test(`P5.2: the deadline and the signal end the wait for a confirmation, verify: ${verify}`, async () => {
-    await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+    await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
     await fleet.start();
     replaceAllBut(fleet, fleet.watched, 'hangs');
     await fleet.informedAfterMs(100);
@@ -129,7 +138,7 @@ for (const verify of [false, true]) {
 }
 
 test('P2: work is not sent to a leader that was replaced during its confirmation', async () => {
-  await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+  await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
   await fleet.start();
   replaceAllBut(fleet, fleet.watched, 'hangs');
   const call = callAt(fleet);
@@ -139,7 +148,7 @@ test('P2: work is not sent to a leader that was replaced during its confirmation
 });
 
 /** Makes two calls, 1.2 s apart, to a leader that names a later epoch. */
-async function callLeavingLeader(fleet: Fleet, idempotent: boolean) {
+async function callLeavingLeader(fleet: WatchedFleet, idempotent: boolean) {
   let refusals = 0;
   const work = ({ epoch }: { epoch: bigint }): bigint => {
     if (epoch > 1n) return epoch;
@@ -161,7 +170,7 @@ for (const [hasWatch, idempotent] of [
 ] as const) {
   const isSpared = !hasWatch && !idempotent;
   test(`P5.9: ${hasWatch ? 'with' : 'without'} a watch, ${idempotent ? 'idempotent' : 'other'} work is ${isSpared ? 'not ' : ''}sent again to a leader that named a later epoch`, async () => {
-    await using fleet = new Fleet({ ...oneSeed, electors: 1 });
+    await using fleet = new WatchedFleet({ ...oneSeed, electors: 1 });
     await fleet.start();
     const seed = fleet.watched;
     const { behaviour } = seed;

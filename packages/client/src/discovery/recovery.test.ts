@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemoryEndpoint } from '../memory/index.ts';
-import { Fleet } from '../test-support/fleet.ts';
+import { WatchedFleet } from '../test-support/fleet.ts';
 
 const oneSeed = { seeds: 'electors', seedCount: 1, electors: 8, nodes: 0 } as const;
 
 /** The epoch at which work has run within `limitMs`. */
-async function workWithin(fleet: Fleet, limitMs: number): Promise<bigint | undefined> {
+async function workWithin(fleet: WatchedFleet, limitMs: number): Promise<bigint | undefined> {
   let ranAt: bigint | undefined;
   const options = { minEpoch: BigInt(fleet.epoch ?? 0), timeoutMs: limitMs };
   const call = fleet.client.withLeader(({ epoch }) => (ranAt = epoch), options).catch(() => 0n);
@@ -18,7 +18,7 @@ async function workWithin(fleet: Fleet, limitMs: number): Promise<bigint | undef
 
 test('P5.10: a watch whose first answer was late is replaced at once, however many searches failed before', async () => {
   for (const seed of [1, 2, 3]) {
-    await using fleet = new Fleet({ ...oneSeed, electors: 1, seed });
+    await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, seed });
     await fleet.start();
     const only = fleet.watched;
     only.latencyMs = 9_000;
@@ -40,7 +40,7 @@ test('P5.10: a watch whose first answer was late is replaced at once, however ma
 
 test('P5.10: a seed that is back does not wait for its turn among members that refuse', async () => {
   for (const seed of [1, 2, 3]) {
-    await using fleet = new Fleet({ ...oneSeed, nodes: 30, seed });
+    await using fleet = new WatchedFleet({ ...oneSeed, nodes: 30, seed });
     await fleet.start();
     for (const member of [...fleet.electors, ...fleet.nodes]) {
       member.behaviour = 'refuses';
@@ -53,7 +53,7 @@ test('P5.10: a seed that is back does not wait for its turn among members that r
 });
 
 test('P2: work that has waited for a confirmation gets the newest renewal', async () => {
-  await using fleet = new Fleet({ ...oneSeed, nodes: 10 });
+  await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
   await fleet.start();
   const { client, watched } = fleet;
   for (const each of [...fleet.electors, ...fleet.nodes]) {
@@ -70,7 +70,7 @@ test('P2: work that has waited for a confirmation gets the newest renewal', asyn
 });
 
 test('P5.10: a watched member confirms a new leader although it was ejected while it was silent', async () => {
-  await using fleet = new Fleet(oneSeed);
+  await using fleet = new WatchedFleet(oneSeed);
   await fleet.start();
   const { watched } = fleet;
   for (const each of fleet.electors.slice(1)) fleet.stop(each, 'hangs');
@@ -86,7 +86,7 @@ test('P5.10: a watched member confirms a new leader although it was ejected whil
 });
 
 test('P13.2: the connections that a search has opened are closed, although no second opinion is due', async () => {
-  await using fleet = new Fleet({ nodes: 8 });
+  await using fleet = new WatchedFleet({ nodes: 8 });
   await fleet.start();
   for (const node of fleet.nodes) node.ask = fleet.nodes.map(({ address }) => address);
   const call = fleet.client.getLeader({ minEpoch: 2n, timeoutMs: 500 }).catch(() => undefined);
@@ -98,7 +98,7 @@ test('P13.2: the connections that a search has opened are closed, although no se
 });
 
 test('P13.2: members that are all behind cannot send a client from one new connection to the next', async () => {
-  await using fleet = new Fleet({ nodes: 32 });
+  await using fleet = new WatchedFleet({ nodes: 32 });
   await fleet.start();
   const before = fleet.client.stats().redirects;
   for (let epoch = 2n; epoch < 22n; epoch++) {
@@ -113,7 +113,7 @@ test('P13.2: members that are all behind cannot send a client from one new conne
 });
 
 test('P5.10: verify stops waiting for a silent elector when a later leader is known', async () => {
-  await using fleet = new Fleet({ electors: 2, nodes: 3 });
+  await using fleet = new WatchedFleet({ electors: 2, nodes: 3 });
   await fleet.start();
   const [successor, former] = fleet.electors;
   fleet.stop(former!, 'hangs');
@@ -127,7 +127,7 @@ test('P5.10: verify stops waiting for a silent elector when a later leader is kn
 
 test('P5.10: a client that reaches only its seeds finds the one that is not cut off', async () => {
   for (const seed of [1, 2, 3]) {
-    await using fleet = new Fleet({ nodes: 40, seed });
+    await using fleet = new WatchedFleet({ nodes: 40, seed });
     const seeds = fleet.nodes.slice(0, 3);
     for (const node of fleet.nodes.slice(3)) node.behaviour = 'refuses';
     await fleet.start(60_000);
@@ -140,7 +140,7 @@ test('P5.10: a client that reaches only its seeds finds the one that is not cut 
 });
 
 test('P5.10: a confirmation that waits for a silent seed starts again at the member that replaces it', async () => {
-  await using fleet = new Fleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
+  await using fleet = new WatchedFleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
   await fleet.start();
   const { watched } = fleet;
   fleet.addElector();
@@ -151,7 +151,7 @@ test('P5.10: a confirmation that waits for a silent seed starts again at the mem
 });
 
 test('P13.2: while all members refuse, only the channels of seeds, home and spare keep dialling', async () => {
-  await using fleet = new Fleet({ ...oneSeed, nodes: 20 });
+  await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
   await fleet.start();
   for (const each of [...fleet.electors, ...fleet.nodes]) {
     each.behaviour = 'refuses';
@@ -175,7 +175,7 @@ function denyFirstElection(member: MemoryEndpoint): void {
 }
 
 test('P13.2: an election follows another one to its new home', async () => {
-  await using fleet = new Fleet({ nodes: 8, elections: 2 });
+  await using fleet = new WatchedFleet({ nodes: 8, elections: 2 });
   await fleet.start();
   const former = fleet.watched;
   denyFirstElection(former);
@@ -187,7 +187,7 @@ test('P13.2: an election follows another one to its new home', async () => {
 
 test('P13.4: an election leaves an elector, although another one already watches a node', async () => {
   for (const seed of [1, 2, 3, 4]) {
-    await using fleet = new Fleet({ electors: 1, nodes: 2, elections: 2, seed });
+    await using fleet = new WatchedFleet({ electors: 1, nodes: 2, elections: 2, seed });
     const roles = () => fleet.elections.map((name) => fleet.watchedFor.get(name)?.split('-')[0]);
     await fleet.start();
     fleet.nodes.forEach(denyFirstElection);

@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
-import { eventually } from '@herald/testbed';
+import { eventually, listenOnLoopback, portOf } from '@herald/testbed';
 import { draw, newStub, startWorld } from '../test-support/tickets.ts';
 import { leaderChannel } from './leader-channel.ts';
 
 for (const closed of ['stub', 'client'] as const) {
   test(`closing the ${closed} ends a dial to a leader that never answers`, async (t) => {
-    const server = createServer().listen(0, '127.0.0.1');
+    const server = createServer();
     t.after(() => server.close());
-    await once(server, 'listening');
+    await listenOnLoopback(server);
     await using world = startWorld();
-    world.elect(1, parseAddress(`127.0.0.1:${(server.address() as AddressInfo).port}`));
+    world.elect(1, parseAddress(`127.0.0.1:${portOf(server)}`));
     const { target, options } = leaderChannel(world.client);
     const stub = newStub(target, options);
     t.after(() => {

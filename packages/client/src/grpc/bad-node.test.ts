@@ -1,9 +1,9 @@
 /** A node that hangs, resets, answers garbage, or lies costs one hedge, never the call: over real sockets. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
-import { eventually, patienceMs } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { createClient } from '../create-client.ts';
 import { claim, election } from '../test-support/fixture.ts';
 import { answerOf, startNode } from '../test-support/test-node.ts';
@@ -22,9 +22,9 @@ async function startSockets(onSocket: (socket: Socket) => void): Promise<BadNode
     socket.on('error', () => undefined);
     onSocket(socket);
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  await listenOnLoopback(server);
   return {
-    address: `127.0.0.1:${String((server.address() as AddressInfo).port)}`,
+    address: `127.0.0.1:${portOf(server)}`,
     [Symbol.asyncDispose]: async () => {
       for (const socket of sockets) socket.destroy();
       await new Promise((resolve) => server.close(resolve));

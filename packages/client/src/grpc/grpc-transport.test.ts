@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { createServer } from 'node:net';
-import type { AddressInfo, Server as NetServer, Socket } from 'node:net';
+import type { Server as NetServer, Socket } from 'node:net';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { parseAddress, parseClusterName, parseNodeId } from '@herald/core';
 import type { Address } from '@herald/core';
-import { eventually, patienceMs, runProgram } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, runProgram } from '@herald/testbed';
 import { addElectorService, channelOptions } from '@herald/wire';
 import type { LeaderAnswer, MemberInfo, NodeHandlers, WatchLeaderRequest } from '@herald/wire';
 import { createClient, createOperator } from '../create-client.ts';
@@ -30,8 +30,7 @@ async function startTcp(
     socket.on('error', () => undefined);
     onSocket(socket);
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   const close = async (): Promise<void> => {
     for (const socket of sockets) socket.destroy();
     await new Promise((resolve) => server.close(resolve));

@@ -1,11 +1,11 @@
 /** Tests against real errors of grpc-js on loopback, because only their text proves that nothing was sent. */
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
-import type { AddressInfo, Server as TcpServer } from 'node:net';
+import type { Server as TcpServer } from 'node:net';
 import { test } from 'node:test';
 import { Client as GrpcClient, Metadata, Server, credentials, status } from '@grpc/grpc-js';
 import type { ServiceError, handleUnaryCall } from '@grpc/grpc-js';
-import { patienceMs } from '@herald/testbed';
+import { listenOnLoopback, patienceMs } from '@herald/testbed';
 import { encodeRecord, notLeaderStatus } from '@herald/wire';
 import { createClient } from '../create-client.ts';
 import { areAllAt } from '../call/peers.ts';
@@ -84,8 +84,7 @@ async function provesNotSent(error: unknown, address: string): Promise<boolean> 
 }
 
 async function listen(server: TcpServer): Promise<string> {
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  return `127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+  return `127.0.0.1:${await listenOnLoopback(server)}`;
 }
 
 test('a refused connection proves that nothing was sent, if the error names the address of the leader', async () => {

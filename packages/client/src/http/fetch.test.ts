@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -11,7 +10,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { patienceMs } from '@herald/testbed';
+import { listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import type { ClientOverOptions } from '../client.ts';
 import { createTestTier } from '../memory/test-tier.ts';
 import { refuse, serve } from '../test-support/http-service.ts';
@@ -161,10 +160,10 @@ test('a streamed upload is not held in memory', async (t) => {
   const server = createServer((request, response) =>
     request.resume().on('end', () => response.end()),
   );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listenOnLoopback(server);
   t.after(() => server.close().closeAllConnections());
   const { client, tier } = await setUp(t, () => undefined);
-  tier.elect({ address: `127.0.0.1:${(server.address() as AddressInfo).port}` });
+  tier.elect({ address: `127.0.0.1:${portOf(server)}` });
   const megabyte = 2 ** 20;
   const heldMegabytes = (): number => {
     // The second collection waits until the first one has freed its buffers.

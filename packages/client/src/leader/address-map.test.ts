@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseAddressMap } from './address-map.ts';
 import { Targets } from './targets.ts';
 import { claim, fixture } from '../test-support/fixture.ts';
-import { Fleet } from '../test-support/fleet.ts';
+import { WatchedFleet } from '../test-support/fleet.ts';
 
 test('a map is an object, a Map or a text', () => {
   const map = new Map([
@@ -28,7 +28,7 @@ test('an invalid map is refused with its entry', () => {
 });
 
 test('a client whose map names a member asks only its seed and that member', async () => {
-  await using fleet = new Fleet({ seedCount: 1, addressMap: { 'node-5:1': 'node-6:1' } });
+  await using fleet = new WatchedFleet({ seedCount: 1, addressMap: { 'node-5:1': 'node-6:1' } });
   await fleet.start();
   fleet.stop(fleet.watched);
   fleet.elect(2);
@@ -38,10 +38,13 @@ test('a client whose map names a member asks only its seed and that member', asy
 });
 
 test('work goes to the mapped address, and allowTargets judges the advertised one', async () => {
-  await using plain = new Fleet();
+  await using plain = new WatchedFleet();
   await plain.start();
   const { address } = await plain.client.getLeader();
-  await using fleet = new Fleet({ addressMap: { [address]: 'near:1' }, allowTargets: [address] });
+  await using fleet = new WatchedFleet({
+    addressMap: { [address]: 'near:1' },
+    allowTargets: [address],
+  });
   await fleet.start();
   assert.equal(await fleet.client.withLeader((leader) => leader.address), 'near:1');
 });
@@ -75,7 +78,7 @@ test('a key in another letter case is not applied, and causes one warning', (con
 
 test('false counts as not given for other options too', async () => {
   const names = 'addressMap allowTargets timeoutMs hedgeDelayMs lastAnswerMs http'.split(' ');
-  await using fleet = new Fleet(Object.fromEntries(names.map((name) => [name, false])));
+  await using fleet = new WatchedFleet(Object.fromEntries(names.map((name) => [name, false])));
   await fleet.start();
   assert.equal(await fleet.client.withLeader(() => 1, { lastAnswerMs: false as never }), 1);
 });

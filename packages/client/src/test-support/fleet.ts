@@ -30,7 +30,7 @@ export interface Cost {
   readonly ofElectors: number;
 }
 
-export class Fleet implements AsyncDisposable {
+export class WatchedFleet implements AsyncDisposable {
   readonly time = new VirtualClock();
   readonly network = new MemoryNetwork(this.time);
   readonly client: Client;

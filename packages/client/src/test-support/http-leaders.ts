@@ -2,11 +2,9 @@
  * HTTP servers on loopback that act as the leaders of an in-memory cluster. Tests use them to check
  * how `withLeader` classifies real errors.
  */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { patienceMs, takeFreePorts } from '@herald/testbed';
+import { listenOnLoopback, patienceMs, takeFreePorts } from '@herald/testbed';
 import { createTestTier } from '../memory/index.ts';
 import type { Work } from '../work/work.ts';
 
@@ -22,8 +20,7 @@ export async function startServer(answer: RequestListener): Promise<CountingServ
     requests++;
     answer(request, response);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   return {
     address: `127.0.0.1:${String(port)}`,
     port,

@@ -1,8 +1,7 @@
 /** An HTTP server on loopback for tests of `client.fetch`. */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { listenOnLoopback, portOf } from '@herald/testbed';
 
 export type Handler = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;
 
@@ -19,9 +18,9 @@ export async function serve(handle: Handler): Promise<HttpService> {
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => handle(request, response, Buffer.concat(chunks)));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listenOnLoopback(server);
   return {
-    address: `127.0.0.1:${(server.address() as AddressInfo).port}`,
+    address: `127.0.0.1:${portOf(server)}`,
     kill: () => {
       server.close();
       server.closeAllConnections();

@@ -14,7 +14,7 @@ import type { Random } from '../random.ts';
 import { CensusTaker } from './census.ts';
 import type { Census } from './view.ts';
 
-interface Fleet {
+interface CensusMembers {
   /** The tree: for each member but the first, the earlier member that it is linked to. */
   readonly parents: readonly number[];
   /** Links that make cycles. */
@@ -43,7 +43,7 @@ class TestedTaker {
 
 /** Runs a census from the first member. Returns the result and when it arrived. */
 function count(
-  { parents, extra, hasIt, cut }: Fleet,
+  { parents, extra, hasIt, cut }: CensusMembers,
   details: boolean,
 ): { census: Census; atMs: number } {
   const size = parents.length + 1;
@@ -105,7 +105,7 @@ const arbitraryFleet = fc
     extra: fc.array(fc.tuple(fc.nat({ max: 60 }), fc.nat({ max: 60 })), { maxLength: 5 }),
     share: fc.nat({ max: 9 }),
   })
-  .map(({ places, extra, share }): Fleet => {
+  .map(({ places, extra, share }): CensusMembers => {
     const parents = places.map((place, n) => Math.floor(place * (n + 1)));
     const inside = extra.filter((pair) => Math.max(...pair) <= parents.length);
     return { parents, extra: inside, hasIt: (n) => n === 0 || (n * 7) % 10 >= share };

@@ -27,7 +27,7 @@ export function startMember(name: string, options: Partial<MemberOptions> = {}):
   });
 }
 
-export function portOf({ address }: Member): number {
+export function listenPortOf({ address }: Member): number {
   return splitAddress(address).port;
 }
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { afterEach, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { eventually, patienceMs } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf } from '@herald/testbed';
 import { HandshakeQueue } from './handshake-queue.ts';
 import type { GiveUpReason, HandshakeQueueOptions } from './handshake-queue.ts';
 
@@ -44,14 +44,13 @@ class Door implements AsyncDisposable {
 
   static async open(options: Partial<HandshakeQueueOptions> = {}): Promise<Door> {
     const door = new Door({ slotMs: patienceMs, timeoutMs: patienceMs, ...options });
-    door.#server.listen(0, '127.0.0.1');
-    await once(door.#server, 'listening');
+    await listenOnLoopback(door.#server);
     return door;
   }
 
   /** Opens a connection and sends `text`. */
   async knock(text: string): Promise<Socket> {
-    const { port } = this.#server.address() as AddressInfo;
+    const port = portOf(this.#server);
     const socket = connect(port, '127.0.0.1');
     this.#sockets.push(socket);
     socket.on('error', () => undefined);

@@ -1,25 +1,17 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import {
-  closeSync,
-  constants,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, constants, openSync, readFileSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { temporaryFolder } from '@herald/testbed';
 import { processLimits } from '../limits.ts';
 import { openLogDestination } from './log-sink.ts';
 import type { LogDestination } from './log-sink.ts';
 
 /** The lines of a log after `use` wrote to it and it was flushed. */
 async function logged(use: (log: LogDestination) => void | Promise<void>): Promise<string[]> {
-  const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
+  const { path: directory } = await temporaryFolder('herald-log');
   const path = join(directory, 'log');
   const descriptor = openSync(path, 'w');
   try {
@@ -29,7 +21,6 @@ async function logged(use: (log: LogDestination) => void | Promise<void>): Promi
     return readFileSync(path, 'utf8').split('\n').slice(0, -1);
   } finally {
     closeSync(descriptor);
-    rmSync(directory, { recursive: true });
   }
 }
 
@@ -59,7 +50,7 @@ test('lines beyond the bound are dropped and counted', async () => {
 });
 
 test('a log that cannot be written throws no error', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
+  const { path: directory } = await temporaryFolder('herald-log');
   const path = join(directory, 'log');
   const descriptor = openSync(path, 'w');
   closeSync(descriptor);
@@ -73,12 +64,11 @@ test('a log that cannot be written throws no error', async () => {
     assert.equal(readFileSync(path, 'utf8'), '');
   } finally {
     closeSync(readOnly);
-    rmSync(directory, { recursive: true });
   }
 });
 
 test('after failed writes the log resumes on a new line, and reports how many lines were dropped', async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'herald-log-'));
+  const { path: directory } = await temporaryFolder('herald-log');
   const path = join(directory, 'pipe');
   execFileSync('mkfifo', [path]);
   const openReader = () => openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
@@ -86,7 +76,6 @@ test('after failed writes the log resumes on a new line, and reports how many li
   const writer = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
   t.after(() => {
     for (const descriptor of [reader, writer]) closeSync(descriptor);
-    rmSync(directory, { recursive: true });
   });
   const take = (bytesMax: number): string => {
     const buffer = Buffer.alloc(bytesMax);

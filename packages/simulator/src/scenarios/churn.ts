@@ -42,7 +42,7 @@ export function churnOf(dayMs: number, names: number): Scenario {
       const check = new FlatCostsCheck();
       simulation.observers.unshift(check);
       simulation.observers.push(check.after);
-      const fleet = new Fleet(stage, dayMs);
+      const fleet = new ChurningFleet(stage, dayMs);
       const halves = [1, 2, 3, 4, 5, 6].map((half) => {
         const costs = measure(stage, check, () => {
           for (let name = 0; name < names / 6; name++) {
@@ -69,7 +69,7 @@ export const churn = churnOf(10 * 60_000, 5000);
  * A fleet that keeps replacing its members. It reuses its machines, and so their addresses, again
  * and again.
  */
-class Fleet {
+class ChurningFleet {
   names = 0;
   readonly #stage: Stage;
   readonly #dayMs: number;
@@ -120,7 +120,7 @@ class Fleet {
  * Expects that a new member learns of all dead members, and that traffic then returns to its idle
  * level, even while the dead are being forgotten one by one.
  */
-function expectNewcomerToSettle(stage: Stage, fleet: Fleet): void {
+function expectNewcomerToSettle(stage: Stage, fleet: ChurningFleet): void {
   fleet.addNode();
   stage.recover(recoversWithinMs);
   stage.wait(10_000);

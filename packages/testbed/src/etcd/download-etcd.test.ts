@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -13,6 +11,7 @@ import { temporaryFolder } from '../program/temporary-folder.ts';
 import { releaseArchive } from './download-etcd.ts';
 import { cacheFolder } from './etcd-cache.ts';
 import { findEtcd, putEtcdOnPath } from './find-etcd.ts';
+import { listenOnLoopback, portOf } from '../network/listen.ts';
 
 const { file, folder } = releaseArchive(process.platform, process.arch);
 
@@ -53,11 +52,11 @@ async function freshMachine(t: TestContext) {
     else if (url === `/${file}`) release.send(response);
     else response.writeHead(404).end();
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listenOnLoopback(server);
   t.after(() => {
     server.close().closeAllConnections();
   });
-  const releaseUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const releaseUrl = `http://127.0.0.1:${portOf(server)}`;
   const env = { PATH: bin, HOME: join(root, 'a home') };
   const cache = cacheFolder(env) ?? '';
   const find = (signal?: AbortSignal) => findEtcd(env, { releaseUrl, signal });

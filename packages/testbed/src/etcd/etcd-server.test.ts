@@ -1,26 +1,25 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
 import { readKeys } from './ask-etcd.ts';
 import { startEtcd } from './etcd-server.ts';
 import { openEtcd } from './open-etcd.ts';
+import { temporaryFolder } from '../program/temporary-folder.ts';
 
 describe('an etcd', () => {
   /** A temporary folder that only these tests use. */
   let temporary: string;
   const previous = process.env['TMPDIR'];
   before(async () => {
-    temporary = await mkdtemp(join(tmpdir(), 'herald-etcd-test-'));
+    temporary = (await temporaryFolder('herald-etcd-test')).path;
     process.env['TMPDIR'] = temporary;
   });
   after(async () => {
     if (previous === undefined) delete process.env['TMPDIR'];
     else process.env['TMPDIR'] = previous;
-    await rm(temporary, { recursive: true });
   });
 
   it('keeps its data when it is stopped or killed, and leaves nothing behind when it is disposed of', async () => {

@@ -1,21 +1,20 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, it } from 'node:test';
+import { beforeEach, describe, it } from 'node:test';
 import { findEtcd } from './find-etcd.ts';
 import { startEtcd } from './etcd-server.ts';
+import { temporaryFolder } from '../program/temporary-folder.ts';
 
 /** The only folder on the PATH, so that the test decides which programs exist. */
 let folder: string;
 let env: NodeJS.ProcessEnv;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'herald-path-'));
+  folder = (await temporaryFolder('herald-path')).path;
   env = { PATH: folder };
   await symlink('/bin/sh', join(folder, 'sh'));
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 function putCommand(name: string, script: string): Promise<void> {
   return writeFile(join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });

@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { startProgram } from '../program/program.ts';
 import type { Program } from '../program/program.ts';
 import { ip } from './machine.ts';
 import type { Machine } from './machine.ts';
 import { ownNetwork } from './own-network.ts';
+import { portOf } from './listen.ts';
 
 const network = ownNetwork();
 
@@ -19,7 +20,7 @@ const server = createServer((socket) => {
   socket.write(`hello ${socket.remoteAddress?.replace('::ffff:', '')}\n`);
 }).listen(0, '::');
 await once(server.unref(), 'listening');
-const { port } = server.address() as AddressInfo;
+const port = portOf(server);
 
 /** Sends a word to every caller so far, in order. */
 function tellAll(word: string): void {

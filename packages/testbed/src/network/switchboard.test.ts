@@ -3,12 +3,12 @@
  * told to.
  */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
 import { Switchboard } from './switchboard.ts';
+import { listenOnLoopback } from './listen.ts';
 
 /** A process that dials through its line, as `dial-through.ts` does it. */
 class Caller {
@@ -35,9 +35,7 @@ describe('Switchboard', () => {
   let port = 0;
 
   before(async () => {
-    echo.listen(0, '127.0.0.1');
-    await once(echo, 'listening');
-    ({ port } = echo.address() as AddressInfo);
+    port = await listenOnLoopback(echo);
     network.assign(port, 'server');
   });
 

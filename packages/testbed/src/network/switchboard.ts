@@ -7,9 +7,10 @@
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { NetworkCondition } from './proxied-connection.ts';
+import { portOf } from './listen.ts';
 
 /** The host on which the switchboard listens, and the default host of the processes. */
 const host = '127.0.0.1';
@@ -50,7 +51,7 @@ export class Switchboard implements AsyncDisposable {
       await once(line, 'listening');
       this.#lines.set(name, line);
     }
-    return (line.address() as AddressInfo).port;
+    return portOf(line);
   }
 
   /**

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { patienceMs } from '../eventually.ts';
 import { takeFreePorts } from './free-ports.ts';
 import { TcpBalancer } from './tcp-balancer.ts';
 import type { TcpPlace } from './tcp-balancer.ts';
+import { portOf } from './listen.ts';
 
 const host = '127.0.0.1';
 
@@ -19,7 +20,7 @@ test(
       const server = createServer((socket) => socket.on('error', () => undefined).write(name));
       await once(server.listen(0, host), 'listening');
       t.after(() => server.close());
-      targets.push({ host, port: (server.address() as AddressInfo).port });
+      targets.push({ host, port: portOf(server) });
     }
     const [port = 0] = await takeFreePorts(1);
     await using balancer = new TcpBalancer({ host, port }, () => targets);

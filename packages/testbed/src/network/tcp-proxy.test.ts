@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
 import { TcpProxy } from './tcp-proxy.ts';
+import { listenOnLoopback, portOf } from './listen.ts';
 
 describe('TcpProxy', () => {
   const echo = createServer((socket) => {
@@ -19,9 +20,8 @@ describe('TcpProxy', () => {
 
   beforeEach(async () => {
     accepted = [];
-    echo.listen(0, '127.0.0.1');
-    await once(echo, 'listening');
-    proxy = await TcpProxy.start(`http://127.0.0.1:${(echo.address() as AddressInfo).port}`);
+    await listenOnLoopback(echo);
+    proxy = await TcpProxy.start(`http://127.0.0.1:${portOf(echo)}`);
     client = new TestClient(proxy);
     client.socket.write('a');
     await eventually('the first echo', () => client.received === 'a');

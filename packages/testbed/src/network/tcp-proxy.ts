@@ -4,9 +4,10 @@
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import type { AddressInfo, Server, Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { ProxiedConnection } from './proxied-connection.ts';
 import type { NetworkCondition } from './proxied-connection.ts';
+import { portOf } from './listen.ts';
 
 const host = '127.0.0.1';
 
@@ -20,7 +21,7 @@ export class TcpProxy implements AsyncDisposable {
   #condition: NetworkCondition = { kind: 'clear' };
 
   private constructor(server: Server, target: URL, openingMs: number) {
-    const { port } = server.address() as AddressInfo;
+    const port = portOf(server);
     this.endpoint = `http://${host}:${port}`;
     this.#server = server;
     this.#openingMs = openingMs;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
+import { temporaryFolder } from '@herald/testbed';
 import { WireError } from '../errors.ts';
 import { FileSet } from './file-set.ts';
 
@@ -10,13 +10,10 @@ let folder: string;
 let reports: string[];
 let refuses: (text: string) => boolean;
 
-beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'herald-files-'));
+beforeEach(async () => {
+  folder = (await temporaryFolder('herald-files')).path;
   reports = [];
   refuses = (text) => text.includes('bad');
-});
-afterEach(() => {
-  rmSync(folder, { recursive: true });
 });
 
 const path = (name: string): string => join(folder, name);

@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { credentials } from '@grpc/grpc-js';
 import { monotonicNowMs } from '@herald/program/clock';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, startEtcd, startHerald } from '@herald/testbed';
+import { eventually, listenOnLoopback, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { ElectorClient } from '@herald/wire';
 import type { StatusResponse } from '@herald/wire';
@@ -47,9 +46,8 @@ describe('bad input', () => {
   });
 
   test('a port in use is reported with the flag, exit code 3', async () => {
-    const holder = createServer().listen(0, '127.0.0.1');
-    await once(holder, 'listening');
-    const { port } = holder.address() as AddressInfo;
+    const holder = createServer();
+    const port = await listenOnLoopback(holder);
     const elector = await run(...required, '--insecure', '--listen', `127.0.0.1:${port}`);
     assert.equal(elector.exit, 3);
     assert.match(elector.stderr, new RegExp(`--listen 127.0.0.1:${port}: .* in use`));

@@ -4,12 +4,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { healthOf } from '../campaign/health.ts';
 import { pace } from '../config.ts';
@@ -164,7 +163,7 @@ class Service implements AsyncDisposable {
   async start(): Promise<void> {
     this.#server = createServer(this.#answer).listen(this.port, '127.0.0.1');
     await once(this.#server, 'listening');
-    this.port = (this.#server.address() as AddressInfo).port;
+    this.port = portOf(this.#server);
   }
 
   async stop(): Promise<void> {
@@ -184,8 +183,7 @@ test('a check at a port of another protocol names that as the cause', async () =
   await using server = createTcpServer((socket) => {
     socket.on('error', () => undefined).once('data', () => socket.write('SSH-2.0-other\r\n'));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   for (const [scheme, message] of [
     ['http', 'that port does not speak HTTP/1'],
     ['grpc', 'that port does not speak gRPC'],

@@ -2,10 +2,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { monotonicNowMs } from '@herald/program/clock';
-import { etcdctl, eventually, startEtcd, startHerald } from '@herald/testbed';
+import { etcdctl, eventually, portOf, startEtcd, startHerald } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 
 describe('P12: --stop-delay', { concurrency: 2 }, () => {
@@ -58,7 +57,7 @@ describe('P12: --stop-delay', { concurrency: 2 }, () => {
   test('meanwhile /leader is 503, and a service that has stopped is not reported as a problem', async () => {
     const service = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(service.unref(), 'listening');
-    const { port } = service.address() as AddressInfo;
+    const port = portOf(service);
     await using leader = await startLeader('meanwhile', '5m', `payments=127.0.0.1:${port}`);
     await leader.stop();
     service.close();

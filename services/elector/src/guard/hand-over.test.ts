@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { createServer, ServerResponse } from 'node:http';
 import type { IncomingMessage, Server as HttpServer } from 'node:http';
 import { connect } from 'node:net';
-import type { AddressInfo, Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { after, afterEach, before, describe, it as test } from 'node:test';
 import websocket from '@fastify/websocket';
 import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
 import type { sendUnaryData, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
 import { parseNodeId } from '@herald/core';
-import { eventually, patienceMs, startEtcd } from '@herald/testbed';
+import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { dialledHeader } from '@herald/wire';
 import Fastify from 'fastify';
@@ -71,11 +71,11 @@ async function newLeader(limits: Partial<ContestantOptions> = {}) {
 }
 
 async function listen(server: HttpServer): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await listenOnLoopback(server);
   disposals.push(() => {
     server.close().closeAllConnections();
   });
-  return (server.address() as AddressInfo).port;
+  return portOf(server);
 }
 
 /** A server whose handlers leave the answer to the test. */
@@ -337,7 +337,7 @@ async function newFastifyLeader() {
   app.get('/', { websocket: true }, () => undefined);
   app.post('/', () => 'paid');
   await app.listen({ host: '127.0.0.1', port: 0 });
-  return { ...leader, app, port: (app.server.address() as AddressInfo).port };
+  return { ...leader, app, port: portOf(app.server) };
 }
 
 const untilClosed = (socket: Socket) =>

@@ -3,11 +3,9 @@
  * tier or in a state folder. The fence outlives them all, and never sees a token twice.
  */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
-import { eventually } from '@herald/testbed';
+import { before, describe, test } from 'node:test';
+import { eventually, temporaryFolder } from '@herald/testbed';
 import { compareTokens } from '../guard/fence.ts';
 import type { FencingToken } from '../guard/fence.ts';
 import type { Contestant } from '../test-support/contest.ts';
@@ -15,10 +13,7 @@ import { order, Scene } from '../test-support/lineage-scene.ts';
 
 let folder: string;
 before(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'herald-state-'));
-});
-after(async () => {
-  await rm(folder, { recursive: true, force: true });
+  folder = (await temporaryFolder('herald-state')).path;
 });
 
 function tokenOf({ candidacy }: Contestant): FencingToken {

@@ -1,12 +1,11 @@
 /** What an elector remembers across restarts, on a real disk. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, test } from 'node:test';
+import { beforeEach, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
-import { patienceMs } from '@herald/testbed';
+import { patienceMs, temporaryFolder } from '@herald/testbed';
 import { processClock } from '../time/clock.ts';
 import { realDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
@@ -14,11 +13,8 @@ import { StateFile } from './state-file.ts';
 let home: string;
 let log: string;
 beforeEach(async () => {
-  home = await mkdtemp(join(tmpdir(), 'herald-state-'));
+  home = (await temporaryFolder('herald-state')).path;
   log = '';
-});
-afterEach(async () => {
-  await rm(home, { recursive: true, force: true });
 });
 
 const known = (revision: bigint, lineage = 0) => ({ clusterId: '7', lineage, revision });

@@ -1,10 +1,8 @@
 /** `herald run --check` with real commands. The test answers the checks in their place. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { eventually, runHerald } from '@herald/testbed';
+import { eventually, listenOnLoopback, portOf, runHerald } from '@herald/testbed';
 import {
   escaping,
   listening,
@@ -21,10 +19,10 @@ async function startService(status: number) {
   const server = createServer((_, answer) => {
     count++;
     answer.writeHead(status).end();
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  });
+  await listenOnLoopback(server);
   return {
-    check: ['--check', `http://127.0.0.1:${(server.address() as AddressInfo).port}/`],
+    check: ['--check', `http://127.0.0.1:${portOf(server)}/`],
     count: () => count,
     /** Resolves when this many checks have had this answer. */
     answer: (next: number, times: number): Promise<unknown> => {

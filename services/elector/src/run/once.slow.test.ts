@@ -1,11 +1,10 @@
 /** `herald once`, as crontabs start it: at the same time on each machine. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { etcdctl, eventually, startEtcd, startHerald } from '@herald/testbed';
+import { etcdctl, eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { formatJob, jobKey, readJob } from '../jobs/record.ts';
 import type { Run } from '../jobs/record.ts';
@@ -22,11 +21,10 @@ describe('P11: a job in the crontab of each machine', { concurrency: 3 }, () => 
   let folder: string;
   before(async () => {
     etcd = await startEtcd();
-    folder = await mkdtemp(join(tmpdir(), 'herald-once-'));
+    folder = (await temporaryFolder('herald-once')).path;
   });
   after(async () => {
     await etcd[Symbol.asyncDispose]();
-    await rm(folder, { recursive: true });
   });
 
   const newJob = (cluster: string) => {

@@ -3,12 +3,11 @@
  * is due once a year, so exactly one run is due.
  */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { parseElectionName } from '@herald/core';
-import { eventually, startEtcd, startHerald } from '@herald/testbed';
+import { eventually, startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 import { formatJob, jobKey, readJob } from '../jobs/record.ts';
 import type { Run } from '../jobs/record.ts';
@@ -31,11 +30,10 @@ describe('P11: a command that is due', { skip, concurrency: 3 }, () => {
   let folder: string;
   before(async () => {
     etcd = await startEtcd();
-    folder = await mkdtemp(join(tmpdir(), 'herald-job-'));
+    folder = (await temporaryFolder('herald-job')).path;
   });
   after(async () => {
     await etcd[Symbol.asyncDispose]();
-    await rm(folder, { recursive: true });
   });
 
   const newJob = async (name: string) => {

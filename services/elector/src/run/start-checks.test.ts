@@ -1,11 +1,11 @@
 /** What is checked before a command starts, and what the command is given. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { temporaryFolder } from '@herald/testbed';
 import { writeNotice } from '../last-will/index.ts';
 import { throughShell, withArguments } from './exact-environment.ts';
 import type { Launch } from './exact-environment.ts';
@@ -13,11 +13,8 @@ import { programProblem } from './find-program.ts';
 import { launcherProblem } from './launcher-problem.ts';
 import { parseStandby, prepareStandby, standbyProblem } from './standby.ts';
 
-describe('before a command starts', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'herald-start-'));
-  after(() => {
-    rmSync(folder, { recursive: true });
-  });
+describe('before a command starts', async () => {
+  const { path: folder } = await temporaryFolder('herald-start');
   const fileWith = (name: string, text: string, mode = 0o755): string => {
     writeFileSync(join(folder, name), text, { mode });
     return join(folder, name);

@@ -1,7 +1,7 @@
 /** A member of etcd that answers every call with one refusal, as a learner does. */
 import { once } from 'node:events';
 import { createServer } from 'node:http2';
-import type { AddressInfo } from 'node:net';
+import { portOf } from '@herald/testbed';
 
 export interface RefusingMember extends AsyncDisposable {
   readonly endpoint: string;
@@ -22,7 +22,7 @@ export async function startRefusingMember(code: number, message: string): Promis
   });
   await once(server, 'listening');
   return {
-    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    endpoint: `http://127.0.0.1:${portOf(server)}`,
     refused,
     [Symbol.asyncDispose]: async () => {
       // On Node 24, `close` of an HTTP/2 server does not return the server.

@@ -4,10 +4,15 @@
  * tests can check that no two ever run at once.
  */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { childrenOf, eventually, needsLinux, startEtcd, startHerald } from '@herald/testbed';
+import {
+  childrenOf,
+  eventually,
+  needsLinux,
+  startEtcd,
+  startHerald,
+  temporaryFolder,
+} from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
 
 /** For tests that need more of a command than its own process group. */
@@ -84,7 +89,7 @@ export class RunScene implements AsyncDisposable {
   }
 
   static async start(): Promise<RunScene> {
-    return new RunScene(await startEtcd(), await mkdtemp(join(tmpdir(), 'herald-run-')));
+    return new RunScene(await startEtcd(), (await temporaryFolder('herald-run')).path);
   }
 
   /** Starts processes that run `command` in an election of their own. */
@@ -106,7 +111,6 @@ export class RunScene implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.etcd[Symbol.asyncDispose]();
-    await rm(this.folder, { recursive: true });
   }
 }
 

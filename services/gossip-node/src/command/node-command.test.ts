@@ -1,16 +1,20 @@
 /** Runs `herald node` as a real process, and checks its start, its answers, its shutdown and its errors. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { credentials, status } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { parseElectionName } from '@herald/core';
 import { heraldWith, runHere } from '@herald/program/test-support';
-import { eventually, patienceMs, runHerald, startHerald } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  patienceMs,
+  runHerald,
+  startHerald,
+  temporaryFolder,
+} from '@herald/testbed';
 import type { EndedProgram } from '@herald/testbed';
 import { channelOptions, NodeClient } from '@herald/wire';
 import { nodeCommand } from './node-command.ts';
@@ -74,8 +78,7 @@ test('SIGTERM ends watches with UNAVAILABLE, and then the process with 0', async
 
 test('a port in use ends the process with 3, and the error names the remedy', async () => {
   const holder = createServer();
-  await new Promise<void>((resolve) => holder.listen(0, '127.0.0.1', resolve));
-  const { port } = holder.address() as AddressInfo;
+  const port = await listenOnLoopback(holder);
   const { exit, stderr } = await run(['--cluster', 'main-tests', '--listen', `127.0.0.1:${port}`]);
   assert.equal(exit, 3);
   assert.match(stderr, /--listen 127\.0\.0\.1:\d+: .* is in use .*; stop what holds it/);
@@ -100,20 +103,13 @@ test('invalid options end the process with 2 before it starts, and the error nam
 });
 
 test('a certificate for another cluster ends the process with 2, and the error names --cluster', async () => {
-  const out = mkdtempSync(join(tmpdir(), 'herald-node-test-'));
-  try {
-    const certs = ['certs', '--cluster', 'prod', '--elector', 'a', '--out', out];
-    assert.equal((await runHerald(certs)).exit, 0);
-    const keys = ['--no-insecure', '--keys', join(out, 'node')];
-    const { exit, stderr } = await run([...keys, '--cluster', 'prd', '--listen', '127.0.0.1:0']);
-    assert.equal(exit, 2);
-    assert.match(
-      stderr,
-      /--cluster prd: this certificate is for cluster prod: leave out --cluster/,
-    );
-  } finally {
-    rmSync(out, { recursive: true });
-  }
+  const { path: out } = await temporaryFolder('herald-node-test');
+  const certs = ['certs', '--cluster', 'prod', '--elector', 'a', '--out', out];
+  assert.equal((await runHerald(certs)).exit, 0);
+  const keys = ['--no-insecure', '--keys', join(out, 'node')];
+  const { exit, stderr } = await run([...keys, '--cluster', 'prd', '--listen', '127.0.0.1:0']);
+  assert.equal(exit, 2);
+  assert.match(stderr, /--cluster prd: this certificate is for cluster prod: leave out --cluster/);
 });
 
 test('--help shows every option', async () => {

@@ -8,7 +8,7 @@ import { Histories } from './histories.ts';
 const election = parseElectionName('payments');
 const leaderships = [{ lineage: 0, epoch: 7n, leaderId: undefined, beganMs: 1, end: undefined }];
 
-class Fleet {
+class AskedElectors {
   nowMs = 0;
   change = 'first';
   hasLeader = true;
@@ -40,7 +40,7 @@ class Fleet {
 }
 
 test('all readers share a history, which is read again after a change until its cause is written', async () => {
-  const fleet = new Fleet();
+  const fleet = new AskedElectors();
   await fleet.readUntil(20_000);
   fleet.change = 'second';
   await fleet.readUntil(55_000);
@@ -51,13 +51,13 @@ test('all readers share a history, which is read again after a change until its 
 });
 
 test('readers of 1,000 elections cause a bounded number of reads', async () => {
-  const { askedAtMs, histories } = new Fleet();
+  const { askedAtMs, histories } = new AskedElectors();
   for (let each = 0; each < 1_000; each++) await histories.get(parseElectionName(`e${each}`));
   assert.equal(askedAtMs.length, 10);
 });
 
 test('released electors are passed over, and the last answer outlasts a failure', async () => {
-  const fleet = new Fleet();
+  const fleet = new AskedElectors();
   for (const port of '123') fleet.failures.set(port, status.UNIMPLEMENTED);
   const problem = 'electors before 0.4 keep no history';
   assert.deepEqual(await fleet.histories.get(election), { leaderships: [], problem });

@@ -1,9 +1,8 @@
 /** Tests the page's routes with a real member and real sockets. */
 import assert from 'node:assert/strict';
-import { mkdtemp, mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import type { IncomingMessage } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -12,6 +11,7 @@ import type { LeaderRecord } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { startOperationsServer } from '@herald/program/http';
 import type { OperationsServerOptions } from '@herald/program/http';
+import { temporaryFolder } from '@herald/testbed';
 import type { JobInfo } from '@herald/wire';
 import { createGossipNode } from '../gossip-node.ts';
 import type { GossipNode } from '../gossip-node.ts';
@@ -222,43 +222,35 @@ async function textOf(response: IncomingMessage): Promise<string> {
 
 describe('the files of the page', () => {
   test('are served with a content security policy, and compressed if the browser accepts that', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'herald-page-'));
-    try {
-      await mkdir(join(folder, 'assets'));
-      await writeFile(join(folder, 'index.html'), '<!doctype html>');
-      await writeFile(join(folder, 'assets', 'main-1a2b.js'), 'plain');
-      await writeFile(join(folder, 'assets', 'main-1a2b.js.br'), 'packed');
-      const url = pathToFileURL(`${folder}/`);
-      await using server = await serve((routes) => addPageFiles(routes, url));
-      const page = await get(server.url, 'br');
-      assert.equal(await textOf(page), '<!doctype html>');
-      assert.equal(page.headers['content-type'], 'text/html; charset=utf-8');
-      assert.match(
-        String(page.headers['content-security-policy']),
-        /default-src 'none'.*frame-anc/,
-      );
-      assert.equal(page.headers['x-content-type-options'], 'nosniff');
-      const script = `${server.url}/assets/main-1a2b.js`;
-      for (const [accepted, text] of [
-        ['gzip, br;q=0.5', 'packed'],
-        ['gzip, br;q=0', 'plain'],
-      ] as const) {
-        const response = await get(script, accepted);
-        assert.equal(await textOf(response), text);
-        assert.equal(response.headers['content-encoding'], text === 'packed' ? 'br' : undefined);
-        assert.match(response.headers['cache-control'] ?? '', /immutable/);
-      }
-      for (const path of ['other.js', '..%2findex.html', '%2e%2e%2findex.html', '']) {
-        assert.equal((await get(`${server.url}/assets/${path}`, '')).statusCode, 404, path);
-      }
-    } finally {
-      await rm(folder, { recursive: true });
+    const { path: folder } = await temporaryFolder('herald-page');
+    await mkdir(join(folder, 'assets'));
+    await writeFile(join(folder, 'index.html'), '<!doctype html>');
+    await writeFile(join(folder, 'assets', 'main-1a2b.js'), 'plain');
+    await writeFile(join(folder, 'assets', 'main-1a2b.js.br'), 'packed');
+    const url = pathToFileURL(`${folder}/`);
+    await using server = await serve((routes) => addPageFiles(routes, url));
+    const page = await get(server.url, 'br');
+    assert.equal(await textOf(page), '<!doctype html>');
+    assert.equal(page.headers['content-type'], 'text/html; charset=utf-8');
+    assert.match(String(page.headers['content-security-policy']), /default-src 'none'.*frame-anc/);
+    assert.equal(page.headers['x-content-type-options'], 'nosniff');
+    const script = `${server.url}/assets/main-1a2b.js`;
+    for (const [accepted, text] of [
+      ['gzip, br;q=0.5', 'packed'],
+      ['gzip, br;q=0', 'plain'],
+    ] as const) {
+      const response = await get(script, accepted);
+      assert.equal(await textOf(response), text);
+      assert.equal(response.headers['content-encoding'], text === 'packed' ? 'br' : undefined);
+      assert.match(response.headers['cache-control'] ?? '', /immutable/);
+    }
+    for (const path of ['other.js', '..%2findex.html', '%2e%2e%2findex.html', '']) {
+      assert.equal((await get(`${server.url}/assets/${path}`, '')).statusCode, 404, path);
     }
   });
 
-  test('are read again after a read has failed', async (t) => {
-    const folder = await mkdtemp(join(tmpdir(), 'herald-page-'));
-    t.after(() => rm(folder, { recursive: true }));
+  test('are read again after a read has failed', async () => {
+    const { path: folder } = await temporaryFolder('herald-page');
     await symlink('target', join(folder, 'index.html'));
     await using server = await serve((routes) => addPageFiles(routes, pathToFileURL(`${folder}/`)));
     assert.equal((await get(server.url, '')).statusCode, 500);

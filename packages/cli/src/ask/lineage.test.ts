@@ -1,0 +1,79 @@
+/** The output and exit codes of `herald lineage raise`, against a cluster in memory. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseAddress, parseElectionName } from '@herald/core';
+import { exitCodes } from '@herald/program';
+import { cluster, leader, raiseAnswer, run } from '../test-support/memory-cluster.ts';
+import type { Cluster } from '../test-support/memory-cluster.ts';
+
+test('lineage raise: explains the problem, and raises the lineage only with --yes', async () => {
+  const c = cluster();
+  c.network.at('elector-a:7400').members = [parseAddress('b:1')];
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400'];
+  const look = await run(c, argv);
+  assert.equal(look.code, exitCodes.ok);
+  assert.match(look.stdout, /^elector elector-a, etcd cluster 1234 at revision 57$/m);
+  assert.match(look.stdout, /^ {2}found {4}etcd's history was lost: its marker key is gone/m);
+  assert.match(look.stdout, /^ {2}lineage {2}none in etcd, 0 in the tier$/m);
+  assert.match(look.stdout, /nothing was changed. With --yes, lineage 1 is written to this etcd/);
+
+  const alone = await run(c, [...argv, '--yes']);
+  assert.equal(alone.code, exitCodes.failed);
+  assert.match(alone.stderr, /knows of no other live member.*--join, or give --alone/);
+  assert.equal(alone.stdout, '');
+
+  for (const more of [['--alone'], ['--join', 'b:1']]) {
+    const done = await run(c, [...argv, '--yes', ...more]);
+    assert.equal(done.code, exitCodes.ok);
+    assert.match(done.stdout, /raised to lineage 1: all electors continue automatically/);
+  }
+  const json = await run(c, [...argv, '--json', '--at-least', '7']);
+  const said = JSON.parse(json.stdout) as Record<string, unknown>;
+  assert.deepEqual(
+    [said['outcome'], said['raisedTo'], said['lineageBefore']],
+    ['would-raise', 7, null],
+  );
+});
+
+test("lineage raise: the new lineage is above any that members hold for this elector's elections", async () => {
+  const c = cluster();
+  const { version } = leader(9);
+  c.network.at('b:1').hold({ ...leader(9), version: { ...version, lineage: 5 } });
+  const other = parseElectionName('of-others');
+  c.network.at('b:1').hold({ ...leader(9), election: other, version: { ...version, lineage: 6 } });
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--join', 'b:1', '--yes'];
+  const { code, stdout } = await run(c, argv);
+  assert.equal(code, exitCodes.ok);
+  assert.match(stdout, /none in etcd, 5 in the tier/);
+  assert.match(stdout, /raised to lineage 6/);
+});
+
+test('lineage raise waits for the last leader, and gives up on one that is renewed', async () => {
+  const c = cluster();
+  let asked = 0;
+  const until = (count: number): Cluster => ({
+    ...c,
+    operator: {
+      ...c.operator,
+      raiseLineage: (_elector, request) => {
+        const isOver = ++asked > count;
+        const waitFor = isOver ? '' : 'z may lead payments';
+        const outcome = isOver ? 'raised' : 'leader-lives';
+        return Promise.resolve({
+          ...raiseAnswer(request),
+          outcome,
+          waitMs: isOver ? 0 : 1,
+          waitFor,
+        });
+      },
+    },
+  });
+  const argv = ['lineage', 'raise', '--elector', 'elector-a:7400', '--alone', '--yes'];
+  const patient = await run(until(2), argv);
+  assert.equal(patient.code, exitCodes.ok);
+  assert.equal(asked, 3);
+  assert.match(patient.stderr, /z may lead payments; waiting for 1 ms/);
+  const late = await run(until(Infinity), [...argv, '--timeout', '200ms']);
+  assert.equal(late.code, exitCodes.failed);
+  assert.match(late.stderr, /after 200 ms z may lead payments: somebody renews that record/);
+});

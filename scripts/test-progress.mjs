@@ -1,0 +1,33 @@
+/** Reduces the events of a test run to its progress, its failures, what tests print, and the summary. */
+
+/** Often enough to show that the run is alive, and seldom enough for a log. */
+const EVERY_MS = 10_000;
+
+/** @param {{ fileCount: number, everyMs?: number }} options */
+export async function* withoutPasses(events, { fileCount, everyMs = EVERY_MS }) {
+  const counts = { files: 0, passed: 0, failed: 0 };
+  let shownMs = performance.now();
+  for await (const event of events) {
+    const { type, data } = event;
+    // A suite that fails only because its tests did would repeat their failures.
+    const isOwnFailure =
+      type === 'test:fail' && data.details.error.failureType !== 'subtestsFailed';
+    if (isOwnFailure || /^test:(stdout|stderr|diagnostic)$/.test(type)) {
+      yield { type, data: { ...data, nesting: 0 } };
+    }
+    // Unlike the other events, this one is not held back until the earlier files have ended.
+    if (type !== 'test:complete') continue;
+    if (isTestFile(data.name)) counts.files++;
+    else if (data.details.type !== 'suite') counts[data.details.passed ? 'passed' : 'failed']++;
+    if (performance.now() - shownMs < everyMs) continue;
+    shownMs = performance.now();
+    const { failed, files, passed } = counts;
+    const message = `${files} of ${fileCount} files have ended: ${passed} tests passed, ${failed} failed`;
+    yield { type: 'test:diagnostic', data: { nesting: 0, message } };
+  }
+}
+
+/** A process is named after its file, and so is each suite of a group. */
+export function isTestFile(name) {
+  return /^\S+\.test\.(ts|m?js)$/.test(name);
+}
