@@ -12,17 +12,20 @@ export async function* withoutPasses(events, { fileCount, everyMs = EVERY_MS }) 
     // A suite that fails only because its tests did would repeat their failures.
     const isOwnFailure =
       type === 'test:fail' && data.details.error.failureType !== 'subtestsFailed';
-    if (isOwnFailure || /^test:(stdout|stderr|diagnostic)$/.test(type)) {
+    // The summary belongs to no file. Node reports an error after the end of a test only as a diagnostic.
+    const isNotice =
+      type === 'test:diagnostic' &&
+      (data.file === undefined || /^(Error|Warning):/.test(data.message));
+    if (isOwnFailure || isNotice || type === 'test:stdout' || type === 'test:stderr') {
       yield { type, data: { ...data, nesting: 0 } };
     }
-    // Unlike the other events, this one is not held back until the earlier files have ended.
     if (type !== 'test:complete') continue;
     if (isTestFile(data.name)) counts.files++;
     else if (data.details.type !== 'suite') counts[data.details.passed ? 'passed' : 'failed']++;
     if (performance.now() - shownMs < everyMs) continue;
     shownMs = performance.now();
     const { failed, files, passed } = counts;
-    const message = `${files} of ${fileCount} files have ended: ${passed} tests passed, ${failed} failed`;
+    const message = `${files} of ${fileCount} files are reported: ${passed} tests passed, ${failed} failed`;
     yield { type: 'test:diagnostic', data: { nesting: 0, message } };
   }
 }

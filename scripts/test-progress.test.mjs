@@ -16,6 +16,7 @@ it('a quiet run shows progress and each kind of failure, and names no test that 
       it('is not reached', () => {});
     });`,
     'c.test.mjs': `throw new Error('does not load');`,
+    'd.test.mjs': `it('is fine at first', () => void setTimeout(() => { throw new Error('too late'); }));`,
   };
   for (const [name, source] of Object.entries(sources)) {
     writeFileSync(join(cwd, name), `import { before, describe, it } from 'node:test';\n${source}`);
@@ -26,12 +27,12 @@ it('a quiet run shows progress and each kind of failure, and names no test that 
     import { spec } from 'node:test/reporters';
     import { withoutPasses } from ${JSON.stringify(import.meta.resolve('./test-progress.mjs'))};
     const events = run({ files: ${JSON.stringify(Object.keys(sources))} });
-    Readable.from(withoutPasses(events, { fileCount: 3, everyMs: 0 })).compose(new spec()).pipe(process.stdout);`;
+    Readable.from(withoutPasses(events, { fileCount: 4, everyMs: 0 })).compose(new spec()).pipe(process.stdout);`;
   writeFileSync(join(cwd, 'runner.mjs'), runner);
   const { stdout } = await runProgram([process.execPath, 'runner.mjs'], { cwd, env: {} });
-  for (const text of ['is broken', 'the wrong value', 'no set-up', 'does not load']) {
+  for (const text of ['is broken', 'the wrong value', 'no set-up', 'does not load', 'too late']) {
     assert.ok(stdout.includes(text), `${text} is missing in:\n${stdout}`);
   }
-  assert.match(stdout, /3 of 3 files have ended: 1 tests passed, 2 failed/);
+  assert.match(stdout, /4 of 4 files are reported: 2 tests passed, 2 failed/);
   assert.doesNotMatch(stdout, /is fine/);
 });

@@ -4,16 +4,21 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
-import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
+import { after, before, describe, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
-import { heraldWith, ProgramHere } from '@herald/program/test-support';
-import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
+import {
+  eventually,
+  listenOnLoopback,
+  patienceMs,
+  portOf,
+  startEtcd,
+  startHerald,
+} from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
 import { healthOf } from '../campaign/health.ts';
-import { pace } from '../config.ts';
 import type { Clock } from '../time/clock.ts';
-import { electorCommand } from './elector-command.ts';
 import { createHealthCheck } from './service-check.ts';
 
 describe('the service beside an elector', () => {
@@ -25,19 +30,15 @@ describe('the service beside an elector', () => {
     await etcd[Symbol.asyncDispose]();
   });
 
-  // On a busy machine, even a healthy service in this process misses the real time limit of a check.
-  const { timeoutMs: realLimitMs } = pace.health;
-  const limitChecksTo = (timeoutMs: number): void => void Object.assign(pace.health, { timeoutMs });
-  beforeEach(() => limitChecksTo(patienceMs));
-  afterEach(() => limitChecksTo(realLimitMs));
-
-  /** Its lease outlives the test, so a successor can lead only because it stepped down. */
-  const elector = (id: string, election: string, port: number, ...more: string[]): ProgramHere =>
-    new ProgramHere(heraldWith(electorCommand), [
-      ...['elector', '--insecure', '--id', id, '--cluster', 'test', '--ttl', '60s'],
-      ...['--election', `${election}=127.0.0.1:${port}`, '--etcd', etcd.endpoint],
-      ...['--listen', '127.0.0.1:0', '--etcd-wait', '5m', ...more],
-    ]);
+  /** The lease outlives the test, so a successor can lead only because the leader stepped down. */
+  const wordsOf = (id: string, election: string, port: number, ...more: string[]): string[] => [
+    ...['elector', '--insecure', '--id', id, '--cluster', 'test', '--ttl', '60s'],
+    ...['--election', `${election}=127.0.0.1:${port}`, '--etcd', etcd.endpoint],
+    ...['--listen', '127.0.0.1:0', '--etcd-wait', '5m', ...more],
+  ];
+  const program = fileURLToPath(new URL('../test-support/patient-elector.js', import.meta.url));
+  const elector = (...parts: Parameters<typeof wordsOf>) =>
+    startHerald(wordsOf(...parts), {}, { program });
 
   const inLine = async (election: string): Promise<readonly string[]> => {
     const keys = await etcd.keys(`herald/test/${election}/`);
@@ -75,13 +76,12 @@ describe('the service beside an elector', () => {
   });
 
   test('a service that hangs costs the leadership', async () => {
-    limitChecksTo(realLimitMs);
     let hangs = false;
     await using service = new Service((_, response) => {
       if (!hangs) response.end('well');
     });
     await service.start();
-    await using a = elector('a', 'late-answers', service.port, '--check', service.url);
+    await using a = startHerald(wordsOf('a', 'late-answers', service.port, '--check', service.url));
     await a.logged('leadership started');
     hangs = true;
     const ended = await a.logged('leadership ended');
@@ -109,17 +109,15 @@ describe('the service beside an elector', () => {
         else reject(error);
       });
     });
-    const { http_proxy: proxyBefore = '' } = process.env;
     try {
-      process.env['http_proxy'] = `http://127.0.0.1:${port}`; // not a real proxy
+      const env = { http_proxy: `http://127.0.0.1:${port}` }; // not a real proxy
       const check = ['--check', `grpc://127.0.0.1:${port}/payments`];
-      await using a = elector('a', 'grpc', port, ...check);
+      await using a = startHerald(wordsOf('a', 'grpc', port, ...check), env, { program });
       await a.logged('leadership started');
       health.setStatus('payments', 'NOT_SERVING');
       const ended = await a.logged('leadership ended');
       assert.match(String(ended['reason']), /the health check returned false/);
     } finally {
-      process.env['http_proxy'] = proxyBefore;
       server.forceShutdown();
     }
   });
