@@ -1,4 +1,4 @@
-/** Reduces the events of a test run to its progress, its failures, what tests print, and the summary. */
+/** Reduces the events of a test run to its progress, its failures with their output, and the summary. */
 
 /** Often enough to show that the run is alive, and seldom enough for a log. */
 const EVERY_MS = 10_000;
@@ -6,6 +6,8 @@ const EVERY_MS = 10_000;
 /** @param {{ fileCount: number, everyMs?: number }} options */
 export async function* withoutPasses(events, { fileCount, everyMs = EVERY_MS }) {
   const counts = { files: 0, passed: 0, failed: 0 };
+  /** Output is held back, and dropped if its suite passes. */
+  const printed = [];
   let shownMs = performance.now();
   for await (const event of events) {
     const { type, data } = event;
@@ -16,9 +18,10 @@ export async function* withoutPasses(events, { fileCount, everyMs = EVERY_MS }) 
     const isNotice =
       type === 'test:diagnostic' &&
       (data.file === undefined || /^(Error|Warning):/.test(data.message));
-    if (isOwnFailure || isNotice || type === 'test:stdout' || type === 'test:stderr') {
-      yield { type, data: { ...data, nesting: 0 } };
-    }
+    if (type === 'test:stdout' || type === 'test:stderr') printed.push(event);
+    if (type === 'test:pass' && data.nesting === 0) printed.length = 0;
+    if (type === 'test:fail') yield* printed.splice(0);
+    if (isOwnFailure || isNotice) yield { type, data: { ...data, nesting: 0 } };
     if (type !== 'test:complete') continue;
     if (isTestFile(data.name)) counts.files++;
     else if (data.details.type !== 'suite') counts[data.details.passed ? 'passed' : 'failed']++;

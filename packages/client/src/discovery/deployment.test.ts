@@ -88,7 +88,7 @@ for (const nodes of [1, 2, 10]) {
 
 for (const behaviour of ['refuses', 'hangs'] as const) {
   test(`P13.4: an address stays unconfirmed if every member ${behaviour}`, async () => {
-    await using fleet = new Fleet(oneSeed);
+    await using fleet = new WatchedFleet(oneSeed);
     await fleet.start();
     const { watched } = fleet;
     replaceAllBut(fleet, watched, behaviour);
