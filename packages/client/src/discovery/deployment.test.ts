@@ -147,6 +147,20 @@ test('P2: work is not sent to a leader that was replaced during its confirmation
   assert.equal(await within(fleet, 2_000, call), 3n);
 });
 
+for (const how of ['vacancy', 'withdrawal'] as const) {
+  test(`P4.2: work is not sent to a leader that left during its confirmation, by a ${how}`, async () => {
+    await using fleet = new WatchedFleet({ ...oneSeed, nodes: 10 });
+    await fleet.start();
+    replaceAllBut(fleet, fleet.watched, 'hangs');
+    const call = callAt(fleet);
+    await fleet.time.advance(500);
+    fleet.vacate(how);
+    assert.equal(await within(fleet, 2_500, call), 'pending');
+    fleet.elect(3);
+    assert.equal(await within(fleet, 1_000, call), 3n);
+  });
+}
+
 /** Makes two calls, 1.2 s apart, to a leader that names a later epoch. */
 async function callLeavingLeader(fleet: WatchedFleet, idempotent: boolean) {
   let refusals = 0;

@@ -4,7 +4,7 @@ import { parseElectionName } from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { anyLeader, shortfall, transitMs } from './belief.ts';
 import type { Observation } from './belief.ts';
-import { claim, fixture, newBelief, version } from '../test-support/fixture.ts';
+import { claim, fixture, newBelief, vacancy, version } from '../test-support/fixture.ts';
 
 function observation(renewal: number, ageMs: number, receivedAtMs: number): Observation {
   return arrivalOf(claim(7, { renewal }), ageMs, receivedAtMs);
@@ -58,6 +58,7 @@ test('P4: a client does not treat an answer that waited during its pause as fres
 
 test('P2.3: an older record, or one of another election, neither replaces nor confirms the known one', () => {
   const belief = newBelief();
+  belief.recheckTrust();
   assert.equal(belief.confirmedAtMs, -Infinity);
   belief.observe(arrivalOf(claim(7), 0, 100));
   const other = { ...claim(9), election: parseElectionName('reports') };
@@ -117,4 +118,14 @@ test('a listener that was removed is not called, and a refusal is announced once
   belief.observe(arrivalOf(claim(8)));
   refuse('mail');
   assert.deepEqual(calls, ['change', 'refusal']);
+});
+
+test('only an older leader that still issues records shows that the epochs have gone back', () => {
+  const belief = newBelief();
+  belief.observe(arrivalOf(claim(7)));
+  const kinds = [vacancy(5), claim(7), claim(5)].map((record) => {
+    belief.observe(arrivalOf(record, 0, 2_000));
+    return belief.refusal?.kind;
+  });
+  assert.deepEqual(kinds, [undefined, undefined, 'set-back']);
 });

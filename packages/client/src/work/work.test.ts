@@ -578,3 +578,37 @@ test('P13.4: work goes to a leader without an elector, and to any that allowTarg
     assert.equal(await call, 9n);
   }
 });
+
+test('P5: neither a renewal nor a vacancy ends the pause after a refusal, or counts as a redirect', async () => {
+  for (const update of [claim(7, { renewal: 1 }), vacancy(7)]) {
+    await using f = start({ backoffCapMs: 400 });
+    hold(f, claim(7));
+    const call = f.client.withLeader(({ epoch, redirects, retries }, { attempt }) => {
+      if (attempt > 1) return { atMs: f.clock.nowMs(), epoch, redirects, hasRetried: retries > 0 };
+      throw new NotLeaderError('stopping', { retryAfterMs: 400 });
+    });
+    await f.clock.advance(100);
+    hold(f, update);
+    await f.clock.advance(100);
+    hold(f, claim(9));
+    await f.clock.advance(1_000);
+    assert.deepEqual(await call, { atMs: 200, epoch: 9n, redirects: 0, hasRetried: true });
+  }
+});
+
+test('P5.9: without a watch, work is sent again to a leader that has refused it and named no later epoch', async () => {
+  await using f = start({ seeds: ['a:1'] });
+  hold(f, claim(7));
+  await f.client.getLeader();
+  f.network.at('a:1').behaviour = 'refuses';
+  f.network.at('a:1').dropWatches();
+  const call = f.client.withLeader(
+    (_, { attempt }) => {
+      if (attempt < 3) throw new NotLeaderError('starting', { epoch: 7n });
+      return attempt;
+    },
+    { timeoutMs: 2_000 },
+  );
+  await f.clock.advance(2_000);
+  assert.equal(await call, 3);
+});

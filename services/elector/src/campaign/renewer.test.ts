@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseElectionName } from '@herald/core';
 import { ElectorError } from '../errors.ts';
+import type { CallLimits } from '../etcd/session.ts';
 import { Lease } from '../term/lease.ts';
 import { Ticket } from '../term/ticket.ts';
 import { JumpingClock } from '../test-support/jumping-clock.ts';
@@ -78,7 +79,8 @@ function start(...phases: readonly ('entering' | 'waiting' | 'leading' | 'none')
         fail: (error) => settle(() => reject(error)),
       });
     });
-  const renew = (_id: bigint, _limits: unknown, knownTerm: string) => {
+  const renew = (_: bigint, { timeoutMs }: CallLimits, knownTerm: string) => {
+    assert.equal(timeoutMs, 3_000, 'P15.1: an answer counts until the deadline');
     seen.raftTerm = knownTerm;
     return Promise.resolve({ raftTerm: '0', ttlMs: 3_000 });
   };

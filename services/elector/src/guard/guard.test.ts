@@ -183,6 +183,10 @@ describe('P8: a guard lets a call begin', () => {
     assert.equal(named.retryAfterMs, 1_000, 'a third of the TTL: its lease has long to live');
     elector.member.publish(vacancy(17n));
     assert.equal(guard.check()?.retryAfterMs, 100, 'a successor is on the way');
+    elector.member.publish({ ...vacancy(18n), unknownHolder: true } as LeaderRecord);
+    assert.equal(guard.check()?.retryAfterMs, 1_000, 'a foreign candidate holds the election');
+    elector.member.publish({ ...claim('b', 20n), validityMs: 0 } as LeaderRecord);
+    assert.equal(guard.check()?.retryAfterMs, 1_000, 'the record of b has expired');
     const ignorant = leaderGuard(new StagedElector(), 'payments').check();
     assert.deepEqual(ignorant, { election, known: undefined, retryAfterMs: 1_000 });
   });

@@ -110,6 +110,30 @@ test("P2: a late answer does not lower the version of a ticket's record", (t) =>
   assert.equal(place.version.sequence, 9n);
 });
 
+test('P16: a ticket knows how long it has led, and the cause that the history records', (t) => {
+  const { clock, lease, newPlace, place } = hold(t);
+  place.enter(0, key);
+  clock.atMs = 100;
+  place.lead();
+  clock.atMs = 350;
+  assert.deepEqual([place.ledForMs(), newPlace().ledForMs()], [250, 0]);
+  lease.whyLate = () => ({ code: 'blocked' });
+  for (const [ending, code] of [
+    ['deadline', 'blocked'],
+    ['key-stays', 'etcd-refused'],
+    ['set-aside', 'etcd-refused'],
+    ['lineage-lost', 'etcd-restored'],
+    ['lineage-raised', 'etcd-restored'],
+    ['succeeded', 'revoked'],
+    ['unhealthy', 'failed-check'],
+    ['paused', 'pause'],
+  ] as const) {
+    const ticket = newPlace();
+    ticket.end(ending);
+    assert.equal(ticket.cause?.code, code);
+  }
+});
+
 test('a ticket can end alone, and all tickets end with the lease', (t) => {
   const { lease, place, newPlace, ends } = hold(t);
   const [other, another] = [newPlace(), newPlace()];
