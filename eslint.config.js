@@ -243,7 +243,10 @@ export default defineConfig([
         'error',
         {
           groups: ['builtin', 'external', ['parent', 'sibling', 'index']],
-          pathGroups: [{ pattern: '@herald/**', group: 'external', position: 'after' }],
+          pathGroups: [
+            { pattern: '@herald/**', group: 'external', position: 'after' },
+            { pattern: '[#]src/**', group: 'parent' },
+          ],
           'newlines-between': 'ignore',
         },
       ],
