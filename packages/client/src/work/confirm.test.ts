@@ -280,3 +280,24 @@ test("verify takes turns between the advertised address and the one at which the
     );
   }
 });
+
+test('P4: a leader that becomes known right after a confirmation is not returned as verified', async () => {
+  for (const isAtOnce of [true, false]) {
+    await using f = fixture({ seeds: ['a:1'] });
+    lead(f, 7);
+    f.network.at(electorOf(7)).hold(claim(7, { renewal: 1 }));
+    const sealed = f.network.at('a:1').seal(claim(9));
+    const hear = (): void =>
+      f.client.hear({ carried: { sealed, ageMs: 0, hops: 0 }, endpoint: 'a:1', roundTripMs: 0 });
+    // Only the elector's answer brings this renewal.
+    f.client.follow(() => {
+      if (f.client.leader?.version.renewal !== 1) return;
+      if (isAtOnce) hear();
+      else queueMicrotask(hear);
+    });
+    const failure = failureOf(f.client.getLeader({ verify: true, timeoutMs: 100 }));
+    await f.clock.advance(100);
+    await failure;
+    assert.equal(f.client.leader?.epoch, 9n);
+  }
+});

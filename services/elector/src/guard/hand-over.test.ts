@@ -122,6 +122,13 @@ describe('P12: behind the middleware', () => {
     await untilHandedOver();
   });
 
+  it('the guard returns no leadership after a loss, although a call is still in progress', async () => {
+    const { guard, term } = await newLeader();
+    term.begin('call');
+    term.ticket.end('key-lost');
+    assert.equal(guard.leadership(), undefined);
+  });
+
   it('the guard returns no leadership while the hand-over waits only for other work', async () => {
     const { guard, handOver, term } = await newLeader();
     term.begin('loop');

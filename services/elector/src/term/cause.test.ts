@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { describeCause, isUnplanned } from './cause.ts';
+
+test('P16: an end is unplanned unless an operator or the program asked for it, or nothing is known', () => {
+  const planned = ['shutdown', 'step-down', 'pause', 'unknown'] as const;
+  const unplanned = [
+    'failed-check',
+    'program-exited',
+    'blocked',
+    'etcd-unreachable',
+    'etcd-refused',
+    'etcd-restored',
+    'revoked',
+    'cluster-refused',
+    'vanished',
+  ] as const;
+  assert.deepEqual(
+    [...planned, ...unplanned].filter((code) => isUnplanned({ code })),
+    unplanned,
+  );
+  assert.equal(isUnplanned({ code: 'program-exited', exitCode: 0 }), false);
+});
+
+test('an exit code is described with the signal that it stands for', () => {
+  assert.deepEqual(
+    [3, 137].map((exitCode) => describeCause({ code: 'program-exited', exitCode })),
+    ['program exited with 3', 'program exited with 137 (SIGKILL)'],
+  );
+});
