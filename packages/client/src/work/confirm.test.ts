@@ -258,18 +258,25 @@ test('a busy elector is not asked again before the time that it asked for', asyn
 });
 
 test("verify takes turns between the advertised address and the one at which the leader's elector has answered", async () => {
-  for (const [id, leadsAtSeed, expected] of [
-    ['node-a-1', true, ['elector-7:70', 'a:1', 'a:1']],
-    ['node-a-1', false, ['elector-7:70', 'a:1', 'elector-7:70']],
-    ['another', true, ['elector-7:70', 'elector-7:70', 'elector-7:70']],
+  for (const [id, atSeed, expected] of [
+    ['node-a-1', 'leads', ['elector-7:70', 'a:1', 'a:1']],
+    ['node-a-1', 'fails', ['elector-7:70', 'a:1', 'elector-7:70']],
+    ['node-a-1', 'waits', ['elector-7:70', 'a:1', 'elector-7:70']],
+    ['another', 'leads', ['elector-7:70', 'elector-7:70', 'elector-7:70']],
   ] as const) {
     await using f = fixture({ seeds: ['a:1'] });
     const seed = f.network.at('a:1');
     seed.hold({ ...claim(7), leader: { ...claim(7).leader, id: parseNodeId(id) } });
-    seed.leadsUntilMs = leadsAtSeed ? 9_000 : 0;
+    seed.leadsUntilMs = atSeed === 'leads' ? 9_000 : 0;
+    if (atSeed === 'fails')
+      seed.confirm = () => {
+        throw new HeraldClientError('UNREACHABLE', 'reset');
+      };
     f.network.at(electorOf(7)).behaviour = 'refuses';
     for (let count = 0; count < 2; count++) {
-      const call = f.client.getLeader({ verify: true, timeoutMs: 500 }).catch(() => undefined);
+      const call = f.client.getLeader({ verify: true, timeoutMs: 500 }).catch((error: unknown) => {
+        assert.ok(error instanceof HeraldClientError);
+      });
       await f.clock.advance(500);
       await call;
     }

@@ -70,3 +70,11 @@ test('without onTrouble, watches that learn nothing give one warning', async (t)
   assert.match(String(warn.mock.calls[0]?.arguments[0]), /NO_LEADER.*check the name/);
   assert.equal(f.client.stats().watchTrouble, 'a:1: has not heard of election payments');
 });
+
+test('a closed client keeps no timer for the reports of its watches', async () => {
+  const f = fixture();
+  f.client.watchLeader({ onTrouble: () => undefined });
+  await f.clock.advance(2_500);
+  await f.client.close();
+  assert.equal(f.clock.pendingTimers, 0);
+});
