@@ -2,7 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
-import { claim, electorOf, failureOf, fixture, vacancy, version } from '../test-support/fixture.ts';
+import {
+  claim,
+  electorOf,
+  failureOf,
+  fixture,
+  revocable,
+  vacancy,
+  version,
+} from '../test-support/fixture.ts';
 import type { Fixture } from '../test-support/fixture.ts';
 import { clientLimits } from '../base/tuning.ts';
 
@@ -307,4 +315,17 @@ test('P4: a leader that becomes known right after a confirmation is not returned
     await failure;
     assert.equal(f.client.leader?.epoch, 9n);
   }
+});
+
+test('a verification that is under way survives the loss of the known record', async () => {
+  const { distrust, trust } = revocable();
+  await using f = fixture({ seeds: ['a:1'], trustedKeys: trust });
+  lead(f, 7);
+  f.network.at(electorOf(7)).latencyMs = 10;
+  const failure = failureOf(f.client.getLeader({ verify: true, timeoutMs: 100 }));
+  await f.clock.advance(5);
+  distrust();
+  assert.equal(f.client.leader, undefined);
+  await f.clock.advance(200);
+  assert.ok((await failure) instanceof HeraldClientError);
 });

@@ -612,3 +612,20 @@ test('P5.9: without a watch, work is sent again to a leader that has refused it 
   await f.clock.advance(2_000);
   assert.equal(await call, 3);
 });
+
+test('work that takes its signal only after it was overtaken finds it aborted', async () => {
+  await using f = start({ seeds });
+  hold(f, claim(7));
+  const aborted: boolean[] = [];
+  const call = f.client.withLeader(
+    async (_, context) => {
+      if (context.attempt === 1)
+        f.client.hear({ carried: refusal(claim(9)).known!, endpoint: 'a:1', roundTripMs: 1 });
+      aborted.push(context.signal.aborted);
+    },
+    { idempotent: true },
+  );
+  await f.clock.advance(100);
+  await call;
+  assert.deepEqual(aborted, [true]);
+});

@@ -248,3 +248,19 @@ test('a wait for a renewal in progress ends with its answer, the next beat, or t
     assert.equal(renewer.inProgress !== undefined, expectedMs === 1_500 && lease.isHeld());
   }
 });
+
+test('renewals go on while many records are published, and start no second round of publishing', async () => {
+  const { clock, next } = start('leading');
+  await (await next()).answer();
+  let finish = ignore;
+  let rounds = 0;
+  clock.inSlices = () => {
+    rounds++;
+    return new Promise((resolve) => (finish = resolve));
+  };
+  for (let beat = 0; beat < 4; beat++) await (await next()).answer();
+  assert.equal(rounds, 1);
+  finish();
+  await (await next()).answer();
+  assert.equal(rounds, 2);
+});

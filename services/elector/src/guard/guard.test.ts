@@ -3,6 +3,8 @@
  * leadership of a fake elector, which has an in-memory tier.
  */
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { afterEach, describe, it } from 'node:test';
 import {
   credentials,
@@ -453,5 +455,42 @@ describe('P8: in front of the methods of a server, the guard', () => {
     const { unary, upload } = callsOf(chosen.client, new Metadata());
     assert.equal(await unary, null);
     assert.equal((await upload)?.code, status.FAILED_PRECONDITION);
+  });
+});
+
+describe('P8: the middleware, with a request that a test injects', () => {
+  /** Such a request has no socket, and may lack other fields. */
+  function inject(elector: StagedElector, fields: object) {
+    const request = Object.assign(new PassThrough(), { headers: {} }, fields);
+    const seen = { headers: {} as Record<string, unknown>, isEnded: false, hasBegun: false };
+    const response = Object.assign(new EventEmitter(), {
+      socket: null,
+      writeHead: (_: number, headers: typeof seen.headers) => (seen.headers = headers),
+      write: () => true,
+      end: () => (seen.isEnded = true),
+    });
+    const middleware = leaderGuard(elector, 'payments').middleware();
+    middleware(request as never, response as never, () => (seen.hasBegun = true));
+    return { request, response, seen };
+  }
+
+  it('refuses a caller although the elector has never led, and forbids caching that', () => {
+    const headers = callerMetadata(knows(17n)).getMap();
+    const { seen } = inject(new StagedElector(), { headers });
+    assert.deepEqual([seen.hasBegun, seen.isEnded], [false, true]);
+    assert.equal(seen.headers['cache-control'], 'no-store');
+  });
+
+  it('ends a refusal as soon as the body has arrived', async () => {
+    const { request, seen } = inject(new StagedElector(), { complete: false });
+    assert.equal(seen.isEnded, false);
+    await once(request.end('body'), 'end');
+    assert.equal(seen.isEnded, true);
+  });
+
+  it('lets a call begin and end', () => {
+    const { response, seen } = inject(leading(17n), {});
+    assert.equal(seen.hasBegun, true);
+    response.emit('close');
   });
 });

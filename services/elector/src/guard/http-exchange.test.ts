@@ -77,3 +77,12 @@ test('P12.3: only a response of server-sent events is a stream, which a hand-ove
     assert.equal(isStream, expected, JSON.stringify(headers));
   }
 });
+
+test('an injected request needs neither headers nor a socket', () => {
+  assert.equal(isArriving({ complete: false }), true);
+  const { response } = exchange({ isQueued: true });
+  let count = 0;
+  onClose({}, response, () => count++);
+  response.emit('close');
+  assert.equal(count, 1);
+});
