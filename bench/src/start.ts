@@ -20,6 +20,7 @@ import {
   temporaryFolder,
   totalUsage,
 } from '@herald/testbed';
+import type { ProcessUsage } from '@herald/testbed';
 import { channelOptions, insecureChannel, NodeClient } from '@herald/wire';
 import { countOption, defineBenchmark } from './benchmark.ts';
 import { median, unknown, withUnit } from './figures.ts';
@@ -27,6 +28,8 @@ import { keyVariables, makeKeys } from './keys.ts';
 
 const execute = promisify(execFile);
 const election = parseElectionName('payments');
+/** The row that the others are compared with. */
+const grpcImport = "`import '@grpc/grpc-js'`";
 const watchers = 1_000;
 /** Makes Node print its peak memory when it exits. */
 const printMemory = `data:text/javascript,process.on('exit',()=>process.stderr.write('\\nmemory '+process.resourceUsage().maxRSS))`;
@@ -38,6 +41,12 @@ interface PublishedBuild {
   readonly program: string;
   /** The URL of the client's module. */
   readonly client: string;
+}
+
+/** One kind of start. Each call starts a new process. */
+interface Start {
+  readonly cpuSeconds: () => Promise<number>;
+  readonly memory: () => Promise<string>;
 }
 
 export const start = defineBenchmark({
@@ -84,19 +93,27 @@ export const start = defineBenchmark({
       `import ${JSON.stringify(url)}`,
     ];
     const asks = ['leader', '--election', election, '--join', address, '--keys', `${keys}/client`];
-    const commands = new Map([
-      ['bare Node', [node, '-e', '0']],
-      ['`etcdctl version`', ['etcdctl', 'version']],
+    const command = (...words: string[]): Start => ({
+      cpuSeconds: () => cpuSecondsOf(words, signal),
+      memory: () => memoryOf(words, signal),
+    });
+    const starts = new Map([
+      ['bare Node', command(node, '-e', '0')],
+      ['`etcdctl version`', command('etcdctl', 'version')],
     ]);
     for (const words of [['--version'], ['--help'], asks]) {
       for (const { label, program } of builds)
-        commands.set(`\`herald ${words[0] ?? ''}\`${label}`, [node, program, ...words]);
+        starts.set(`\`herald ${words[0] ?? ''}\`${label}`, command(node, program, ...words));
+    }
+    for (const build of builds) {
+      const words = [...listen, ...stands, '--join', address];
+      starts.set(`\`herald elector\` until standby${build.label}`, standby(words, keys, build));
     }
     for (const { client, label } of builds)
-      commands.set(`\`import '@herald/client'\`${label}`, imports(client));
-    commands.set("`import '@grpc/grpc-js'`", imports(import.meta.resolve('@grpc/grpc-js')));
+      starts.set(`\`import '@herald/client'\`${label}`, command(...imports(client)));
+    starts.set(grpcImport, command(...imports(import.meta.resolve('@grpc/grpc-js'))));
     log('starts');
-    const rows = [['', 'CPU', 'memory'], ...(await measureStarts(commands, runs, signal))];
+    const rows = [['', 'CPU', 'times grpc-js', 'memory'], ...(await measureStarts(starts, runs))];
     for (const [index, build] of builds.entries()) {
       log(`a node${build.label}`);
       const serves = ['node', '--id', `node-${index}`, '--join', address, ...listen];
@@ -104,8 +121,13 @@ export const start = defineBenchmark({
       const nodeAddress = String((await served.logged('node ready'))['address']);
       const { eventUs, rssMiB } = await measureNode(served.pid, nodeAddress, keys, signal);
       rows.push(
-        [`a node at rest${build.label}`, unknown, withUnit(rssMiB, 0, 'MiB')],
-        [`a watch event, for each watcher${build.label}`, withUnit(eventUs, 1, 'µs'), unknown],
+        [`a node at rest${build.label}`, unknown, unknown, withUnit(rssMiB, 0, 'MiB')],
+        [
+          `a watch event, for each watcher${build.label}`,
+          withUnit(eventUs, 1, 'µs'),
+          unknown,
+          unknown,
+        ],
       );
     }
     return rows;
@@ -123,23 +145,42 @@ async function publish(checkout: string, label: string): Promise<PublishedBuild>
 }
 
 /**
- * Returns a row for each command. The commands take turns, so that changes in the machine's speed
+ * Returns a row for each start. The starts take turns, so that changes in the machine's speed
  * affect all alike.
  */
 async function measureStarts(
-  commands: ReadonlyMap<string, readonly string[]>,
+  starts: ReadonlyMap<string, Start>,
   runs: number,
-  signal: AbortSignal,
 ): Promise<readonly string[][]> {
-  const starts = [...commands].map(([what, words]) => ({ what, words, seconds: [] as number[] }));
+  const seconds = new Map([...starts.keys()].map((what) => [what, [] as number[]]));
   for (let run = 0; run < runs; run++) {
-    for (const { words, seconds } of starts) seconds.push(await cpuSecondsOf(words, signal));
+    for (const [what, { cpuSeconds }] of starts) seconds.get(what)?.push(await cpuSeconds());
   }
+  const cpuMs = (what: string): number => 1_000 * median(seconds.get(what) ?? []);
   const rows: string[][] = [];
-  for (const { what, words, seconds } of starts) {
-    rows.push([what, withUnit(1_000 * median(seconds), 0, 'ms'), await memoryOf(words, signal)]);
+  for (const [what, { memory }] of starts) {
+    const ratio = (cpuMs(what) / cpuMs(grpcImport)).toFixed(1);
+    rows.push([what, withUnit(cpuMs(what), 0, 'ms'), ratio, await memory()]);
   }
   return rows;
+}
+
+let standbyCount = 0;
+
+/** An elector with keys, from `exec` until it is ready. `words` name an election that has a leader. */
+function standby(words: readonly string[], keys: string, build: PublishedBuild): Start {
+  const usage = async (): Promise<ProcessUsage | undefined> => {
+    const elects = ['elector', '--id', `standby-${++standbyCount}`, ...words];
+    await using elector = startHerald(elects, keyVariables(keys, 'elector'), build);
+    await elector.logged('elector ready');
+    const used = await totalUsage([elector.pid]);
+    await elector.stop();
+    return used;
+  };
+  return {
+    cpuSeconds: async () => (await usage())?.cpuSeconds ?? NaN,
+    memory: async () => withUnit((await usage())?.rssMiB, 0, 'MiB'),
+  };
 }
 
 async function cpuSecondsOf(words: readonly string[], signal: AbortSignal): Promise<number> {
