@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import protobuf from 'protobufjs';
 import { rolldown } from 'rolldown';
+import { servicesModule } from '../packages/wire/messages-module.mjs';
 
 /** Replaces `readFileSync(new URL('…', import.meta.url))` by the file's content. */
 export const ownFiles = {
@@ -25,7 +26,7 @@ export const ownFiles = {
 };
 
 /** Modules of libraries that load a proto file, and the option with which they parse it. */
-const protoLoaders = [
+export const protoLoaders = [
   ['etcd3', 'lib/connection-pool.js', 'proto/rpc.proto', { keepCase: true }],
   ['grpc-health-check', 'build/src/health.js', 'proto/health/v1/health.proto', { keepCase: true }],
   ...['v1', 'v1alpha'].map((version) => [
@@ -36,23 +37,40 @@ const protoLoaders = [
   ]),
 ];
 
-/** Replaces proto-loader's `loadSync(path, …)` in these modules by `fromJSON(definitions, …)`. */
+/** The ending of a generated module's name. The name begins with the path of the module that uses it. */
+const generated = '.services.mjs';
+const loaderAt = (id) =>
+  protoLoaders.find(([name, file]) => id.endsWith(`/node_modules/${name}/${file}`));
+
+/**
+ * Replaces proto-loader's `loadSync(path, options)` in these modules by generated code. proto-loader would compile and
+ * describe all messages in each process. protobufjs's descriptors are evaluated when reflection first needs them.
+ */
 export const protoFiles = {
   name: 'proto files',
+  resolveId: { filter: { id: /\.services\.mjs$/ }, handler: (id) => id },
+  load: {
+    filter: { id: /\.services\.mjs$/ },
+    handler(id) {
+      const user = id.slice(0, -generated.length);
+      const [, file, proto, options] = loaderAt(user);
+      const path = join(user.slice(0, -file.length), proto);
+      return servicesModule(new protobuf.Root().loadSync(path, options).resolveAll());
+    },
+  },
   transform: {
     filter: { code: 'loadSync' },
     handler(code, id) {
-      const found = protoLoaders.find(([name, file]) =>
-        id.endsWith(`/node_modules/${name}/${file}`),
-      );
-      if (found === undefined) return null;
-      const [, file, proto, options] = found;
-      const path = join(id.slice(0, -file.length), proto);
-      const definitions = JSON.stringify(new protobuf.Root().loadSync(path, options));
-      const call = /\.loadSync(\)?)\([^,]+,/;
+      if (loaderAt(id) === undefined) return null;
+      const call = /(?:\(0, \w+\.loadSync\)|\w+\.loadSync)\([^,]+,/;
       if (!call.test(code)) throw new Error(`${id} no longer calls loadSync(path, options)`);
       return code
-        .replace(call, (_, bracket) => `.fromJSON${bracket}(${definitions},`)
+        .replace(
+          /^const \w+ = require\("(@grpc\/proto-loader|protobufjs\/ext\/descriptor)"\);$/gm,
+          '',
+        )
+        .replaceAll('descriptor_1.', 'require("protobufjs/ext/descriptor").')
+        .replace(call, () => `require(${JSON.stringify(id + generated)}).services(`)
         .replaceAll('__dirname', "'.'");
     },
   },

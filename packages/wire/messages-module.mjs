@@ -41,6 +41,34 @@ export function messagesModule(root) {
 }
 
 /**
+ * That module with `services(options)`, which returns the services as proto-loader's `loadSync(path, options)` does, but
+ * without descriptors.
+ *
+ * @param root the proto files, resolved
+ */
+export function servicesModule(root) {
+  const method = ({ name, parent, resolvedRequestType, resolvedResponseType, ...streams }) => `
+    ${name}: {
+      path: '/${keyOf(parent)}/${name}',
+      originalName: '${name.replace(/^.|(?<=[A-Z])[A-Z]/g, (letter) => letter.toLowerCase())}',
+      requestStream: ${streams.requestStream === true},
+      responseStream: ${streams.responseStream === true},
+      requestSerialize: writer('${keyOf(resolvedRequestType)}'),
+      requestDeserialize: reader('${keyOf(resolvedRequestType)}', options),
+      responseSerialize: writer('${keyOf(resolvedResponseType)}'),
+      responseDeserialize: reader('${keyOf(resolvedResponseType)}', options),
+    }`;
+  const services = [...partsOf(root)]
+    .filter((part) => part instanceof protobuf.Service)
+    .map((service) => `'${keyOf(service)}': {${service.methodsArray.map(method)}}`);
+  return `${messagesModule(root)}
+const writer = (name) => (plain) => messages[name].encode(messages[name].fromObject(plain)).finish();
+const reader = (name, options) => (bytes) => messages[name].toObject(messages[name].decode(bytes), options);
+export const services = (options) => ({${services}});
+`;
+}
+
+/**
  * The declarations of that module, and the types that the compiler checks the tables against (`src/schema.ts`).
  *
  * @param root the proto files, resolved
