@@ -1,9 +1,12 @@
 /** The package `herald`, which `npm test` assembles in `dist/`. `projects.slow.test.mjs` installs it into real projects. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { Client, credentials } from '@grpc/grpc-js';
+import { startEtcd, startHerald, temporaryFolder } from '@herald/testbed';
 
 const folder = 'dist/herald';
 const readJson = (...path) => JSON.parse(readFileSync(join(...path, 'package.json'), 'utf8'));
@@ -65,3 +68,56 @@ describe('the published library', () => {
     }
   });
 });
+
+describe('the published program', () => {
+  it('serves, takes over and shuts down after its files were deleted', async (t) => {
+    const etcd = await startEtcd();
+    const copy = await temporaryFolder('herald-pack');
+    const electors = [];
+    t.after(async () => {
+      for (const each of [...electors, etcd, copy]) await each[Symbol.asyncDispose]();
+    });
+    cpSync(folder, join(copy.path, 'herald'), { recursive: true });
+    const start = async (id, ...flags) => {
+      // etcd stands in for the service, which only has to listen.
+      const stands = ['--etcd', etcd.endpoint, '--election', `a=${new URL(etcd.endpoint).host}`];
+      const words = ['elector', '--id', id, '--listen', '127.0.0.1:0', ...stands, ...flags];
+      electors.push(startHerald(words, {}, { program: join(copy.path, 'herald/bin/herald.js') }));
+      return (await electors.at(-1).logged('elector ready')).address;
+    };
+    await start('first');
+    await electors[0].logged('leadership started');
+    const address = await start('second', '--http-listen', '127.0.0.1:0');
+    const { url } = await electors[1].logged('HTTP server ready');
+    rmSync(join(copy.path, 'herald'), { recursive: true });
+
+    for (const path of ['/metrics', '/openapi.json', '/livez']) {
+      const answer = await fetch(`${url}${path}`);
+      assert.equal(answer.status, 200, `${path}: ${await answer.text()}`);
+    }
+    // Field 7 of the request is `list_services`.
+    for (const version of ['v1', 'v1alpha']) {
+      const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
+      assert.match(String(await ask(address, path, [0x3a, 1, 0x2a])), /herald\.v1\.Elector/);
+    }
+    const serving = Buffer.from([0x08, 1]);
+    assert.deepEqual(await ask(address, '/grpc.health.v1.Health/Check', []), serving);
+
+    assert.equal(await electors[0].stop(), 0);
+    await electors[1].logged('leadership started');
+    assert.equal(await electors[1].stop(), 0);
+  });
+});
+
+/** The first answer to a gRPC request, both as bytes. */
+async function ask(address, path, request) {
+  const client = new Client(address, credentials.createInsecure());
+  const asIs = (bytes) => bytes;
+  try {
+    const stream = client.makeBidiStreamRequest(path, asIs, asIs);
+    stream.end(Buffer.from(request));
+    return (await once(stream, 'data'))[0];
+  } finally {
+    client.close();
+  }
+}
