@@ -3,7 +3,7 @@ import { HeraldClientError } from '@herald/client';
 import { parseElectionName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { describeMisdating, etcdProblems } from '@herald/elector/command';
-import type { StoredInEtcd } from '@herald/elector/command';
+import type { StoredInEtcd } from '@herald/elector/ask-etcd';
 import { exitCodes, onOff, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import type { JobInfo, ListedJob } from '@herald/wire';

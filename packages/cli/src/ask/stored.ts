@@ -5,8 +5,9 @@
 import { HeraldClientError } from '@herald/client';
 import { assert, messageOf, parseAddress, parseClusterName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
-import { askEtcdDirectly, etcdOptions } from '@herald/elector/command';
-import type { StoredInEtcd } from '@herald/elector/command';
+import { askEtcdDirectly } from '@herald/elector/ask-etcd';
+import type { StoredInEtcd } from '@herald/elector/ask-etcd';
+import { etcdOptions } from '@herald/elector/command';
 import { httpEndpoint, listOf, parsedBy, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';

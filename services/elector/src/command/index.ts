@@ -4,8 +4,6 @@
  */
 export { electorLimits } from '../config.ts';
 export { electorCommand } from './elector-command.ts';
-export { askEtcdDirectly } from './ask-etcd.ts';
-export type { StoredInEtcd } from './ask-etcd.ts';
 export { etcdOptions, etcdProblems } from './etcd-options.ts';
 export { onceCommand } from './once-command.ts';
 export { runCommand } from './run-command.ts';
