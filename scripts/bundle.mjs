@@ -10,10 +10,12 @@ import { rolldown } from 'rolldown';
 import { guardianCode, ownFiles, protoFiles } from './built-in.mjs';
 import { copyDeclarations, importPath } from './declarations.mjs';
 
+const guardian = 'last-will/guardian';
+
 /** The files that are started by path, as a process or a worker, by their names in the bundle. */
 const entries = {
   main: resolve('packages/cli/dist/main.js'),
-  'last-will/guardian': resolve('services/elector/dist/last-will/guardian.js'),
+  [guardian]: resolve('services/elector/dist/last-will/guardian.js'),
   'node-worker': resolve('packages/lab/dist/node-worker.js'),
   'obey-cut-off': resolve('packages/testbed/dist/network/obey-cut-off.js'),
 };
@@ -37,25 +39,30 @@ function failIfUnresolved(level, log, handle) {
 export async function bundleProgram(folder, placeOf, installed) {
   const out = join(folder, 'program');
   const entryOf = (path) => Object.keys(entries).find((name) => entries[name] === path);
-  const bundle = await rolldown({
-    input: entries,
-    platform: 'node',
-    onLog: failIfUnresolved,
-    treeshake: {
-      moduleSideEffects: (id) => (isOfLibrary(id) ? !pure.test(id) : entryOf(id) !== undefined),
-    },
-    plugins: [
-      ownFiles,
-      protoFiles,
-      { name: 'paths', transform: (code, id) => withPaths(code, id) },
-    ],
-  });
-  const { output } = await bundle.write({
-    dir: out,
-    entryFileNames: '[name].js',
-    chunkFileNames: '[name]-[hash].js',
-  });
+  // The guardian uses top-level `await`, which turns off the merging of files in its bundle.
+  const { [guardian]: guardianFile, ...others } = entries;
+  const output = [...(await write(others)), ...(await write({ [guardian]: guardianFile }))];
   writeFileSync(join(out, 'LICENSES.txt'), licences(output.flatMap(({ moduleIds }) => moduleIds)));
+
+  async function write(input) {
+    const bundle = await rolldown({
+      input,
+      platform: 'node',
+      onLog: failIfUnresolved,
+      // grpc-js requires it only for channelz and ORCA, which Herald does not use.
+      external: ['@grpc/proto-loader'],
+      treeshake: {
+        moduleSideEffects: (id) => (isOfLibrary(id) ? !pure.test(id) : entryOf(id) !== undefined),
+      },
+      plugins: [
+        ownFiles,
+        protoFiles,
+        { name: 'paths', transform: (code, id) => withPaths(code, id) },
+      ],
+    });
+    const names = { entryFileNames: '[name].js', chunkFileNames: '[name]-[hash].js' };
+    return (await bundle.write({ dir: out, ...names })).output;
+  }
 
   /** Rewrites relative paths to files, because bundling moves the modules but not those files. */
   function withPaths(code, id) {

@@ -64,7 +64,7 @@ export async function assemblePackage(source, out = OUT, name = published[source
   if (manifest.bin) {
     cpSync(join(source, 'bin'), join(folder, 'bin'), { recursive: true });
     mkdirSync(join(folder, 'dist'), { recursive: true });
-    writeFileSync(join(folder, 'dist/main.js'), "import '../program/main.js';\n");
+    writeFileSync(join(folder, 'dist/main.js'), "export * from '../program/main.js';\n");
   }
   writeJson(join(folder, 'package.json'), {
     ...publishedManifest(manifest, Object.keys(entries)),

@@ -1,3 +1,5 @@
 #!/usr/bin/env node
 // This file is committed instead of built, because npm links programs during the installation, before any build.
-import '../dist/main.js';
+import { ended } from '../dist/main.js';
+
+await ended;

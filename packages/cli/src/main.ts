@@ -2,4 +2,5 @@
 import { runProgram } from '@herald/program';
 import { createProgram } from './program.ts';
 
-await runProgram(createProgram());
+/** `bin/herald.js` awaits it, because top-level `await` would turn off the bundler's merging of files. */
+export const ended = runProgram(createProgram());
