@@ -5,10 +5,10 @@
  */
 import { createMember, nodeServiceHandlers } from '@herald/member';
 import type { Member, MemberOptions, NodeServiceOptions } from '@herald/member';
+import { addReflection } from '@herald/member/reflection';
 import type { Address, NodeId } from '@herald/core';
 import { addNodeService, harmlessLogger } from '@herald/wire';
 import { NodeHealth } from './health.ts';
-import { addReflection } from './reflection.ts';
 import { addDiscovery } from './xds/index.ts';
 import type { DiscoveryOptions } from './xds/index.ts';
 
