@@ -23,6 +23,17 @@ const entries = {
 /** Libraries whose unused code is dropped. All others may have side effects when they are loaded. */
 const pure = /\/node_modules\/(zod|pino|prom-client|@opentelemetry)\//;
 
+/**
+ * Libraries that others require only for features that Herald does not use: channelz and ORCA of grpc-js, and Fastify's
+ * own compilers and `inject`. Node would parse them at each start.
+ */
+const neverRequired = [
+  '@grpc/proto-loader',
+  '@fastify/ajv-compiler',
+  '@fastify/fast-json-stringify-compiler',
+  'light-my-request',
+];
+
 const isOfLibrary = (id) => id.includes('/node_modules/');
 
 /** The bundler would only warn, and the import would then fail on the user's machine. */
@@ -49,8 +60,7 @@ export async function bundleProgram(folder, placeOf, installed) {
       input,
       platform: 'node',
       onLog: failIfUnresolved,
-      // grpc-js requires it only for channelz and ORCA, which Herald does not use.
-      external: ['@grpc/proto-loader'],
+      external: neverRequired,
       treeshake: {
         moduleSideEffects: (id) => (isOfLibrary(id) ? !pure.test(id) : entryOf(id) !== undefined),
       },

@@ -95,12 +95,18 @@ async function buildApp(options: OperationsServerOptions): Promise<FastifyInstan
     },
     clientErrorHandler: refuseUnreadable,
     return503OnClosing: false,
+    // Routes check requests by their own schemas, and their answers need no check. With these,
+    // Fastify does not load its own compilers.
+    schemaController: {
+      compilersFactory: {
+        // Fastify's type asks for Ajv's validator, but it only calls the function.
+        buildValidator: (() => () => () => true) as never,
+        buildSerializer: () => () => toJson,
+      },
+    },
   });
   app.server.maxConnections = processLimits.httpConnectionsMax;
   endLostConnections(app.server);
-  // Routes check requests by their own schemas, and their answers need no check.
-  app.setValidatorCompiler(() => () => true);
-  app.setSerializerCompiler(() => toJson);
   answerErrors(app, options.logger);
   await addDescription(app, options);
   addHealth(app, options);
