@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { limits, parseElectionName, parseNodeId } from '@herald/core';
+import { limits, parseAddress, parseElectionName, parseNodeId } from '@herald/core';
 import type { Leader, LeaderClaim, LeaderRecord, Version } from '@herald/core';
 import { fc } from '@herald/testbed/properties';
 import { rawCodec } from './proto.ts';
@@ -306,5 +306,43 @@ describe('a record that arrived', () => {
       'LIMIT_EXCEEDED',
       'signature',
     );
+  });
+});
+
+describe('a record that replaces another', () => {
+  it('holds what its bytes say, whether or not it is a mere renewal', () => {
+    const held = encodeRecord(claim({ leader: { ...leader, metadata: { zone: 'a' } } }))
+      .record as LeaderClaim;
+    const other = parseNodeId('other');
+    const changes: readonly Partial<LeaderClaim>[] = [
+      {},
+      { validityMs: 12.9 },
+      { election: parseElectionName('other') },
+      { issuer: other },
+      { hasFailedCheck: true },
+      ...[{ lineage: 2 }, { epoch: 18n }, { sequence: 20n }].map((part) => ({
+        version: { ...version, ...part },
+      })),
+      ...[
+        { id: other },
+        { address: 'other:1' },
+        { electorAddress: parseAddress('other:1') },
+        { metadata: {} },
+        { metadata: { zone: 'b' } },
+        { metadata: { rack: 'a' } },
+      ].map((part) => ({ leader: { ...held.leader, ...part } })),
+    ];
+    for (const change of changes) {
+      const next = { ...held, version: { ...version, renewal: 4 }, ...change };
+      const { bytes, record } = encodeRecord(next, undefined, held);
+      assert.deepEqual(record, decodeRecord(bytes, '', nothing).record);
+    }
+  });
+
+  it('is refused if its renewal or its validity is out of range', () => {
+    const held = encodeRecord(claim()).record;
+    for (const change of [{ validityMs: NaN }, { version: { ...version, renewal: 2 ** 32 } }]) {
+      assert.throws(() => encodeRecord(claim(change), undefined, held), { name: 'WireError' });
+    }
   });
 });

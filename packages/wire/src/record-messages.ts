@@ -2,8 +2,8 @@
  * Leader records (`record.proto`). A record is encoded once, by the elector that issues it. Members
  * forward those exact bytes, so a received record is never encoded again.
  */
-import { limits } from '@herald/core';
-import type { Leader, LeaderRecord, SealedRecord, Version } from '@herald/core';
+import { isSameChange, limits } from '@herald/core';
+import type { Leader, LeaderClaim, LeaderRecord, SealedRecord, Version } from '@herald/core';
 import type { ProtoMessages } from '../generated/messages.js';
 import { wireBounds } from './bounds.ts';
 import { WireError, within } from './errors.ts';
@@ -39,7 +39,12 @@ const leader = converted(
     electorAddress: optional(address, ''),
     metadata,
   }),
-  ({ electorAddress, ...others }: Leader) => ({ ...others, electorAddress }),
+  ({ id, address, electorAddress, metadata }: Leader) => ({
+    id,
+    address,
+    electorAddress,
+    metadata,
+  }),
   ({ id, address, electorAddress, metadata }): Leader =>
     electorAddress === undefined
       ? { id, address, metadata }
@@ -64,23 +69,16 @@ const leaderRecord = converted(
   }),
   (record: LeaderRecord) => {
     const { election, version, issuer } = record;
-    const base = {
+    const isLed = record.kind === 'leader';
+    return {
       election,
       version,
       issuer,
-      leader: undefined,
-      vacancy: undefined,
-      validityMs: 0,
-      failedCheck: undefined,
+      leader: isLed ? record.leader : undefined,
+      vacancy: isLed ? undefined : { unknownHolder: record.unknownHolder ?? false },
+      validityMs: isLed ? record.validityMs : 0,
+      failedCheck: isLed ? record.hasFailedCheck : undefined,
     };
-    return record.kind === 'leader'
-      ? {
-          ...base,
-          leader: record.leader,
-          validityMs: record.validityMs,
-          failedCheck: record.hasFailedCheck,
-        }
-      : { ...base, vacancy: { unknownHolder: record.unknownHolder ?? false } };
   },
   ({ election, version, issuer, leader, vacancy, validityMs, failedCheck }): LeaderRecord => {
     // A record with both a leader and a vacancy is rejected. Decoders would disagree about which of
@@ -106,12 +104,39 @@ const recentRecords = new RecentlyDecoded<SealedRecord>(wireBounds.recentRecords
  *
  * @param signer Signs the bytes. An unsigned record is accepted only where signatures are not
  * checked.
+ * @param held The record that this one replaces. A mere renewal of it is not decoded again, because
+ * all its other fields have been checked.
  * @throws WireError if the record violates a rule or limit, so that readers would reject it.
  */
-export function encodeRecord(record: LeaderRecord, signer?: RecordSigner): SealedRecord {
+export function encodeRecord(
+  record: LeaderRecord,
+  signer?: RecordSigner,
+  held?: LeaderRecord,
+): SealedRecord {
   const bytes = within('record', () => recordCodec.encode(record));
-  if (signer === undefined) return decodeRecord(bytes, '', noSignature);
-  return decodeRecord(bytes, signer.keyId, signer.sign(bytes));
+  const [keyId, signature] = [signer?.keyId ?? '', signer?.sign(bytes) ?? noSignature];
+  if (record.kind !== 'leader' || held?.kind !== 'leader' || !isRenewal(record, held)) {
+    return decodeRecord(bytes, keyId, signature);
+  }
+  const version = { ...held.version, renewal: record.version.renewal };
+  const renewed = { ...held, version, validityMs: Math.floor(record.validityMs) };
+  return { record: renewed, bytes, keyId, signature };
+}
+
+/** Whether the records differ only in the number of the renewal and in their validity. */
+function isRenewal(next: LeaderClaim, held: LeaderClaim): boolean {
+  const [a, b] = [next.leader, held.leader];
+  return (
+    next.election === held.election &&
+    next.issuer === held.issuer &&
+    next.hasFailedCheck === held.hasFailedCheck &&
+    isSameChange(next.version, held.version) &&
+    a.id === b.id &&
+    a.address === b.address &&
+    a.electorAddress === b.electorAddress &&
+    Object.keys(a.metadata).length === Object.keys(b.metadata).length &&
+    Object.entries(a.metadata).every(([key, value]) => b.metadata[key] === value)
+  );
 }
 
 /**
