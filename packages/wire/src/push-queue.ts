@@ -49,7 +49,9 @@ export class PushQueue {
       this.#remove(push);
       pushes.push(push);
     }
-    return pushes.length > 1 ? { kind: 'pushes', pushes } : pushes[0];
+    if (pushes.length < 2) return pushes[0];
+    const signature = this.#batches.signOwn(pushes.map(({ sealed }) => sealed));
+    return { kind: 'pushes', pushes, ...(signature && { signature }) };
   }
 
   /** The batch that starts with this push, if all its records are queued. */

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
 import {
+  contact,
   link1,
   link2,
   link3,
@@ -23,6 +24,24 @@ const treeGraceMs = 250;
 const hopsWorthAChange = 2;
 
 describe('leader plane: the tree', () => {
+  it('P3.2: a change does not go back to its issuer over a lazy link', () => {
+    const bench = new PlaneBench();
+    for (const [link, name] of [
+      [link2, 'elector-1'],
+      [link3, 'elector-2'],
+    ] as const) {
+      bench.plane.peers.get(link)!.link.peer = contact(name);
+      bench.tree.receivePrune(link);
+    }
+    bench.receive(link1, push(sealed({ version: version(1, 1), issuer: 'elector-1' })), 0);
+    bench.wake(3 * lazyDelayMs);
+    const effects = bench.take();
+    assert.deepEqual(
+      [link2, link3].map((link) => sent(effects, 'push', link).length),
+      [0, 1],
+    );
+  });
+
   it('pushes news at once on eager links, except the one that delivered it', () => {
     const bench = new PlaneBench();
     bench.tree.receivePrune(link3);

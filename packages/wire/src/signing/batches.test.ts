@@ -174,6 +174,26 @@ describe('the pushes that wait for a link', () => {
     assert.deepEqual(taken(a, b, c, newer), [{ kind: 'pushes', pushes: [a, newer, c].map(push) }]);
   });
 
+  it('are signed as a part of a batch too, but only if this member has issued them all', () => {
+    const batches = new Batches({ signer });
+    for (const sealed of [a, b, c]) batches.issued(sealed);
+    batches.close();
+    const taken = (...records: SealedRecord[]) => {
+      const queue = new PushQueue(batches);
+      for (const sealed of records) queue.add(push(sealed));
+      return takeAll(queue);
+    };
+    assert.deepEqual(taken(b, c), [message([b, c], signer.signBatch([b, c]))]);
+    const foreign = damaged(record(4));
+    assert.deepEqual(taken(b, foreign), [{ kind: 'pushes', pushes: [b, foreign].map(push) }]);
+    const ofFormerKey = record(5, { by: signerOf(theirs) });
+    batches.issued(ofFormerKey);
+    batches.close();
+    assert.deepEqual(taken(b, ofFormerKey), [
+      { kind: 'pushes', pushes: [b, ofFormerKey].map(push) },
+    ]);
+  });
+
   it('are each sent once, in messages that fit the limit and have valid signatures', () => {
     const records = Array.from({ length: 60 }, (_, index) => record(index, { padding: 3 }));
     const step = fc.record({ isSent: fc.nat(30), isLast: fc.nat(30) });

@@ -28,6 +28,7 @@ export class Batches {
   /** The open batch: the records that this member has issued since it closed the previous batch. */
   readonly #issued = new Map<ElectionName, SealedRecord>();
   #issuedBytes = 0;
+  readonly #own = new WeakSet<SealedRecord>();
 
   constructor(keys: {
     readonly signer?: RecordSigner | undefined;
@@ -41,6 +42,7 @@ export class Batches {
   issued(sealed: SealedRecord): void {
     if (this.#signer === undefined) return;
     if (!fitsOneMessage(this.#issuedBytes + pushBytesMax(sealed))) this.close();
+    this.#own.add(sealed);
     this.#issued.set(sealed.record.election, sealed);
     this.#issuedBytes += pushBytesMax(sealed);
   }
@@ -95,6 +97,17 @@ export class Batches {
 
   startingWith(sealed: SealedRecord): SignedBatch | undefined {
     return this.#known.get(sealed);
+  }
+
+  /**
+   * Signs records that leave together without being a whole batch, if this member has issued them all. That happens
+   * on lazy links, which carry a takeover while the tree is being repaired.
+   */
+  signOwn(records: readonly SealedRecord[]): Uint8Array | undefined {
+    const signer = this.#signer;
+    const isOwn = (sealed: SealedRecord): boolean =>
+      this.#own.has(sealed) && sealed.keyId === signer?.keyId;
+    return records.every(isOwn) ? signer?.signBatch(records) : undefined;
   }
 
   /** Leaves out the records of another key, such as the one that this member had until a moment ago. */

@@ -16,6 +16,12 @@ export const lists = [
         'if (objection === undefined) this',
         'this',
       ],
+      [
+        'P7.8',
+        'a member signs unverified records of others as its own',
+        'this.#own.has(sealed) && ',
+        '',
+      ],
     ],
   },
   {
