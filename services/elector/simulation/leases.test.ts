@@ -82,7 +82,8 @@ describe('a lease', () => {
     assert.deepEqual([answer, world.leaderOf(election)], [false, b]);
   });
 
-  test('P13.8: a successor renews its lease during a takeover that takes longer than the lease', async () => {
+  /** `a` is killed, and `b` needs 200 ms to begin each leadership, as it would with fifty times as many elections. */
+  async function slowTakeover() {
     const world = new World({ elections: Array.from({ length: 20 }, (_, n) => `shard-${n}`) });
     const areAll = (machine: Machine, state: string) => (): boolean =>
       world.elections.every((each) => machine.candidacy(each)?.state === state);
@@ -90,8 +91,12 @@ describe('a lease', () => {
     await world.until('a leads', areAll(a, 'leading'));
     const b = world.add('b');
     await world.until('b is on standby', areAll(b, 'waiting'));
+    const c = world.add('c');
+    await world.until('c is on standby', areAll(c, 'waiting'));
+    // Nobody vouches for a leader during etcd's first two leases.
+    const sinceMs = world.time.nowMs;
+    await world.until('etcd is settled', () => world.time.nowMs > sinceMs + 7_000, 10_000);
 
-    // Beginning a leadership takes 200 ms, as it would with fifty times as many elections.
     const { process } = b.life;
     const led = (): number => world.elections.filter((each) => world.leaderOf(each) === b).length;
     process.inSlices = async (items, act) => {
@@ -101,8 +106,25 @@ describe('a lease', () => {
         if (led() > before) await process.sleep(200);
       }
     };
-    a.call((runtime) => runtime.close());
-    await world.until('b leads everywhere', areAll(b, 'leading'), 10_000);
+    a.crash(60_000);
+    const vouched = () =>
+      c.life.gossip.published.filter(
+        (each) => each.issuer === c.id && each.kind === 'leader' && each.leader.id === b.id,
+      );
+    return { b, led, vouched, world };
+  }
+
+  test('P13.8: a successor renews its lease during a takeover that takes longer than the lease, and needs no help', async () => {
+    const { led, vouched, world } = await slowTakeover();
+    await world.until('b leads everywhere', () => led() === 20, 15_000);
+    assert.deepEqual(vouched(), []);
+  });
+
+  test('P4.3: another elector vouches for a successor that falls silent in the middle of its takeover', async () => {
+    const { b, led, vouched, world } = await slowTakeover();
+    await world.until('b leads five elections', () => led() === 5, 15_000);
+    b.life.process.pause(1_500, true);
+    await world.until('c vouches for the rest', () => vouched().length >= 15, 700);
   });
 
   test('a lease that has expired when its grant is answered is revoked, and a new one is requested', async () => {

@@ -117,6 +117,11 @@ export const pace = {
    * dies within them, the failover takes this much longer.
    */
   bystanderDelayMs: 150,
+  /**
+   * The longest pause between two new records of a successor that still counts as one takeover. Its
+   * records leave in batches of about 200, each of which can take 200 ms on a busy machine.
+   */
+  takeoverPauseMs: 500,
   /** An elector without a lease reads its elections this often, even if the watch reports nothing. */
   rereadIntervalMs: (ttlMs: number): number => (ttlMs * 2) / 3,
   /**

@@ -255,7 +255,11 @@ export async function startRuntime(
     recorder:
       isMember === false
         ? undefined
-        : new HistoryWriter([...elections.keys()], { ...shared, id, renewal }),
+        : new HistoryWriter([...elections.keys()], {
+            ...shared,
+            id,
+            busy: () => loop.acting ?? loop.renewal,
+          }),
     stopTimeoutMs: settings.stopTimeoutMs,
     ttlSeconds,
     warn: extras.warn ?? ((field, text) => logger.warn(`${field}: ${text}`)),

@@ -76,6 +76,7 @@ export class Campaign {
   #unsavedTicket: Ticket | undefined;
   /** The earliest time at which this elector may become a candidate again. */
   #standAtMs = 0;
+  #publishedAtMs = -Infinity;
 
   constructor(
     election: ElectionName,
@@ -291,10 +292,11 @@ export class Campaign {
     this.#changes.notify();
   }
 
-  /** If this elector leads, publishes a renewal of its leader record. */
-  publishRenewal(): void {
+  /** If this elector leads, publishes a renewal of its leader record, unless it has done so after `sinceMs`. */
+  publishRenewal(sinceMs = Infinity): void {
     const ticket = this.#ticket;
-    if (ticket?.isLeader() !== true) return;
+    if (ticket?.isLeader() !== true || this.#publishedAtMs > sinceMs) return;
+    this.#publishedAtMs = this.#context.clock.nowMs();
     this.publisher.renew(ticket.version, this.#named, ticket.lease.validityMs());
   }
 

@@ -13,7 +13,7 @@
  *   3. stand: create the missing keys. The next read shows these keys, and whether they lead.
  */
 import { Backoff } from '@herald/core';
-import type { ElectionName } from '@herald/core';
+import type { ElectionName, NodeId } from '@herald/core';
 import { pace } from '../config.ts';
 import { isElectorError } from '../errors.ts';
 import { isRefusedForKeys } from '../etcd/etcd-errors.ts';
@@ -51,11 +51,14 @@ export class ControlLoop implements LoopHandle {
   readonly #background = new Set<Promise<void>>();
   /** Elections that the next pass must reconcile even if their keys are unchanged. */
   readonly #due: Set<ElectionName>;
+  /** See `takesOverUntilMs`. */
+  readonly #takeovers = new Map<NodeId, number>();
   #signingKeyId = '';
   /** When the next pass begins, at the latest. */
   #passAtMs = 0;
   readonly #passAtChanges = new Changes();
   #renewer: Renewer | undefined;
+  #acting: Promise<void> | undefined;
   /** Since when the reads of the passes have been failing. */
   #unreadSinceMs: number | undefined;
   #running: Promise<unknown> | undefined;
@@ -107,6 +110,10 @@ export class ControlLoop implements LoopHandle {
         const reconciler = this.#reconcilers.get(sealed.record.election);
         if (!isChange || reconciler === undefined) return;
         reconciler.endIfSucceeded();
+        const { record } = sealed;
+        if (record.kind === 'leader' && record.leader.id === record.issuer) {
+          this.#takeovers.set(record.issuer, clock.nowMs() + pace.takeoverPauseMs);
+        }
         // The next read of etcd has to confirm the change that this record reports.
         this.#due.add(reconciler.election);
       },
@@ -132,6 +139,15 @@ export class ControlLoop implements LoopHandle {
   /** See `Renewer.inProgress`. */
   get renewal(): Promise<unknown> | undefined {
     return this.#renewer?.inProgress;
+  }
+
+  /** While the decisions of a pass are being carried out, as in a takeover of many elections. Never rejects. */
+  get acting(): Promise<unknown> | undefined {
+    return this.#acting?.catch(() => undefined);
+  }
+
+  takesOverUntilMs(leaderId: NodeId): number {
+    return this.#takeovers.get(leaderId) ?? 0;
   }
 
   start(): void {
@@ -239,6 +255,7 @@ export class ControlLoop implements LoopHandle {
     const parts: RenewerParts = {
       campaigns: this.#all,
       reader: this.#reader,
+      acting: () => this.acting,
       onRenewed: (keys) => {
         if (this.#hasWork || !this.#reader.cache.agreesWith(keys)) this.#passSoon();
       },
@@ -267,12 +284,17 @@ export class ControlLoop implements LoopHandle {
     for (const reconciler of due) reconciler.decide(read);
     this.#renewer?.endLostTickets();
     for (const { election } of due) this.#reviewStrangers(election);
-    await this.#context.clock.inSlices(due, (reconciler) => {
+    this.#acting = this.#context.clock.inSlices(due, (reconciler) => {
       reconciler.act();
       const { election } = reconciler;
       const own = this.campaigns.get(election)?.profile.electorAddress;
       this.#seeds.update(election, this.#reader.cache.of(election).candidates, own);
     });
+    try {
+      await this.#acting;
+    } finally {
+      this.#acting = undefined;
+    }
   }
 
   /** @returns the read, and the elections that need a decision */
@@ -289,6 +311,7 @@ export class ControlLoop implements LoopHandle {
       const hasNewSigningKey = gossip.signingKeyId !== this.#signingKeyId;
       this.#signingKeyId = gossip.signingKeyId;
       const nowMs = clock.nowMs();
+      for (const [id, untilMs] of this.#takeovers) if (untilMs < nowMs) this.#takeovers.delete(id);
       const isDue = ({ election, silentAtMs }: Reconciler): boolean =>
         hasNewSigningKey || due.has(election) || read.changed.has(election) || silentAtMs <= nowMs;
       // Elections that are left out of the reads stay due until a read includes them again.

@@ -8,6 +8,36 @@ const simulationTests = [
 
 export const lists = [
   {
+    file: 'renewer.ts',
+    tests: ['./renewer'],
+    edits: [
+      [
+        'P13.8',
+        'a late renewal waits for a takeover',
+        'this.#publishedAtMs + ttlMs / 2',
+        'renewedAtMs + ttlMs / 6',
+      ],
+    ],
+  },
+  {
+    file: 'reconciler.ts',
+    tests: ['../../simulation/leases'],
+    edits: [
+      [
+        'P13.8',
+        'others vouch for a successor that is still publishing',
+        'return this.#loop.takesOverUntilMs(leader.proposal.leader.id);',
+        'return 0;',
+      ],
+      [
+        'P4.3',
+        'nobody vouches for a successor that has fallen silent',
+        'return this.#loop.takesOverUntilMs(leader.proposal.leader.id);',
+        'return Infinity;',
+      ],
+    ],
+  },
+  {
     file: 'campaign.ts',
     tests: ['../../simulation/calls'],
     edits: [

@@ -3,7 +3,7 @@
  * the gossip tier learns who leads. `decide.ts` decides, and this class carries out the steps.
  */
 import { assertNever } from '@herald/core';
-import type { ElectionName, HeldRecord } from '@herald/core';
+import type { ElectionName, HeldRecord, NodeId } from '@herald/core';
 import { pace } from '../config.ts';
 import type { Campaign, LoopHandle } from './campaign.ts';
 import type { LoopContext } from './context.ts';
@@ -12,12 +12,20 @@ import type { ElectionView, Situation, Step } from './decide.ts';
 import type { CandidateKey } from './election-cache.ts';
 import type { ElectionReader, ElectionsRead } from './election-reader.ts';
 
+interface Loop extends Pick<LoopHandle, 'inBackground'> {
+  /**
+   * A successor publishes many leaderships one after the other. It is not silent in the remaining ones until this time, which
+   * each of its new records postpones. Vouching for it earlier would only double the work of all members.
+   */
+  takesOverUntilMs(leaderId: NodeId): number;
+}
+
 export class Reconciler {
   readonly election: ElectionName;
   readonly #campaign: Campaign;
   readonly #reader: ElectionReader;
   readonly #context: LoopContext;
-  readonly #loop: Pick<LoopHandle, 'inBackground'>;
+  readonly #loop: Loop;
   readonly #patience: number;
   #view: ElectionView | undefined;
   #steps: readonly Step[] = [];
@@ -37,7 +45,7 @@ export class Reconciler {
     campaign: Campaign,
     reader: ElectionReader,
     context: LoopContext,
-    loop: Pick<LoopHandle, 'inBackground'>,
+    loop: Loop,
     patience: number,
   ) {
     this.election = campaign.election;
@@ -69,7 +77,9 @@ export class Reconciler {
     const isNew = leaderBefore?.createRevision !== leader?.createRevision;
     // Let a new leader publish its own record first, unless this elector is closing and cannot
     // wait.
-    const mayVouch = !isNew || !publishesItself(leaderBefore, leader) || campaign.closing.aborted;
+    const isExpected =
+      (isNew && publishesItself(leaderBefore, leader)) || this.#busyUntilMs > clock.nowMs();
+    const mayVouch = !isExpected || campaign.closing.aborted;
     this.#vouchAtMs = clock.nowMs() + (mayVouch ? pace.vouchRetryMs : pace.bystanderDelayMs);
     this.#steps = decide(this.#situation(view)).filter((step) => {
       if (step.do === 'refuse') lineageTracker.lose(step.detail, step.lineage);
@@ -105,7 +115,15 @@ export class Reconciler {
     if (this.#silence === undefined || this.#silence.held !== held) {
       this.#silence = { held, atMs: silentInMs(this.#situation(this.#view)) + clock.nowMs() };
     }
-    return Math.max(this.#vouchAtMs, this.#silence.atMs);
+    return Math.max(this.#vouchAtMs, this.#silence.atMs, this.#busyUntilMs);
+  }
+
+  /** Until when the leader's first record is still expected, because it is busy with other elections. */
+  get #busyUntilMs(): number {
+    const leader = this.#view?.candidates[0];
+    const known = this.#context.gossip.leader(this.election)?.sealed.record.version;
+    if (leader === undefined || known?.epoch === leader.createRevision) return 0;
+    return this.#loop.takesOverUntilMs(leader.proposal.leader.id);
   }
 
   /**

@@ -7,7 +7,8 @@
  * that it has forwarded to a dead Raft leader, whereas a slow answer is of use until the deadline.
  *
  * Rule P13.8: An elector that takes over many elections renews its lease meanwhile. So a slow takeover does not cost it
- * the lease, and pass the same work on to the next elector. That needs some processor time to spare.
+ * the lease, and pass the same work on to the next elector. That needs some processor time to spare. The renewals of its
+ * records wait for the takeover, but only while those have more than half of the lease left.
  *
  * Rule P15.1: Renewals are sent on a fixed beat. They wait neither for each other nor for other work of the elector,
  * and an answer counts until the deadline. They run on the program's own thread, so a leader that hangs loses its
@@ -20,7 +21,7 @@ import { ElectorError, isElectorError } from '../errors.ts';
 import { isEarlierTerm } from '../etcd/lease-calls.ts';
 import type { CallLimits } from '../etcd/session.ts';
 import { pace } from '../config.ts';
-import { Changes } from '../time/wait.ts';
+import { Changes, untilAborted } from '../time/wait.ts';
 import type { Campaign } from './campaign.ts';
 import { candidateKey } from './candidate.ts';
 import type { ElectionReader, RenewalRead } from './election-reader.ts';
@@ -33,6 +34,8 @@ import { RenewalReport } from './renewal-report.ts';
 export interface RenewerParts {
   readonly campaigns: readonly Campaign[];
   readonly reader: Pick<ElectionReader, 'readOwnKeys'>;
+  /** See `ControlLoop.acting`. */
+  readonly acting: () => Promise<unknown> | undefined;
   /** Called about every third of the lease, after a renewal. */
   readonly onRenewed: (keys: OwnKeys) => void;
   readonly onFailure: (error: unknown) => void;
@@ -181,12 +184,21 @@ export class Renewer {
     // Half a beat of tolerance, because timers are not exact.
     const pauseMs = pace.publishIntervalMs(ttlMs) - pace.renewIntervalMs(ttlMs) / 2;
     if (this.#isPublishing || renewedAtMs - this.#publishedAtMs < pauseMs) return;
+    const latestMs = this.#publishedAtMs + ttlMs / 2;
     this.#publishedAtMs = renewedAtMs;
     this.#parts.onRenewed(keys);
     this.#isPublishing = true;
+    const { clock } = this.#context;
+    const sinceMs = clock.nowMs();
     try {
-      await this.#context.clock.inSlices(this.#parts.campaigns, (campaign) => {
-        campaign.publishRenewal();
+      // Elections without a leader come first. But no record waits once half of its lease has passed.
+      const acting = this.#parts.acting();
+      if (acting !== undefined && sinceMs < latestMs) {
+        using limit = clock.timeout(latestMs - sinceMs, this.#lease.signal);
+        await untilAborted(acting, limit.signal);
+      }
+      await clock.inSlices(this.#parts.campaigns, (campaign) => {
+        campaign.publishRenewal(sinceMs);
         campaign.repairProfile();
       });
     } finally {

@@ -12,7 +12,7 @@
  * the cause is unknown, or the history cannot be read, it counts the change if gossip shows a crash: the leader's record
  * has expired, or its member is gone without having left.
  *
- * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change, in batches, and only
+ * Rule P16.4: The history delays no renewal and no hand-over. It is written 300 ms after a change or when a takeover is over, in batches, and only
  * after a read that passed the check of P2.4. A failed write is repeated. A shutdown waits for it for a second at most,
  * within the timeout of `close()`. After 60 rounds of writes in quick succession, an elector writes only twice a
  * minute.
@@ -69,8 +69,8 @@ export interface HistoryWriterOptions extends Pick<
 > {
   readonly id: NodeId;
   readonly meter: Pick<Meter, 'tookOverUnplanned'>;
-  /** See `Renewer.inProgress`. */
-  readonly renewal: () => Promise<unknown> | undefined;
+  /** A takeover or a renewal that is under way. */
+  readonly busy: () => Promise<unknown> | undefined;
 }
 
 /** What is left to do in one election. */
@@ -225,8 +225,8 @@ export class HistoryWriter implements LeadershipRecorder {
   async #writeBatch(
     batch: readonly (readonly [ElectionName, Notes])[],
   ): Promise<readonly (readonly [ElectionName, Notes])[]> {
-    const { clock, clusterPath, etcd, lineageTracker, renewal } = this.#options;
-    await renewal();
+    const { busy, clock, clusterPath, etcd, lineageTracker } = this.#options;
+    await busy();
     const names = batch.map(([election]) => historyKey(clusterPath, election));
     const readAtMs = clock.nowMs();
     // P2.4: a write after an unchecked read could raise the revision of a restored etcd, and hide the loss.
