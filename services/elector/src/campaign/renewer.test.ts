@@ -275,8 +275,8 @@ test('P13.8: records wait for a takeover, but only while they have half of the l
   ] as const) {
     const { clock, loop, next, seen } = start('waiting');
     loop.acting = clock.sleep(takeoverEndsMs);
-    const renewal = await next();
-    await clock.advance(answeredAtMs - clock.nowMs());
+    let renewal = await next();
+    while (renewal.atMs < answeredAtMs) renewal = await next();
     await renewal.answer();
     await clock.advance(600);
     assert.deepEqual(seen.publishedAtMs, [expectedMs]);
