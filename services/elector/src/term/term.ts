@@ -4,7 +4,7 @@
  *     1. the run finishes ──▶ 2. nothing new begins ──▶ 3. work in progress ends ──▶ 4. the ticket ends
  *                                `open` ends here                                       `held` ends here
  *
- * The ticket (`lease.ts`) leads during all these steps, so its lease and its record are
+ * The ticket (`ticket.ts`) leads during all these steps, so its lease and its record are
  * still renewed. If the ticket ends for any reason, all waits end at once. Each request for a
  * hand-over goes through these steps on its own. The request with the shortest wait therefore
  * decides, and a later request never extends a limit.
