@@ -1,6 +1,8 @@
 /** P15 at an etcd with a password, whose members each forget a token on their own. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { SignIn } from '#src/etcd/sign-in';
+import { JumpingClock } from '#src/test-support/jumping-clock';
 import { endpoints } from './machine.ts';
 import { lost } from './network.ts';
 import { survive } from './ordinary-events.ts';
@@ -91,6 +93,16 @@ describe('P15.5: if members have forgotten the token', () => {
     await world.run(12_000);
     assert.ok(isLeader());
     assert.equal(signIns.length, 2);
+  });
+
+  test('it does so for no longer if its own time limit is long, as that of a renewal is', async () => {
+    const clock = new JumpingClock();
+    const user = { username: 'herald', password: 'secret' };
+    const signIn = new SignIn({ clock, random: () => 0.5, user: () => user });
+    const spent = await signIn.fetch(undefined, () => Promise.resolve('first'));
+    void signIn.fetch(spent, () => new Promise(() => undefined));
+    const second = signIn.fetch(spent, () => Promise.resolve('second'));
+    assert.equal(await clock.runUntil(second.then(() => undefined)), 2_000);
   });
 });
 
