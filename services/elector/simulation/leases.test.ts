@@ -4,6 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import type { LeaderRecord } from '@herald/core';
+import type { ITxnRequest } from 'etcd3';
 import { clusterPath } from './lines.ts';
 import { endpoints } from './machine.ts';
 import type { Machine } from './machine.ts';
@@ -125,6 +127,41 @@ describe('a lease', () => {
     await world.until('b leads five elections', () => led() === 5, 15_000);
     b.life.process.pause(1_500, true);
     await world.until('c vouches for the rest', () => vouched().length >= 15, 700);
+  });
+
+  test('P4.3: a successor that is still taking over is vouched for in the elections whose renewals are lost', async (t) => {
+    const { b, led, vouched, world } = await slowTakeover();
+    const { gossip } = b.life;
+    const publish = gossip.publish.bind(gossip);
+    t.mock.method(gossip, 'publish', (record: LeaderRecord) =>
+      record.version.renewal === 0 ? publish(record) : true,
+    );
+    await world.until('c vouches', () => vouched().length > 0, 15_000);
+    assert.equal(vouched()[0]?.election, 'shard-0');
+    assert.ok(led() < 20, 'before the takeover has ended');
+  });
+
+  test('P13.8: a renewal that has waited for a takeover leaves out the records that were published meanwhile', async () => {
+    const { b, led, world } = await slowTakeover();
+    const renewed = () =>
+      b.life.gossip.published.filter(
+        ({ issuer, version }) => issuer === b.id && version.renewal > 0,
+      );
+    await world.until('b renews records', () => renewed().length > 0, 15_000);
+    await world.run(100);
+    assert.ok(renewed().length <= led() - 2, `${renewed().length} of ${led()} records`);
+  });
+
+  test('P13.8: the history is written after a takeover, and not during it', async () => {
+    const { b, led, world } = await slowTakeover();
+    let ledAtFirstRead: number | undefined;
+    b.network.disturb((call) => {
+      const keys = (call.request as ITxnRequest).success?.map((each) => each.request_range?.key);
+      if (String(keys).includes('.history')) ledAtFirstRead ??= led();
+      return undefined;
+    });
+    await world.until('b turns to the history', () => ledAtFirstRead !== undefined, 15_000);
+    assert.equal(ledAtFirstRead, 20);
   });
 
   test('a lease that has expired when its grant is answered is revoked, and a new one is requested', async () => {

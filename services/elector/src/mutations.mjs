@@ -20,6 +20,11 @@ export const lists = [
     ],
   },
   {
+    file: 'runtime.ts',
+    tests: ['../simulation/leases'],
+    edits: [['P13.8', 'the history is written during a takeover', 'loop.acting ?? ', '']],
+  },
+  {
     file: 'elector.ts',
     tests: ['./service'],
     edits: [

@@ -35,7 +35,18 @@ export const lists = [
         'return this.#loop.takesOverUntilMs(leader.proposal.leader.id);',
         'return Infinity;',
       ],
+      [
+        'P4.3',
+        'a takeover delays the vouching in elections that it has finished',
+        ' || known?.epoch === leader.createRevision',
+        '',
+      ],
     ],
+  },
+  {
+    file: 'campaign.ts',
+    tests: ['../../simulation/leases'],
+    edits: [['P13.8', 'a new record is renewed at once', ' || this.#publishedAtMs > sinceMs', '']],
   },
   {
     file: 'campaign.ts',
