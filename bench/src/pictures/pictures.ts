@@ -51,7 +51,7 @@ async function takePage(): Promise<void> {
   const left = 28 - (group?.nodes.length ?? 0);
   for (const [index, page] of pages.entries()) {
     await page.getByText(`${left} of 29 members know`).waitFor({ timeout: timeoutMs });
-    await page.getByText('The news travelled').waitFor({ timeout: timeoutMs });
+    await page.getByText('The update spread').waitFor({ timeout: timeoutMs });
     await page.screenshot({ path: `docs/page-${schemes[index] ?? ''}.png` });
   }
 }

@@ -28,7 +28,7 @@ const checkCloseNames = optionCheck<CloseOptions>('close', { graceful: true, tim
 
 /** A running elector, made by `createElector`. */
 export class Elector implements AsyncDisposable {
-  /** This elector as a member of the gossip tier. */
+  /** This elector as a member of the cluster. */
   readonly member: Member;
   readonly #member: ElectorMember;
   readonly #runtime: ElectorRuntime;

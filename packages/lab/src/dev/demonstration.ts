@@ -223,12 +223,12 @@ function showChange(
   const report = reportChange(cause, change, sinceMs);
   const after = sinceMs === undefined ? '' : `, ${formatMs(report.detectMs)} later`;
   terminal.row('new leader', `${change.leaderId}, epoch ${change.epoch}${after}`);
-  terminal.row('news', describeNews(change));
+  terminal.row('update', describeSpread(change));
   return report;
 }
 
 /** `25 of 25 nodes know: half after 1.9 ms, 99 % after 3.2 ms, the last after 3.4 ms`. */
-export function describeNews({ reached, nodes, spread }: Change): string {
+export function describeSpread({ reached, nodes, spread }: Change): string {
   const who = `${reached} of ${counted(nodes, 'node')} know`;
   if (spread === undefined) return who;
   const [half, most, last] = [spread.p50Ms, spread.p99Ms, spread.maxMs].map(formatMs);

@@ -9,7 +9,7 @@ import type { ProgramExit } from '@herald/testbed';
 import type { Lab } from '../lab.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Controls } from './controls.ts';
-import { describeNews } from './demonstration.ts';
+import { describeSpread } from './demonstration.ts';
 import { pasteableCommands } from './shell.ts';
 
 const electorBackAfterMs = 1_000;
@@ -45,7 +45,7 @@ export async function stayUp(options: StayUpOptions): Promise<void> {
     tell(async () => {
       const change = await lab.awaitChange(epoch - 1n, { timeoutMs: newsTimeoutMs, signal });
       const pid = electors.all.find(({ id }) => id === change.leaderId)?.pid;
-      return `${change.leaderId} leads (epoch ${change.epoch}, pid ${pid}); ${describeNews(change)}`;
+      return `${change.leaderId} leads (epoch ${change.epoch}, pid ${pid}); ${describeSpread(change)}`;
     });
   });
   electors.on('ended', (elector, exit) => {
