@@ -507,5 +507,5 @@ tests:
           - exp_labels: { severity: warning, instance: e }
             exp_annotations:
               summary: etcd at e uses 75% of its quota
-              description: Turn on --auto-compaction-retention, then run etcdctl defrag. Nobody leads once etcd is full.
+              description: Turn on --auto-compaction-retention, then run etcdctl defrag. No elector can become a candidate once etcd is full.
               runbook: docs/TROUBLE.md#heraldetcdfillsup
