@@ -2,6 +2,7 @@
  * Reads information about processes from Linux's /proc. macOS has none, so there `ps` lists the
  * processes and `lsof` their connections, and usage is undefined.
  */
+import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { run } from './run.ts';
 
@@ -9,6 +10,8 @@ import { run } from './run.ts';
 const ticksPerSecond = 100;
 /** The state of an established connection in /proc/net/tcp. */
 const established = '01';
+/** How long a process may take to stop. It never does if somebody else continues it first. */
+const stoppingMsMax = 5_000;
 
 export interface ProcessUsage {
   /** User and system time of all threads since the process began. */
@@ -130,6 +133,25 @@ export async function processRuns(pid: number): Promise<boolean> {
   }
   const stat = await read(`/proc/${pid}/stat`);
   return stat === undefined || !/\) [ZX] /.test(stat);
+}
+
+/**
+ * Blocks until SIGSTOP has taken effect. Linux gives that signal to the main thread, and the other
+ * threads keep answering for as long as that one waits for a processor or for the disk.
+ */
+export function waitUntilStopped(pid: number): void {
+  const endMs = performance.now() + stoppingMsMax;
+  const sleeper = new Int32Array(new SharedArrayBuffer(4));
+  while (mayRun(pid) && performance.now() < endMs) Atomics.wait(sleeper, 0, 0, 0.2);
+}
+
+/** False off Linux, and for a process that is stopped or has ended. */
+function mayRun(pid: number): boolean {
+  try {
+    return !/\) [TtZX] /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  } catch {
+    return false;
+  }
 }
 
 export interface ChildProcess {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { eventually } from '../eventually.ts';
+import { needsLinux } from '../platform.ts';
 import { childrenOf } from './processes.ts';
 import { gateScript, startProgram } from './program.ts';
 
@@ -45,6 +47,16 @@ describe('a program', () => {
     await using stubborn = startProgram(['sh', '-c', script]);
     await stubborn.logged('ready');
     assert.equal(await stubborn.stop({ graceMs: 50 }), 'SIGKILL');
+  });
+
+  it('has stopped when pause returns', { skip: needsLinux('/proc') }, async () => {
+    await using paused = startProgram(['sh', '-c', 'echo ready; exec sleep 1000']);
+    await paused.logged('ready');
+    for (let count = 0; count < 50; count++) {
+      paused.pause();
+      assert.match(readFileSync(`/proc/${paused.pid}/stat`, 'utf8'), /\) T /);
+      paused.resume();
+    }
   });
 
   it('ends on SIGTERM even while it is paused', async () => {

@@ -13,6 +13,7 @@ import { patienceMs } from '../eventually.ts';
 import { TestbedError } from '../testbed-error.ts';
 import { Output } from './output.ts';
 import type { LogLine, ProgramExit, OutputName } from './output.ts';
+import { waitUntilStopped } from './processes.ts';
 import { signalGroup } from './signal-group.ts';
 import { watchOver } from './watchdog.ts';
 
@@ -120,7 +121,7 @@ export class Program extends Output implements AsyncDisposable {
   /** Freezes the program. Its connections stay open, but it answers nothing. */
   pause(): void {
     this.#isPaused = true;
-    this.signal('SIGSTOP');
+    if (this.signal('SIGSTOP')) waitUntilStopped(this.pid);
   }
 
   resume(): void {
