@@ -43,8 +43,8 @@ import { signalGroup } from '@herald/testbed';
 
 export const execute = promisify(execFile);
 const PATIENCE_MS = 30_000;
-/** The time limit of an install, with room for a slow network. */
-const INSTALL_MS = 10 * 60_000;
+/** Ends a block that hangs. A block may install packages over a slow network, or compile with an empty cache. */
+const BLOCK_MS = 10 * 60_000;
 
 const folders = [
   '.',
@@ -200,8 +200,7 @@ function programOf(language, file, text) {
 }
 
 function runScript(program, options) {
-  const timeout = /^npm (install|test)|pip install/m.test(program) ? INSTALL_MS : 2 * PATIENCE_MS;
-  return execute('bash', ['-ec', program], { ...options, timeout });
+  return execute('bash', ['-ec', program], { ...options, timeout: BLOCK_MS });
 }
 
 async function runDoctor(command, options) {
