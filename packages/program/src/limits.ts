@@ -15,7 +15,12 @@ export const processLimits = {
   logRetryMs: 20,
   /** How long an ending process waits for its log reader. */
   logFlushTimeoutMs: 1_000,
-  /** How much longer it waits for a read or write that has begun, before it kills itself. */
+  /**
+   * How much longer it waits for a read or write that has begun, before it kills itself. A busy disk
+   * can take minutes, and the kill would turn a success into exit code 137.
+   */
+  slowFileMs: 300_000,
+  /** What remains of that wait after a stop signal or an uncaught error. */
   stuckFileMs: 2_000,
   /** How deeply a logged field may be nested, and how many causes of an error are logged. */
   logDepthMax: 8,

@@ -53,12 +53,17 @@ export class ProcessOutput {
 /**
  * Node's exit waits for each read or write of a file, also on a blocking socket or a disk that hangs. Only a signal ends
  * the process then, so its exit code is lost.
+ *
+ * @param hurry Shortens the wait, whether it aborts before or during it.
  */
-export async function exitInTime(exitCode: () => number): Promise<never> {
+export async function exitInTime(exitCode: () => number, hurry: AbortSignal): Promise<never> {
   const isBusy = (): boolean =>
     process.getActiveResourcesInfo().some((kind) => kind.startsWith('FSReq'));
-  const untilMs = performance.now() + processLimits.stuckFileMs;
-  while (isBusy() && performance.now() < untilMs) await pause(1);
+  let untilMs = performance.now() + processLimits.slowFileMs;
+  while (isBusy() && performance.now() < untilMs) {
+    if (hurry.aborted) untilMs = Math.min(untilMs, performance.now() + processLimits.stuckFileMs);
+    await pause(1);
+  }
   // This listener is the last, so the others still run.
   if (isBusy()) process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
   return process.exit(exitCode());

@@ -6,6 +6,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import {
   eventually,
@@ -17,6 +19,7 @@ import {
 } from '@herald/testbed';
 import type { EndedProgram, Output, Program } from '@herald/testbed';
 import { sampleCommand } from './test-support/sample-command.ts';
+import { processLimits } from './limits.ts';
 import { programOf } from './run-program.ts';
 import type { Environment } from './command.ts';
 import { ProgramHere } from './test-support/run-here.ts';
@@ -319,6 +322,45 @@ describe('when it is stopped', () => {
     assert.equal(await child.ended(), 0, child.stderr);
     assert.match(child.stdout, /^event closed first$/m);
   });
+});
+
+describe('when a read of a file is still running at its end', { concurrency: true }, () => {
+  /** Opening a named pipe blocks until it has a writer, as a call to a slow disk does. */
+  async function startReading(t: TestContext, mode: string) {
+    const folder = await temporaryFolder('herald-disk');
+    const path = join(folder.path, 'pipe');
+    execFileSync('mkfifo', [path]);
+    const sample = startSample('--mode', mode, '--read', path);
+    t.after(async () => {
+      await sample[Symbol.asyncDispose]();
+      await folder[Symbol.asyncDispose]();
+    });
+    return { path, sample };
+  }
+
+  test('without a signal it waits for a slow disk, and keeps its exit code', async (t) => {
+    const { path, sample } = await startReading(t, 'return');
+    await sample.logged('ended');
+    // The disk is slower than the limit that applies after a signal.
+    await pause(processLimits.stuckFileMs + 500);
+    closeSync(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK));
+    assert.equal(await sample.ended(), 0);
+  });
+
+  for (const [title, mode, signalAfter] of [
+    ['a signal before the wait shortens it', 'serve', 'event waiting'],
+    ['a signal during the wait shortens it', 'return', '"msg":"ended"'],
+    ['an uncaught error shortens the wait', 'crash', undefined],
+  ] as const) {
+    test(title, async (t) => {
+      const { sample } = await startReading(t, mode);
+      if (signalAfter !== undefined) {
+        await eventually(signalAfter, () => sample.stdout.includes(signalAfter));
+        sample.signal('SIGTERM');
+      }
+      assert.equal(await sample.ended(), 'SIGKILL');
+    });
+  }
 });
 
 test('a process escapes invisible characters in whatever its command prints', async () => {

@@ -66,12 +66,18 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
   };
   const second: SecondSignal = {};
   const output = new ProcessOutput();
-  stopOnSignals(stop, second, async (signal, exitCode) => {
+  // Unlike `stopping`, this does not abort when the reader of the output is gone.
+  const hurry = new AbortController();
+  const stopSoon = (reason: string): void => {
+    hurry.abort();
+    stop(reason);
+  };
+  stopOnSignals(stopSoon, second, async (signal, exitCode) => {
     output.note(`${program.name}: second signal (${signal}), ending at once\n`);
     const timeout = pause(processLimits.secondSignalTimeoutMs);
     await Promise.race([second.act?.().catch(() => undefined), timeout]);
     await output.flush(stopping.signal);
-    await exitInTime(() => exitCode);
+    await exitInTime(() => exitCode, hurry.signal);
   });
   // The reader of the output is gone, as in `… | head`. Errors of standard error cannot be reported anywhere.
   process.stdout.on('error', (error) => {
@@ -102,6 +108,8 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     uncaught: new Promise((resolve) => {
       process.on('uncaughtException', (error, origin) => {
         crashes.push(error);
+        // Nothing is closed after a crash, so an elector would keep its lease during a long wait.
+        hurry.abort();
         resolve(new ProcessError('FAILED', origin, { cause: error }));
       });
     }),
@@ -111,7 +119,10 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     return exitCodeOf(error);
   });
   await output.flush(stopping.signal);
-  return exitInTime(() => second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode));
+  return exitInTime(
+    () => second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode),
+    hurry.signal,
+  );
 }
 
 /** Runs a program with a single command, which is not named on the command line. */
