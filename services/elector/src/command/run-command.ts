@@ -86,7 +86,7 @@ const runOptions = defineOptions({
     schema: parsedBy(parseStandby),
     optional: true,
     description:
-      'Start the command at once, and tell it when it leads: by a signal such as SIGUSR1, or by this file, which ' +
+      'Start the command at once, and tell it when it leads: by a signal such as SIGUSR2, or by this file, which ' +
       'then holds the election, the lineage and the epoch',
     group: 'Command',
   },

@@ -4,5 +4,5 @@ export type { GuardedGroup } from './last-will.ts';
 export { draftOf, isNotice, removeNotice, removeNotices, writeNotice } from './notice.ts';
 export type { Notice } from './notice.ts';
 export { whyNoGuardian } from './obstacle.ts';
-export { hasHandler, hasOwnHandler, killModes, ProcessSession } from './process-session.ts';
+export { killModes, ProcessSession } from './process-session.ts';
 export type { KillMode } from './process-session.ts';

@@ -5,8 +5,7 @@
  * The system cannot signal a session, so its groups are looked up in `/proc`. A signal to a group also reaches a child that is
  * being forked. Where there is no `/proc`, as on macOS, only the command's own group is known.
  */
-import { closeSync, openSync, readdirSync, readFileSync, readlinkSync, readSync } from 'node:fs';
-import { constants } from 'node:os';
+import { closeSync, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
 
 /**
  * Which processes get SIGTERM first: all of the session, or with `mixed` only its first process. The others then get it
@@ -122,34 +121,6 @@ export class ProcessSession {
       this.#hasEnded = (readStat(id)?.startTicks ?? startTicks) !== startTicks;
     }
     return this.#hasEnded;
-  }
-}
-
-/**
- * Whether a process has a handler for the signal. False when it is gone; true where the system does
- * not report it. The Go and Java runtimes always have a SIGHUP handler, which ends the program
- * unless the program installs its own.
- */
-export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
-  if (process.platform !== 'linux') return true;
-  try {
-    const [, mask = '0'] =
-      /^SigCgt:\s*(\w+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1')) ?? [];
-    return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n;
-  } catch {
-    return false;
-  }
-}
-
-/**
- * Whether the program itself has installed a handler for the signal. That is certain only in a process with one thread,
- * because Node, Go and Java install handlers of their own before the program runs.
- */
-export function hasOwnHandler(pid: number, signal: NodeJS.Signals): boolean {
-  try {
-    return hasHandler(pid, signal) && readdirSync(`/proc/${pid}/task`).length === 1;
-  } catch {
-    return false;
   }
 }
 

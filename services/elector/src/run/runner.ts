@@ -36,12 +36,13 @@ import { pace } from '../config.ts';
 import type { Elector } from '../elector.ts';
 import type { DueRun } from '../jobs/index.ts';
 import { CommandFailed, formatTime, RunRemark } from '../jobs/index.ts';
-import { hasHandler, hasOwnHandler, removeNotice, writeNotice } from '../last-will/index.ts';
+import { removeNotice, writeNotice } from '../last-will/index.ts';
 import { untilAborted } from '../time/wait.ts';
 import type { CommandCheck } from './command-check.ts';
 import { CommandGroup } from './command-group.ts';
 import type { StopOptions } from './command-group.ts';
 import { CrashLoop } from './crash-loop.ts';
+import { hasHandler, hasOwnHandler } from './signal-handlers.ts';
 import { noticeOf, prepareStandby } from './standby.ts';
 import type { Standby } from './standby.ts';
 
@@ -50,7 +51,7 @@ import type { Standby } from './standby.ts';
  * that the command's result still counts.
  */
 const backgroundMarginMs = 1_000;
-/** The longest wait for a command to install its handler, because the signal of `--standby` would end it before that. */
+/** The longest wait for a command to install its handler, because an earlier signal of `--standby` is lost or fatal. */
 const handlerMs = 2_000;
 const namesShownMax = 5;
 
