@@ -7,7 +7,7 @@ import type { Machine } from './machine.ts';
 import { lost } from './network.ts';
 import { candidacyOf, election, join, newsAt, untilLeads, writes } from './scene.ts';
 import { World } from './world.ts';
-import { ElectorError } from '#src/errors';
+import { CheckError } from '#src/campaign/health';
 import { planned } from '#src/term/hand-over-mode';
 import type { DueRun, ScheduleOptions } from '#src/jobs/index';
 import { jobKey, readJob } from '#src/jobs/index';
@@ -385,15 +385,15 @@ describe('a program that leaves its loop', () => {
   });
 });
 
-test('P5.8: only a failed check makes a leader retract its record before it releases its key', async () => {
-  for (const hasFailed of [true, false]) {
+test('P5.8: only a service that hangs makes a leader retract its record before it releases its key', async () => {
+  for (const change of ['hangs', 'drains', 'steps down']) {
     const { a, b, world } = await pair();
-    if (hasFailed) candidacyOf(a).reportHealth(new ElectorError('UNHEALTHY', 'it hangs'));
-    else a.call(() => candidacyOf(a).stepDown());
+    if (change === 'steps down') a.call(() => candidacyOf(a).stepDown());
+    else candidacyOf(a).reportHealth(new CheckError(change, change, change === 'hangs'));
     await untilLeads(world, b);
     const marks = a.life.gossip.published.flatMap((record) =>
       record.kind === 'leader' && record.validityMs === 0 ? [record.hasFailedCheck] : [],
     );
-    assert.deepEqual(marks, hasFailed ? [true] : []);
+    assert.deepEqual(marks, change === 'hangs' ? [true] : [], change);
   }
 });

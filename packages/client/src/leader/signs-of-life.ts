@@ -5,7 +5,8 @@
  * Rule P5.8: `client.fetch` waits for the answer to a request that it has sent and cannot repeat, up to the call's limit,
  * if the former leader is alive: it was replaced while its record was valid, or it retracted that record in time. A client
  * without a working watch may have missed renewals, so it takes the record for valid. Other work that is not idempotent
- * waits for `lastAnswerMs`. After a failed health check, no work waits for more than 500 ms.
+ * waits for `lastAnswerMs`. After health checks that timed out, no work waits for more than 500 ms. The elector does not
+ * report other failures of a check, because a service that drains still answers.
  *
  * Rule P5.11: After a retraction in time, a stub's call that was not sent waits for the successor, for up to 5 s. A
  * vacancy, or a record that has merely expired, fails it at once.

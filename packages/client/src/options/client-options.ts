@@ -130,8 +130,8 @@ export interface WithLeaderOptions extends GetLeaderOptions {
   readonly idempotent?: boolean;
   /**
    * How long work that is not idempotent may wait for its answer after the leader was replaced, in milliseconds. Its
-   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. After a
-   * failed health check the wait is 500 at most. Default: the client's `lastAnswerMs`.
+   * signal then aborts. Set it to the call's time limit if a slow leader must not fail the call in a deployment. After
+   * health checks that timed out, the wait is 500 at most. Default: the client's `lastAnswerMs`.
    */
   readonly lastAnswerMs?: number;
 }

@@ -39,7 +39,7 @@ export interface LeaderClaim extends RecordBase {
   readonly leader: Leader;
   /** The time that remained of the lease when the record was issued, in milliseconds, ≥ 0. */
   readonly validityMs: number;
-  /** The leader has retracted its record because its service failed a health check. */
+  /** The leader has retracted its record because its service hangs: its health checks timed out. */
   readonly hasFailedCheck?: true;
 }
 

@@ -48,6 +48,7 @@ export class Campaign {
   #resumed = new AbortController();
   #isStopped = false;
   #isHealthy: boolean;
+  #isHanging = false;
   #isMarkedAccepted = false;
   #profile: Profile;
   /** The value that this campaign's key should have in etcd. */
@@ -211,6 +212,7 @@ export class Campaign {
     const isHandingOver = this.term?.isHandingOver === true;
     const wasHealthy = this.#isHealthy;
     this.#isHealthy = problem === undefined;
+    this.#isHanging = CheckError.isHang(problem);
     if (problem !== undefined && !isHandingOver)
       this.#ticket?.end('unhealthy', problem.message, CheckError.causeOf(problem));
     if (problem === undefined && !wasHealthy) this.#loop.wake(this.election);
@@ -327,14 +329,15 @@ export class Campaign {
     return this.#ticket?.phase === 'ended' || (this.#closing.signal.aborted && !this.#isStopped);
   }
 
-  get hasFailedCheck(): boolean {
-    return this.#ticket?.ending === 'unhealthy';
+  /** Whether the ticket was ended by a failed health check, and the service hangs. */
+  get hasEndedByHang(): boolean {
+    return this.#ticket?.ending === 'unhealthy' && this.#isHanging;
   }
 
   /** Publishes that the ended ticket does not lead, although its key is still in etcd. */
   retract(): void {
     if (this.#ticket !== undefined)
-      this.publisher.retract(this.#ticket.version, this.hasFailedCheck);
+      this.publisher.retract(this.#ticket.version, this.hasEndedByHang);
   }
 
   /**

@@ -217,9 +217,9 @@ export class ControlLoop implements LoopHandle {
   async #pass(): Promise<void> {
     if (this.#membership.refusal !== undefined) this.#keeper.lease?.end('refused');
     const ending = this.#all.filter(({ isLeaving }) => isLeaving);
-    // P5.8: a service that has failed its check may never answer. Other changes retract only if they
+    // P5.8: a service that hangs may never answer. Other changes retract only if they
     // take long, because a stub of an earlier release fails its calls until the successor leads.
-    for (const campaign of ending) if (campaign.hasFailedCheck) campaign.retract();
+    for (const campaign of ending) if (campaign.hasEndedByHang) campaign.retract();
     // P4.3: callers must not be sent here while a slow or silent etcd is awaited.
     const cancelRetraction = this.#context.clock.after(pace.retractAfterMs, () => {
       for (const campaign of ending) campaign.retract();

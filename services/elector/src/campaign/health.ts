@@ -4,6 +4,10 @@
  * service has to pass several checks, so that a flapping service does not move the leadership each
  * time.
  *
+ * The service counts as hanging only if each of those checks ran into its time limit. Callers then
+ * stop waiting for its answers (P5.8). A refusal, a reset or an error is no hang, because a service
+ * that drains fails its checks in those ways while it still answers the requests that it has.
+ *
  * Rule K1: `herald elector` leads only while its service passes its health check.
  */
 import { isInstance } from '@herald/core';
@@ -31,17 +35,23 @@ export type HealthCheck = (
   service: CheckedService & { readonly signal: AbortSignal },
 ) => boolean | Promise<boolean>;
 
-/** Thrown by a check that was inconclusive. It counts as a timeout. */
+/** Thrown by a check that was inconclusive. Only several in a row count, but they are no hang. */
 export class NoAnswer extends Error {}
 
 /** Why a service is unhealthy. */
 export class CheckError extends ElectorError {
   readonly #detail: string;
+  readonly #isHang: boolean;
 
   /** @param detail Continues "failed check: " in the history. */
-  constructor(message: string, detail: string) {
+  constructor(message: string, detail: string, isHang: boolean) {
     super('UNHEALTHY', message);
     this.#detail = detail;
+    this.#isHang = isHang;
+  }
+
+  static isHang(problem: ElectorError | undefined): boolean {
+    return problem !== undefined && #isHang in problem && problem.#isHang;
   }
 
   static causeOf(problem: ElectorError): Cause & { readonly detail: string } {
@@ -63,20 +73,22 @@ export async function* healthOf(
   const { answersToReturn, intervalMs, silencesMax, timeoutMs } = pace.health;
   let isFit = false;
   let problem: ElectorError | undefined;
-  let [answers, answersNeeded, silences] = [0, 1, 0];
+  let [answers, answersNeeded, silences, timeouts] = [0, 1, 0, 0];
   while (check !== undefined && !signal.aborted) {
     const next = clock.sleep(intervalMs, signal);
     // The timeout is not disposed of, so that it also aborts anything that the check has left open.
     const late = clock.timeout(timeoutMs, signal);
     const found = await ask(check, service(), late.signal);
     if (isAborted(signal)) return;
+    timeouts = found?.kind === 'timeout' ? timeouts + 1 : 0;
     if (found === undefined) {
       [answers, silences] = [answers + 1, 0];
       if (answers >= answersNeeded) isFit = true;
     } else {
-      problem = found.problem;
+      const { detail, kind, what } = found;
+      problem = new CheckError(`the health check ${what}`, detail, timeouts >= silencesMax);
       [answers, silences] = [0, silences + 1];
-      if (!found.isSilence || silences >= silencesMax) isFit = false;
+      if (kind === 'failure' || silences >= silencesMax) isFit = false;
     }
     if (isFit) {
       answersNeeded = answersToReturn;
@@ -90,8 +102,10 @@ export async function* healthOf(
 }
 
 interface FailedCheck {
-  readonly problem: ElectorError;
-  readonly isSilence: boolean;
+  readonly kind: 'failure' | 'inconclusive' | 'timeout';
+  /** Continues "the health check ". */
+  readonly what: string;
+  readonly detail: string;
 }
 
 async function ask(
@@ -100,17 +114,17 @@ async function ask(
   signal: AbortSignal,
 ): Promise<FailedCheck | undefined> {
   const { timeoutMs } = pace.health;
-  const finding = (what: string, isSilence: boolean, detail = `it ${what}`): FailedCheck => {
-    return { problem: new CheckError(`the health check ${what}`, detail), isSilence };
+  const finding = (kind: FailedCheck['kind'], what: string, detail = `it ${what}`): FailedCheck => {
+    return { kind, what, detail };
   };
   try {
     const answering = Promise.resolve().then(() => check({ ...service, signal }));
     const answer = await untilAborted(answering, signal);
-    if (answer === undefined) return finding(`took longer than ${timeoutMs} ms`, true);
-    return answer ? undefined : finding('returned false', false);
+    if (answer === undefined) return finding('timeout', `took longer than ${timeoutMs} ms`);
+    return answer ? undefined : finding('failure', 'returned false');
   } catch (error) {
-    const isSilence = signal.aborted || isInstance(error, NoAnswer);
+    const kind = isInstance(error, NoAnswer) ? 'inconclusive' : 'failure';
     const trouble = describeTrouble(error);
-    return finding(`failed: ${trouble}`, isSilence, trouble);
+    return finding(signal.aborted ? 'timeout' : kind, `failed: ${trouble}`, trouble);
   }
 }

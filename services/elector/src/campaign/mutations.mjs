@@ -84,7 +84,7 @@ export const lists = [
       [
         'P4.3',
         'a step-down is not published if etcd does not answer',
-        'this.publisher.retract(this.#ticket.version, this.hasFailedCheck);',
+        'this.publisher.retract(this.#ticket.version, this.hasEndedByHang);',
         'return;',
       ],
       [
@@ -109,9 +109,22 @@ export const lists = [
     ],
   },
   {
+    file: 'campaign.ts',
+    tests: ['../../simulation/planned-change'],
+    edits: [['P5.8', 'a service that drains is reported as hanging', ' && this.#isHanging', '']],
+  },
+  {
+    file: 'health.ts',
+    tests: ['../command/service-check'],
+    edits: [
+      ['P5.8', 'one timeout after resets is a hang', 'timeouts >= silencesMax', 'timeouts > 0'],
+      ['P5.8', 'resets are a hang', 'timeouts >= silencesMax', 'silences >= silencesMax'],
+    ],
+  },
+  {
     file: 'control-loop.ts',
     tests: ['../../simulation/planned-change'],
-    edits: [['P5.8', 'every change retracts at once', 'if (campaign.hasFailedCheck) ', '']],
+    edits: [['P5.8', 'every change retracts at once', 'if (campaign.hasEndedByHang) ', '']],
   },
   {
     file: 'control-loop.ts',

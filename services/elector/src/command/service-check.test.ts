@@ -17,7 +17,7 @@ import {
   startHerald,
 } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
-import { healthOf } from '../campaign/health.ts';
+import { CheckError, healthOf } from '../campaign/health.ts';
 import type { Clock } from '../time/clock.ts';
 import { createHealthCheck } from './service-check.ts';
 
@@ -142,6 +142,79 @@ test('late answers over HTTP make a service unhealthy only if there are three in
   for (isLate of [false, true, false, true, true])
     assert.equal((await health.next()).value, undefined);
   assert.match(String((await health.next()).value), /took longer than 1000 ms/);
+});
+
+describe('P5.8: a service hangs only if three checks in a row time out', () => {
+  type Step = 'passes' | 'late' | 'reset' | 'refused' | '503';
+  const overHttp: readonly (readonly [readonly Step[], boolean])[] = [
+    [['late', 'late', 'late'], true],
+    [['reset', 'passes', 'late', 'late', 'late'], true],
+    [['refused'], false],
+    [['503'], false],
+    [['reset', 'reset', 'reset'], false],
+    [['reset', 'late', 'late'], false],
+    [['late', 'reset', 'late'], false],
+    [['late', 'late', 'reset'], false],
+    [['late', 'late', 'refused'], false],
+    [['late', 'late', '503'], false],
+    [['late', 'late', 'passes', 'reset', 'reset', 'late'], false],
+  ];
+
+  /** The service decides when a check's time is over. */
+  function checksOf(check: Parameters<typeof healthOf>[0]) {
+    let limit = new AbortController();
+    const clock = {
+      sleep: () => Promise.resolve(),
+      timeout: () => (limit = new AbortController()),
+    } as unknown as Clock;
+    const checked = () => ({ election: 'payments', address: '' });
+    const health = healthOf(check, checked, { clock }, new AbortController().signal);
+    return {
+      next: async () => (await health.next()).value ?? undefined,
+      timeOut: () => {
+        limit.abort();
+      },
+    };
+  }
+
+  for (const [steps, isHang] of overHttp) {
+    test(`over HTTP: ${steps.join(', ')}`, async () => {
+      let step: Step = 'passes';
+      await using service = new Service(({ socket }, response) => {
+        if (step === 'late') checks.timeOut();
+        else if (step === 'reset') socket.resetAndDestroy();
+        else response.writeHead(step === '503' ? 503 : 200).end();
+      });
+      await service.start();
+      const checks = checksOf(createHealthCheck(new URL(service.url), []));
+      let problem = await checks.next();
+      for (step of steps) {
+        assert.equal(problem, undefined);
+        if (step === 'refused') await service.stop();
+        problem = await checks.next();
+      }
+      assert.ok(problem !== undefined);
+      assert.equal(CheckError.isHang(problem), isHang);
+    });
+  }
+
+  for (const isHang of [true, false]) {
+    test(`over gRPC: ${isHang ? 'late' : 'reset'} three times`, async () => {
+      await using server = createTcpServer((socket) => {
+        socket
+          .on('error', () => undefined)
+          .once('data', () => {
+            if (isHang) checks.timeOut();
+            socket.resetAndDestroy();
+          });
+      });
+      const port = await listenOnLoopback(server);
+      const checks = checksOf(createHealthCheck(new URL(`grpc://127.0.0.1:${port}`), []));
+      await checks.next();
+      await checks.next();
+      assert.equal(CheckError.isHang(await checks.next()), isHang);
+    });
+  }
 });
 
 /** A service over HTTP that can end and come back on the same port. */

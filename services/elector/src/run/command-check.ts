@@ -105,6 +105,7 @@ export class CommandCheck {
         return new CheckError(
           `${problem.message}; ${when}`,
           `${CheckError.causeOf(problem).detail}; ${when}`,
+          CheckError.isHang(problem),
         );
       } else if (!hasStarted && processClock.nowMs() >= warnAtMs) {
         warnAtMs = Infinity;
