@@ -6,6 +6,7 @@ import { beforeEach, test } from 'node:test';
 import { parseNodeId } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { patienceMs, temporaryFolder } from '@herald/testbed';
+import { JumpingClock } from '../test-support/jumping-clock.ts';
 import { processClock } from '../time/clock.ts';
 import { realDisk } from './state-disk.ts';
 import { StateFile } from './state-file.ts';
@@ -26,12 +27,13 @@ function stateOf(
     clusterPath = 'herald/test',
     disk = realDisk,
     waitMs = patienceMs,
+    clock = processClock,
   } = {},
 ) {
   const destination = { write: (line: string) => (log += line) };
   const logger = createLogger({ name: 'test', level: 'info', destination });
   return new StateFile({
-    clock: processClock,
+    clock,
     folder,
     clusterPath,
     id: parseNodeId(id),
@@ -102,6 +104,19 @@ test(
     assert.match(log, /no read within 10 ms/);
   },
 );
+
+test('a slow disk is read to the end, however many files it has', async () => {
+  await Promise.all([1n, 2n, 3n, 4n].map((each) => stateOf(`e${each}`).write(known(each))));
+  const clock = new JumpingClock();
+  const read = async (path: string): Promise<string> => {
+    const text = await realDisk.read(path);
+    await clock.advance(6_000);
+    return text;
+  };
+  const file = stateOf('a', { clock, disk: { ...realDisk, read }, waitMs: 1_000 });
+  assert.deepEqual(await file.read(), known(4n));
+  assert.equal(log, '');
+});
 
 test('an unusable folder is logged once, blocks no caller, and is tried again', async () => {
   const folder = join(home, 'state');

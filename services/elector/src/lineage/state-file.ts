@@ -72,21 +72,14 @@ export class StateFile {
 
   /** Returns the newest history that any elector of this cluster has saved in the folder. */
   async read(): Promise<KnownLineage | undefined> {
-    const { clock, folder, waitMs = pace.stateWaitMs } = this.#options;
+    const { folder } = this.#options;
     let newest: KnownLineage | undefined;
-    const readAll = async (): Promise<true> => {
-      const names = (await this.#disk.list(folder)).filter((name) => name.endsWith(this.#suffix));
-      for (const name of names) {
-        const known = await this.#readOne(join(folder, name));
+    try {
+      const names = await this.#inTime(this.#disk.list(folder));
+      for (const name of names.filter((each) => each.endsWith(this.#suffix))) {
+        const known = await this.#inTime(this.#readOne(join(folder, name)));
         if (known !== undefined && !covers(newest, known)) newest = known;
       }
-      return true;
-    };
-    const limitMs = readPatience * waitMs;
-    using late = clock.timeout(limitMs);
-    try {
-      const isRead = await untilAborted(readAll(), late.signal);
-      if (isRead === undefined) throw new Error(`no read within ${limitMs} ms`);
     } catch (error) {
       // The first write makes the folder.
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#logFailure(error);
@@ -128,6 +121,19 @@ export class StateFile {
     if (this.#isTroubled) logger.info({ folder }, 'the state folder can be used again');
     this.#isTroubled = false;
     return true;
+  }
+
+  /** The limit is for each read, because a shared folder can hold many files, and a disk that answers does not hang. */
+  async #inTime<T>(reading: Promise<T>): Promise<T> {
+    const { clock, waitMs = pace.stateWaitMs } = this.#options;
+    const limitMs = readPatience * waitMs;
+    using late = clock.timeout(limitMs);
+    const read = await untilAborted(
+      reading.then((value) => ({ value })),
+      late.signal,
+    );
+    if (read === undefined) throw new Error(`no read within ${limitMs} ms`);
+    return read.value;
   }
 
   async #readOne(path: string): Promise<KnownLineage | undefined> {
