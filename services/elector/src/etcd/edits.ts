@@ -43,8 +43,14 @@ const leaseChecksMax = 10_000;
  * Splits edits into transactions, which are to be sent one after the other.
  *
  * @param keysOnLease How many keys the lease of the created keys has before the first edit.
+ * @param mayBeUser Whether etcd may know the caller as a user. It checks no keys for any other caller.
  */
-export function splitEdits(edits: readonly KeyEdit[], keysOnLease: number): readonly KeyEdit[][] {
+export function splitEdits(
+  edits: readonly KeyEdit[],
+  keysOnLease: number,
+  mayBeUser = true,
+): readonly KeyEdit[][] {
+  const checksMax = mayBeUser ? leaseChecksMax : Infinity;
   const parts: KeyEdit[][] = [];
   let [bytes, created, existing] = [0, 0, keysOnLease];
   for (const edit of edits) {
@@ -53,7 +59,7 @@ export function splitEdits(edits: readonly KeyEdit[], keysOnLease: number): read
     const size =
       2 * Buffer.byteLength(key.key) + Buffer.byteLength('value' in key ? key.value : '');
     const last = parts.at(-1);
-    const fits = bytes + size <= bytesMax && (created + creates) * existing <= leaseChecksMax;
+    const fits = bytes + size <= bytesMax && (created + creates) * existing <= checksMax;
     if (last !== undefined && fits && last.length < groupSize ** 2) last.push(edit);
     else {
       parts.push([edit]);

@@ -50,6 +50,22 @@ describe('keys', () => {
     assert.equal(await client.revoke(leaseId), undefined);
   });
 
+  test('new keys beside many others are paced only for a caller that may be a user of etcd', async () => {
+    const transactionsOf = async (prefix: string, client: Etcd): Promise<number> => {
+      const { leaseId } = await client.grant(60);
+      const edits = Array.from({ length: 100 }, (_, index) => ({
+        do: 'create' as const,
+        key: { key: `${prefix}${index}`, value: '', leaseId },
+      }));
+      return new Set(await client.edit(edits, noMark, 900)).size;
+    };
+    using anonymous = open();
+    assert.equal(await transactionsOf('paced-not/', anonymous), 1);
+    const user = () => ({ username: 'herald', password: 'secret' });
+    using named = new Etcd({ ...optionsOf(), access: { user } });
+    assert.equal(await transactionsOf('paced/', named), 10);
+  });
+
   test('a key is not created if the mark has changed', async () => {
     using client = open();
     const { leaseId } = await client.grant(60);

@@ -90,11 +90,14 @@ export interface EtcdClientOptions extends Omit<EtcdSessionOptions, 'onCall'> {
 export class Etcd implements Disposable {
   readonly #data: EtcdSession;
   readonly #leases: EtcdSession;
+  /** etcd takes the user from a sign-in, or else from the name in a client certificate. */
+  readonly #mayBeUser: () => boolean;
 
   constructor({ onCall, ...options }: EtcdClientOptions) {
     const signIn = signInOf(options);
     const open = (connection: 'data' | 'lease'): EtcdSession =>
       new EtcdSession({ ...options, onCall: (outcome) => onCall?.(connection, outcome) }, signIn);
+    this.#mayBeUser = () => signIn !== undefined || options.access?.tls?.().cert !== undefined;
     this.#data = open('data');
     this.#leases = open('lease');
   }
@@ -243,7 +246,7 @@ export class Etcd implements Disposable {
     keysOnLease = 0,
   ): Promise<readonly (bigint | undefined)[]> {
     const revisions: (bigint | undefined)[] = [];
-    for (const part of splitEdits(edits, keysOnLease)) {
+    for (const part of splitEdits(edits, keysOnLease, this.#mayBeUser())) {
       const what = part.length === 1 ? `editing ${part[0]?.key.key ?? ''}` : 'editing keys';
       const { succeeded, header, responses } = await this.#transact(
         what,
