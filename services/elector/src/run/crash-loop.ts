@@ -9,8 +9,11 @@ import type { Clock } from '../time/clock.ts';
 
 const firstPauseMs = 1_000;
 const pauseMsMax = 30_000;
-/** A command that has run for this long has started well, so earlier failures no longer count. */
-const provenMs = 10_000;
+/**
+ * A run of this length is no crash loop, because it limits the rate of starts by itself. It may be meant to end with a
+ * code other than 0, as under `timeout 5`, and a pause would then stop its work for most of the time.
+ */
+const provenMs = 2_000;
 
 export class CrashLoop {
   readonly #clock: Pick<Clock, 'nowMs' | 'sleep'>;
