@@ -114,13 +114,31 @@ test('an elector reports no due time until it has read the job, which may be ove
 test('a leader that cannot do the work leaves the run to a standby, and fails it if none can', async () => {
   const { world, a, b } = await running(100);
   await world.run(1_000);
-  candidacyOf(a.machine).checkBeforeRuns(() => 'its command is gone');
+  candidacyOf(a.machine).checkBeforeRuns(() => Promise.resolve('its command is gone'));
   await world.until('b runs the job', () => b.runs.length === 1, 13_000);
   assert.equal(b.runs[0]!.due.getTime() - a.runs[0]!.due.getTime(), 60_000);
   assert.equal(a.runs.length, 1);
   await world.run(1_000);
-  candidacyOf(b.machine).checkBeforeRuns(() => 'its command is gone');
+  candidacyOf(b.machine).checkBeforeRuns(() => Promise.resolve('its command is gone'));
   const later = () => [...a.runs.slice(1), ...b.runs.slice(1)];
   await world.until('the run begins all the same', () => later().length === 1, 13_000);
   assert.equal(later()[0]!.due.getTime() - b.runs[0]!.due.getTime(), 60_000);
+});
+
+test('P11.5: a slow check of the work costs no leadership, and a hold during it stops the claim', async () => {
+  const { world, a, b } = await running(100);
+  await world.run(1_000);
+  const candidacy = candidacyOf(a.machine);
+  const { epoch } = candidacy;
+  let checks = 0;
+  candidacy.checkBeforeRuns(async () => {
+    checks++;
+    await a.machine.life.process.sleep(40_000);
+    return undefined;
+  });
+  await world.until('a runs the job', () => a.runs.length === 2, 60_000);
+  await world.until('the next check begins', () => checks === 2, 13_000);
+  b.order('hold');
+  await world.run(60_000);
+  assert.deepEqual([a.runs.length, b.runs.length, candidacy.epoch], [2, 0, epoch]);
 });

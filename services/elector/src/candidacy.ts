@@ -210,7 +210,7 @@ export class Candidacy {
   }
 
   /** @internal Before each claim, `obstacle` returns why this machine should leave the run to a standby. */
-  checkBeforeRuns(obstacle: () => string | undefined): void {
+  checkBeforeRuns(obstacle: () => Promise<string | undefined>): void {
     this.#job.obstacle = obstacle;
   }
 

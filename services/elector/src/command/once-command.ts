@@ -114,7 +114,8 @@ export const onceCommand = defineCommand({
     const schedule = new Schedule(options.schedule, timezone);
     const election = parseElectionName(name);
     // Check this before claiming the run, so that a machine that has the command can still do it.
-    const problem = launcherProblem() ?? programProblem(command[0] ?? '', process.env);
+    const problem =
+      (await launcherProblem()) ?? (await programProblem(command[0] ?? '', process.env));
     if (problem !== undefined) {
       note(`herald once: ${problem.message}\n`);
       return problem.exitCode;

@@ -191,11 +191,11 @@ export const runCommand = defineCommand({
         'write the command after --, as in -- ./report.sh',
       );
     }
-    const lack = launcherProblem();
+    const lack = await launcherProblem();
     if (lack !== undefined) throw new ProcessError('FAILED', lack.message);
     // Only log this, because the program may be installed, or its disk mounted, before this machine
     // leads.
-    const problem = programProblem(command[0] ?? '', process.env);
+    const problem = await programProblem(command[0] ?? '', process.env);
     if (problem !== undefined)
       logger.error({ reason: problem.message }, 'the command cannot be started');
     const check = checkOf(options, logger);
@@ -233,7 +233,9 @@ export const runCommand = defineCommand({
     const work = (run: DueRun): Promise<unknown> => runner.runDue(elector, run);
     const { finishTimeoutMs } = options;
     const candidacy = elector.election(election);
-    candidacy.checkBeforeRuns(() => programProblem(command[0] ?? '', process.env)?.message);
+    candidacy.checkBeforeRuns(
+      async () => (await programProblem(command[0] ?? '', process.env))?.message,
+    );
     candidacy.schedule(schedule, work, { finishTimeoutMs, retry, since, timezone });
     await left;
     return exitCodes.ok;

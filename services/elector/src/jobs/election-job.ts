@@ -54,7 +54,7 @@ const checkNames = optionCheck<ScheduleOptions>('schedule', {
 
 export class ElectionJob {
   /** See `JobPlan`. */
-  obstacle: () => string | undefined = () => undefined;
+  obstacle: () => Promise<string | undefined> = () => Promise.resolve(undefined);
   readonly #context: JobContext;
   readonly #state: JobState;
   #ended: AbortSignal | undefined;

@@ -83,7 +83,7 @@ export interface JobPlan extends Pick<JobLeader, 'duty' | 'retry' | 'schedule' |
   /** Called once for each run that has ended, also for those of earlier leaders. */
   readonly onEnd: (run: EndedRun) => void;
   /** Why the work cannot begin on this machine now; undefined if it can. */
-  readonly obstacle?: () => string | undefined;
+  readonly obstacle?: () => Promise<string | undefined>;
   /** How often a standby reads the record. Default: shortly after each due time. */
   readonly lookMs?: number;
   /** Called after each round, when no run is being claimed or in progress here. */
@@ -262,6 +262,7 @@ export class Job {
     const { snapshot } = this.#state;
     const leadership = term.held;
     let claimed: HeldJob | undefined;
+    let isChecked = false;
     this.#report(await snapshot.read(leadership));
     while (leadership.isLeader()) {
       const held = this.#held;
@@ -282,10 +283,17 @@ export class Job {
           break;
         case 'claim':
           // The run stays due for the next leader, or for this one if the hand-over is withdrawn.
-          if (term.isHandingOver || signal.aborted || this.#leaveToStandby(step, term)) {
+          if (term.isHandingOver || signal.aborted) {
             this.rest();
             return undefined;
           }
+          // The check can take long, and a hold may arrive meanwhile, so the step is decided again.
+          if (!isChecked) {
+            await this.#leaveIfUnable(step, term, signal);
+            isChecked = true;
+            break;
+          }
+          isChecked = false;
           this.#hold(term, 'run');
           this.#report(await snapshot.write(step, leadership));
           claimed = this.#held;
@@ -314,15 +322,16 @@ export class Job {
    * Steps down if this machine cannot do the work. If the run is still due when it leads again, no
    * standby could do it either, so the run begins and its failure is recorded.
    */
-  #leaveToStandby(claim: JobChange, term: Term): boolean {
+  async #leaveIfUnable(claim: JobChange, term: Term, signal: AbortSignal): Promise<void> {
+    const { obstacle } = this.#plan;
     const dueMs = ('record' in claim ? claim.record : claim.orders).runs.at(-1)?.dueMs;
-    if (dueMs === this.#leftDueMs || this.#context.line().length < 2) return false;
-    const reason = this.#plan.obstacle?.();
-    if (reason === undefined) return false;
+    if (obstacle === undefined || dueMs === this.#leftDueMs || this.#context.line().length < 2)
+      return;
+    const reason = await untilAborted(obstacle(), AbortSignal.any([signal, term.open.signal]));
+    if (reason === undefined) return;
     this.#leftDueMs = dueMs;
     this.#plan.logger.warn({ reason }, 'the run is left to a standby');
     void term.handOver({ ending: 'stepped-down', reason, waitsFor: 'none' });
-    return true;
   }
 
   async #begin(run: Run, term: Term): Promise<void> {

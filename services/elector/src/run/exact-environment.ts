@@ -35,7 +35,7 @@ export async function throughShell(
 ): Promise<Launch> {
   const [name = '', ...args] = command;
   // Without PATH, `env` searches fewer folders than a shell.
-  const program = env['PATH'] === undefined ? (findProgram(name, env) ?? name) : name;
+  const program = env['PATH'] === undefined ? ((await findProgram(name, env)) ?? name) : name;
   // `env` would treat a name with "=" as a variable. `nice` only executes it.
   const words = [...(program.includes('=') ? ['nice', '-n', '0', '--'] : []), program, ...args];
   const isPacked = Object.keys(env).length <= variablesMax && (await (canUnpack ??= probe()));

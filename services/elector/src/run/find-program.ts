@@ -1,13 +1,8 @@
-/** Checks whether a command can be started, long before it is due. */
-import {
-  accessSync,
-  closeSync,
-  constants,
-  existsSync,
-  openSync,
-  readSync,
-  statSync,
-} from 'node:fs';
+/**
+ * Checks whether a command can be started. A leader does so before each run of a job, so a slow disk
+ * must not block the event loop, which renews the lease.
+ */
+import { access, constants, open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
 /** What a shell searches if PATH is not set. */
@@ -22,23 +17,26 @@ export interface ProgramProblem {
 }
 
 /** The file that a shell would execute. */
-export function findProgram(name: string, env: NodeJS.ProcessEnv): string | undefined {
-  return placesOf(name, env).find(isExecutable);
+export function findProgram(name: string, env: NodeJS.ProcessEnv): Promise<string | undefined> {
+  return firstThat(isExecutable, placesOf(name, env));
 }
 
 /** Why the program cannot be started; undefined if no problem is found. */
-export function programProblem(name: string, env: NodeJS.ProcessEnv): ProgramProblem | undefined {
-  const file = findProgram(name, env);
+export async function programProblem(
+  name: string,
+  env: NodeJS.ProcessEnv,
+): Promise<ProgramProblem | undefined> {
+  const file = await findProgram(name, env);
   if (file !== undefined) {
-    const interpreter = interpreterOf(file);
-    if (interpreter === undefined || existsSync(interpreter)) return undefined;
+    const interpreter = await interpreterOf(file);
+    if (interpreter === undefined || (await exists(interpreter))) return undefined;
     const fix = interpreter.endsWith('\r')
       ? 'save it with Unix line ends'
       : 'correct its first line';
     const message = `${name} needs ${JSON.stringify(interpreter)}, which does not exist; ${fix}`;
     return { message, exitCode: 127 };
   }
-  const found = name === '' ? undefined : placesOf(name, env).find((each) => existsSync(each));
+  const found = name === '' ? undefined : await firstThat(exists, placesOf(name, env));
   if (found !== undefined) {
     return { message: `${found} is not an executable file; see chmod +x`, exitCode: 126 };
   }
@@ -55,25 +53,36 @@ function placesOf(
   return name.includes('/') ? [name] : path.split(':').map((folder) => resolve(folder, name));
 }
 
-function isExecutable(file: string): boolean {
+async function firstThat(
+  fits: (file: string) => Promise<boolean>,
+  files: readonly string[],
+): Promise<string | undefined> {
+  for (const file of files) if (await fits(file)) return file;
+  return undefined;
+}
+
+function exists(file: string): Promise<boolean> {
+  return access(file).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function isExecutable(file: string): Promise<boolean> {
   try {
-    accessSync(file, constants.X_OK);
-    return statSync(file).isFile();
+    await access(file, constants.X_OK);
+    return (await stat(file)).isFile();
   } catch {
     return false;
   }
 }
 
-function interpreterOf(file: string): string | undefined {
-  let descriptor: number | undefined;
+async function interpreterOf(file: string): Promise<string | undefined> {
   try {
-    descriptor = openSync(file, 'r');
-    const start = Buffer.alloc(firstLineBytesMax);
-    const text = start.toString('utf8', 0, readSync(descriptor, start));
-    return /^#![ \t]*([^ \t\n]+)/.exec(text)?.[1];
+    await using handle = await open(file, 'r');
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(firstLineBytesMax));
+    return /^#![ \t]*([^ \t\n]+)/.exec(buffer.toString('utf8', 0, bytesRead))?.[1];
   } catch {
     return undefined; // a program can be executable without being readable
-  } finally {
-    if (descriptor !== undefined) closeSync(descriptor);
   }
 }

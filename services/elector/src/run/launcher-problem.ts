@@ -6,10 +6,11 @@ import type { ProgramProblem } from './find-program.ts';
 /**
  * Reports a missing `sh` or `env`, which are needed to start any command; undefined if both exist.
  */
-export function launcherProblem(
+export async function launcherProblem(
   launchers: readonly string[] = [shellProgram, envProgram],
-): ProgramProblem | undefined {
-  const missing = launchers.filter((path) => findProgram(path, {}) === undefined);
+): Promise<ProgramProblem | undefined> {
+  const found = await Promise.all(launchers.map((path) => findProgram(path, {})));
+  const missing = launchers.filter((path) => !found.includes(path));
   if (missing.length === 0) return undefined;
   const message =
     `commands are started through ${missing.join(' and ')}, which this system lacks; ` +

@@ -38,23 +38,30 @@ describe('before a command starts', async () => {
     assert.equal(await outputOf(await throughShell([script, 'a=b'], process.env)), 'ran a=b\n');
   });
 
-  test('a program that cannot be started is detected, with the exit code of a shell', () => {
-    const problemOf = (name: string): string => {
-      const problem = programProblem(name, { PATH: folder });
+  test('a program that cannot be started is detected, with the exit code of a shell', async () => {
+    const problemOf = async (name: string): Promise<string> => {
+      const problem = await programProblem(name, { PATH: folder });
       return problem === undefined ? 'none' : `${problem.exitCode} ${problem.message}`;
     };
     fileWith('good', '#!/bin/sh -e\n');
-    assert.equal(problemOf('good'), 'none');
-    assert.match(problemOf('sh'), /^127 "sh" is not found in /);
-    assert.match(problemOf('./no.sh'), /^127 \/.*no\.sh does not exist/);
-    assert.match(problemOf(fileWith('plain', '', 0o644)), /^126 .*chmod/);
-    assert.match(problemOf(folder), /^126 /);
-    assert.match(problemOf(fileWith('dos', '#!/bin/sh\r\n')), /^127 .*Unix line ends/);
+    assert.equal(await problemOf('good'), 'none');
+    assert.match(await problemOf('sh'), /^127 "sh" is not found in /);
+    assert.match(await problemOf('./no.sh'), /^127 \/.*no\.sh does not exist/);
+    assert.match(await problemOf(fileWith('plain', '', 0o644)), /^126 .*chmod/);
+    assert.match(await problemOf(folder), /^126 /);
+    assert.match(await problemOf(fileWith('dos', '#!/bin/sh\r\n')), /^127 .*Unix line ends/);
   });
 
-  test('a system without a shell is noticed', () => {
-    assert.equal(launcherProblem(), undefined);
-    const { message = '' } = launcherProblem([join(folder, 'sh'), '/usr/bin/env']) ?? {};
+  test('the check of a program lets the event loop run while it waits for the disk', async () => {
+    const order: string[] = [];
+    setImmediate(() => order.push('loop'));
+    await programProblem(fileWith('waits', '#!/bin/sh\n'), {});
+    assert.deepEqual(order, ['loop']);
+  });
+
+  test('a system without a shell is noticed', async () => {
+    assert.equal(await launcherProblem(), undefined);
+    const { message = '' } = (await launcherProblem([join(folder, 'sh'), '/usr/bin/env'])) ?? {};
     assert.match(message, /through \S+\/sh, which this system lacks/);
   });
 
