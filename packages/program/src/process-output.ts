@@ -9,16 +9,17 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { processLimits } from './limits.ts';
 import { isJournal, withPriority } from './log/journal.ts';
 import { openLogDestination } from './log/log-sink.ts';
-import type { LogDestination } from './log/log-sink.ts';
+import type { OpenLog } from './log/log-sink.ts';
 import { aborted } from './process-scope.ts';
 
 const descriptors = { stdout: 1, stderr: 2 } as const;
 type StreamName = keyof typeof descriptors;
 
 export class ProcessOutput {
-  readonly #logs = new Map<StreamName, LogDestination>();
+  readonly #logs = new Map<StreamName, OpenLog>();
+  #hasRemark = false;
 
-  openLog(to: StreamName): LogDestination {
+  openLog(to: StreamName): OpenLog {
     const log = this.#logs.get(to) ?? openLogDestination(ownDescriptor(descriptors[to]));
     this.#logs.set(to, log);
     return log;
@@ -26,6 +27,7 @@ export class ProcessOutput {
 
   /** Writes to standard error. A service does so through a log, which never blocks the event loop. */
   note(text: string, level = ''): void {
+    this.#hasRemark ||= this.#isService && level === '';
     if (this.#isService) this.openLog('stderr').write(text, level);
     else process.stderr.write(isJournal(2) ? withPriority(text, level) : text);
   }
@@ -33,8 +35,15 @@ export class ProcessOutput {
   /**
    * Waits until everything is written, for a limited time. Only the answer of a command waits for its reader until
    * `stopping` aborts, because that reader may be a pager.
+   *
+   * @param hurry Until it aborts, a service's note waits for a slow reader. Unlike an error, which has an exit code, a
+   *   note may be the only sign that a job was not run.
    */
-  async flush(stopping: AbortSignal): Promise<void> {
+  async flush(stopping: AbortSignal, hurry: AbortSignal): Promise<void> {
+    if (this.#hasRemark) {
+      const limit = pause(processLimits.slowFileMs, undefined, { ref: false });
+      await Promise.race([this.openLog('stderr').drained(), aborted(hurry), limit]);
+    }
     const hurried = this.#isService ? Promise.resolve() : aborted(stopping);
     await Promise.all([
       ...[...this.#logs.values()].map((log) => log.flush()),

@@ -268,6 +268,19 @@ describe('when it is stopped', () => {
     assert.ok(!read.join('').includes('"msg":"ended"'), 'the reader was not stuck');
   });
 
+  test('without a signal, a note waits for a slow reader', async (t) => {
+    const child = spawn(process.execPath, [script, '--mode', 'long-note']);
+    t.after(() => child.kill('SIGKILL'));
+    const closed = once(child, 'close');
+    let log = '';
+    child.stdout.on('data', (chunk) => (log += String(chunk)));
+    await eventually('its last line', () => log.includes('"msg":"ended"'));
+    // The reader is slower than the limit for log lines.
+    await pause(processLimits.logFlushTimeoutMs + 500);
+    assert.ok((await text(child.stderr)).endsWith('the end\n'));
+    assert.deepEqual(await closed, [0, null]);
+  });
+
   test('a stuck reader of a blocking socket does not keep the process alive', async (t) => {
     const { child } = await startPiped('--mode', 'share-output');
     t.after(() => child.kill('SIGKILL'));

@@ -76,7 +76,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     output.note(`${program.name}: second signal (${signal}), ending at once\n`);
     const timeout = pause(processLimits.secondSignalTimeoutMs);
     await Promise.race([second.act?.().catch(() => undefined), timeout]);
-    await output.flush(stopping.signal);
+    await output.flush(stopping.signal, hurry.signal);
     await exitInTime(() => exitCode, hurry.signal);
   });
   // The reader of the output is gone, as in `… | head`. Errors of standard error cannot be reported anywhere.
@@ -118,7 +118,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     noteError(`${program.name}: ${describeError(error)}\n`);
     return exitCodeOf(error);
   });
-  await output.flush(stopping.signal);
+  await output.flush(stopping.signal, hurry.signal);
   return exitInTime(
     () => second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode),
     hurry.signal,

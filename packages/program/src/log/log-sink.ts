@@ -22,8 +22,13 @@ export interface LogDestination {
   flush(): Promise<void>;
 }
 
+export interface OpenLog extends LogDestination {
+  /** Waits until all lines are written, however long that takes. */
+  drained(): Promise<void>;
+}
+
 /** Opens a log on a file descriptor: 1 for standard output, 2 for standard error. */
-export function openLogDestination(descriptor: number): LogDestination {
+export function openLogDestination(descriptor: number): OpenLog {
   const sink = new LogSink(descriptor);
   process.once('exit', () => {
     sink.writeRestNow();
@@ -38,7 +43,7 @@ const reports = {
   failed: 'log lines dropped, because they could not be written',
 } as const;
 
-class LogSink implements LogDestination {
+class LogSink implements OpenLog {
   readonly isTerminal: boolean;
   readonly #descriptor: number;
   readonly #isJournal: boolean;
@@ -68,6 +73,10 @@ class LogSink implements LogDestination {
     this.#lines.push(line);
     this.#pendingBytes += bytes;
     this.#draining ??= this.#drain();
+  }
+
+  async drained(): Promise<void> {
+    await this.#draining;
   }
 
   async flush(): Promise<void> {
