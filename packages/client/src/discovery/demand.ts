@@ -18,6 +18,8 @@ export class Demand {
   readonly #waiting = new Map<PendingCall, (known: KnownRecord | undefined) => void>();
   #followers = 0;
   #runningWork = 0;
+  /** `endsAtMs` last found that the watch would have ended, were it not for running work. */
+  #isHeldByWork = false;
   #askedSinceMs = 0;
   #askedAtMs = -Infinity;
 
@@ -30,14 +32,14 @@ export class Demand {
    * The time at which the client stops watching a node. Once no call or follower is left, the watch
    * stays open for as long as the preceding series of calls lasted, but at least `keepMinMs` and at
    * most `keepMaxMs`. So a script that forgets to close its client exits soon, and a service does
-   * not open a new watch for each call.
+   * not open a new watch for each call. Work that runs beyond that time holds the watch until it ends.
    */
   endsAtMs(nowMs: number): number {
-    if (this.#followers + this.#waiting.size > 0) return Infinity;
-    // The end of work sets no timer, because that would cost each call more than the rest of it.
-    if (this.#runningWork > 0) return nowMs + tuning.keepMinMs;
     const askedForMs = this.#askedAtMs - this.#askedSinceMs;
-    return this.#askedAtMs + Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, askedForMs));
+    const keepMs = Math.min(tuning.keepMaxMs, Math.max(tuning.keepMinMs, askedForMs));
+    const endsAtMs = this.#followers + this.#waiting.size > 0 ? Infinity : this.#askedAtMs + keepMs;
+    this.#isHeldByWork = this.#runningWork > 0 && nowMs >= endsAtMs;
+    return this.#isHeldByWork ? Infinity : endsAtMs;
   }
 
   addQuestion(nowMs: number): void {
@@ -45,12 +47,13 @@ export class Demand {
     this.#askedAtMs = nowMs;
   }
 
-  /** @returns A function to be called once, when the work has ended. */
-  addWork(): () => void {
+  /**
+   * @returns A function to be called once, when the work has ended. It returns whether the watch needs a new end. Short
+   *   work leaves the end as it is, because a timer would cost each call more than the rest of it.
+   */
+  addWork(): () => boolean {
     this.#runningWork++;
-    return () => {
-      this.#runningWork--;
-    };
+    return () => --this.#runningWork === 0 && this.#isHeldByWork;
   }
 
   /** @returns A function, to be called once, that removes the follower and returns whether it was the last one. */

@@ -109,7 +109,10 @@ export class Monitor {
    */
   keepFreshForWork(nowMs: number): () => void {
     this.keepFresh(nowMs);
-    return this.#demand.addWork();
+    const release = this.#demand.addWork();
+    return () => {
+      if (release()) this.#advanceAfter(0);
+    };
   }
 
   /**

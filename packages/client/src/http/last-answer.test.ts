@@ -150,3 +150,29 @@ test('running work keeps the watch open, which ends soon after the work', async 
   await clock.advance(5_000);
   assert.equal(clock.pendingTimers, 0);
 });
+
+test('a client that is never closed holds nothing once work has outlasted its watch', async (t) => {
+  for (const workMs of [2_100, 4_300, 100_000]) {
+    const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
+    t.after(() => client.close());
+    network.at('a:1').hold(claim(7));
+    const call = client.withLeader(() => new Promise<void>((end) => clock.startTimer(workMs, end)));
+    await clock.advance(workMs + 50);
+    await call;
+    assert.equal(clock.pendingTimers, 0, `after ${workMs} ms of work`);
+  }
+});
+
+test('a call beside long work keeps the watch for its own time, and no longer', async (t) => {
+  const { client, clock, network } = fixture({ seeds: ['a:1'], timeoutMs: 600_000 });
+  t.after(() => client.close());
+  network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
+  const call = client.withLeader(() => new Promise<void>((end) => clock.startTimer(4_000, end)));
+  await clock.advance(3_000);
+  await client.getLeader();
+  await clock.advance(2_900);
+  await call;
+  assert.notEqual(clock.pendingTimers, 0);
+  await clock.advance(200);
+  assert.equal(clock.pendingTimers, 0);
+});
