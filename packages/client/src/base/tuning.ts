@@ -179,6 +179,8 @@ export const opinionTuning = {
    * the spare and three new members finds the leader 15 times in 16.
    */
   dials: { burst: 3, perSecond: 1 / 60 },
+  /** The first new connection after this much trouble goes to a seed. At the full rate, it is the sixth. */
+  seedAfterMs: 180_000,
 } as const;
 
 export const monitorTuning = {

@@ -142,6 +142,11 @@ export class EndpointPool {
     return this.#endpoints.get(address)?.isElector === true;
   }
 
+  /** False also for a member that a later sample has displaced, whose role is no longer known. */
+  isNode(address: Address): boolean {
+    return this.#endpoints.get(address)?.isElector === false;
+  }
+
   isEjected(address: Address, nowMs: number): boolean {
     return (this.#endpoints.get(address)?.ejectedUntilMs ?? 0) > nowMs;
   }

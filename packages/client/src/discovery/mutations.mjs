@@ -136,6 +136,13 @@ export const lists = [
     edits: [
       ['P5.10', 'second opinions pass over the seeds', 'seed ?? elector', 'elector'],
       [
+        'P5.10',
+        'earlier trouble delays the seeds',
+        'nowMs - this.#sinceMs > tuning.seedAfterMs',
+        'false',
+      ],
+      ['P13.4', 'a watch stays away from a home that was busy', 'home) each.onMove();', 'home);'],
+      [
         'P13.4',
         'an election stays on an elector beside one on a node',
         'doubted ?? atHome',
@@ -193,7 +200,7 @@ export const lists = [
       [
         'P13.2',
         'an election stays at the former home',
-        'isNode && watch.endpoint !== home',
+        'watch.endpoint !== home && !isWorse',
         'false',
       ],
     ],

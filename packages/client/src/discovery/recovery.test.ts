@@ -139,6 +139,19 @@ test('P5.10: a client that reaches only its seeds finds the one that is not cut 
   }
 });
 
+test('P5.10: the turn of a seed comes in time, although earlier trouble has used up the new connections', async () => {
+  await using fleet = new WatchedFleet({ ...oneSeed, nodes: 20 });
+  await fleet.start();
+  fleet.vacate();
+  await fleet.time.advance(60_000);
+  fleet.elect(2);
+  await fleet.time.advance(6_000);
+  for (const each of [...fleet.electors.slice(1), ...fleet.nodes]) fleet.cutOff.add(each);
+  fleet.elect(3);
+  await fleet.time.advance(260_000);
+  assert.ok(fleet.isInformed);
+});
+
 test('P5.10: a confirmation that waits for a silent seed starts again at the member that replaces it', async () => {
   await using fleet = new WatchedFleet({ ...oneSeed, electors: 2, attemptTimeoutMs: 8_000 });
   await fleet.start();
@@ -174,16 +187,18 @@ function denyFirstElection(member: MemoryEndpoint): void {
       : honest;
 }
 
-test('P13.2: an election follows another one to its new home', async () => {
-  await using fleet = new WatchedFleet({ nodes: 8, elections: 2 });
-  await fleet.start();
-  const former = fleet.watched;
-  denyFirstElection(former);
-  await fleet.time.advance(10_000);
-  const [first, second] = fleet.watchedFor.values();
-  assert.notEqual(first, former.address);
-  assert.equal(second, first);
-});
+for (const [role, members] of Object.entries({ node: { nodes: 8 }, elector: oneSeed })) {
+  test(`P13.2: an election follows another one to its new home, from ${role} to ${role}`, async () => {
+    await using fleet = new WatchedFleet({ ...members, elections: 2 });
+    await fleet.start();
+    const former = fleet.watched;
+    denyFirstElection(former);
+    await fleet.time.advance(10_000);
+    const [first, second] = fleet.watchedFor.values();
+    assert.notEqual(first, former.address);
+    assert.equal(second, first);
+  });
+}
 
 test('P13.4: an election leaves an elector, although another one already watches a node', async () => {
   for (const seed of [1, 2, 3, 4]) {
@@ -202,4 +217,19 @@ test('P13.4: an election leaves an elector, although another one already watches
     await fleet.time.advance(60_000);
     assert.deepEqual(roles(), ['node', 'node'], `seed ${seed}`);
   }
+});
+
+test('P13.4: a watch leaves an elector after the node that was too busy for it has recovered', async () => {
+  await using fleet = new WatchedFleet({ ...oneSeed, electors: 1, nodes: 1 });
+  const node = fleet.nodes[0]!;
+  const hasAnswered = () =>
+    fleet.client.stats().endpoints.some(({ isSeed, roundTripMs }) => !isSeed && roundTripMs);
+  await fleet.start(0);
+  for (let step = 0; step < 5_000 && !hasAnswered(); step++) await fleet.time.advance(1);
+  node.behaviour = 'busy';
+  await fleet.time.advance(500);
+  assert.deepEqual([fleet.watched, ...fleet.watchedFor.values()], [node, 'elector-0:1']);
+  node.behaviour = 'answers';
+  await fleet.time.advance(20_000);
+  assert.deepEqual([...fleet.watchedFor.values()], [node.address]);
 });

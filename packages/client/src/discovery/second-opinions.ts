@@ -39,11 +39,13 @@ export interface Subject {
   readonly watch: WatchState;
   /** Asks `endpoint` who leads, and acts on the answer. */
   ask(endpoint: Address): Promise<void>;
-  /** Called when the client's home has changed. */
+  /** Called when the client's home has changed, and in each round while another member is watched. */
   onMove(): void;
 }
 
 type Parts = ListParts & { readonly lists: MemberLists; readonly random: Random };
+
+const firstSeedsTurn = 5;
 
 export class SecondOpinions {
   readonly #parts: Parts;
@@ -134,6 +136,8 @@ export class SecondOpinions {
     // P13.2: searches leave connections behind.
     transport.keepOnly?.(endpoints.standing);
     const subjects = [...this.#subjects].filter(({ watch }) => !watch.isSilent);
+    // P13.4: a home that could not take a watch becomes usable without an event, as when its ejection ends.
+    for (const each of subjects) if (each.watch.endpoint !== endpoints.home) each.onMove();
     const doubted = subjects.findLast(isInDoubt);
     // P13.4: only the opinion of an election that watches the home can move the home to a node.
     const atHome = subjects.findLast(({ watch }) => watch.endpoint === endpoints.home);
@@ -163,12 +167,15 @@ export class SecondOpinions {
   #dialFor({ watch }: Subject, nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     if (nowMs - watch.leaderlessAtMs < monitorTuning.changeMs) return undefined;
+    // P5.10: if earlier trouble has used up the first connections, the seeds' turn must not come minutes later.
+    if (nowMs - this.#sinceMs > tuning.seedAfterMs)
+      this.#turn = Math.max(this.#turn, firstSeedsTurn);
     const record = watch.answer.carried?.sealed.record;
     // A leader that loses its lease withdraws its record by a renewal without validity.
     const electorsTurn = record?.kind === 'vacancy' || record?.validityMs === 0 ? 3 : 2;
     const isElectorsTurn = this.#turn % 4 === electorsTurn || endpoints.isElector(watch.endpoint);
     // P5.10: the client may reach nobody but its seeds. Their turn comes late, because all clients have the same ones.
-    const isSeedsTurn = this.#turn > 4 && this.#turn % 4 === 1;
+    const isSeedsTurn = this.#turn >= firstSeedsTurn && (this.#turn - firstSeedsTurn) % 4 === 0;
     const seed = isSeedsTurn ? endpoints.pickNew(nowMs, 'seed') : undefined;
     const elector = isElectorsTurn ? endpoints.pickNew(nowMs, 'elector') : undefined;
     const endpoint = seed ?? elector ?? endpoints.pickNew(nowMs, 'node');

@@ -59,15 +59,15 @@ export class WatchKeeper {
 
   /**
    * The member at which the watch should be opened again, or `undefined` if the watch should stay.
-   * P13.2, P13.4: a watch moves to the client's home, if the home is a node.
+   * P13.2, P13.4: a watch moves to the client's home, but not from a node to an elector.
    */
   betterPlace(nowMs: number): Address | undefined {
     const { endpoints } = this.#parts;
     const { watch } = this;
     if (watch === undefined) return undefined;
     const { home = watch.endpoint } = endpoints;
-    const isNode = !endpoints.isElector(home) && !endpoints.isEjected(home, nowMs);
-    if (isNode && watch.endpoint !== home) return home;
+    const isWorse = endpoints.isElector(home) && endpoints.isNode(watch.endpoint);
+    if (watch.endpoint !== home && !isWorse && !endpoints.isEjected(home, nowMs)) return home;
     return watch.isProvisional ? watch.endpoint : undefined;
   }
 

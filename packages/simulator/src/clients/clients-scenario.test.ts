@@ -7,6 +7,10 @@ test('P2, P4.4, P5, P13: a real client keeps its promises in 40 seeds', async ()
   assert.match(await simulate('--seeds', '40'), /\n40 runs, 0 broken\n$/);
 });
 
+test('P13.2: a watch leaves an elector that the latest sample of members omits', async () => {
+  assert.match(await simulate('--seed', '90418045'), /\nheld: /);
+});
+
 test('the same seed gives the same run', async () => {
   const story = async () => (await simulate('--seed', '2')).replace(/[\d.]+ s of CPU/, '');
   const first = await story();
