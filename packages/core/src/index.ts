@@ -97,6 +97,7 @@ export type { MembershipCounters } from './members/membership.ts';
 export { LinkClock, timestamp } from './links/link-clock.ts';
 export { Backoff } from './backoff.ts';
 export type { BackoffRange } from './backoff.ts';
+export { Slots } from './slots.ts';
 export { TokenBucket } from './token-bucket.ts';
 export type { Rate } from './token-bucket.ts';
 export { jittered, pickOne, pickSome, pickSomeInPlace, seededRandom } from './random.ts';

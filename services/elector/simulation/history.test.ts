@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ITxnRequest } from 'etcd3';
-import { parseElectionName } from '@herald/core';
+import { limits, parseElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { clusterPath } from './lines.ts';
 import type { Machine } from './machine.ts';
@@ -12,6 +12,7 @@ import { candidacyOf, election, join, restore, threeInLine, untilLeads, writes }
 import { World } from './world.ts';
 import { planned } from '#src/term/hand-over-mode';
 import { ElectorError } from '#src/errors';
+import { HistoryReaders } from '#src/history/index';
 
 const key = `${clusterPath}/.history/${election}`;
 
@@ -231,33 +232,59 @@ describe('P16.2: without a history that can be read', () => {
   });
 });
 
-test('P6.1: readers of histories cost etcd a bounded number of requests', async () => {
+test('P6.1: the readers of one history share their requests to etcd', async () => {
   const world = new World();
   const a = await join(world, 'a');
   let [requests, answers] = [0, 0];
   a.network.disturb(() => void (requests += 1));
-  async function requestsOf(nameOf: (reader: number) => string): Promise<number> {
-    [requests, answers] = [0, 0];
-    for (let reader = 0; reader < 1_000; reader++) {
-      a.call((runtime) =>
-        runtime.leaderships(parseElectionName(nameOf(reader))).then(
-          () => answers++,
-          () => 0,
-        ),
-      );
-      await world.run(50);
-    }
-    return requests;
+  for (let reader = 0; reader < 1_000; reader++) {
+    a.call((runtime) => runtime.leaderships(parseElectionName(election)).then(() => answers++));
+    await world.run(50);
   }
   // The renewals of these 50 s are 200 requests, and each read of a history is three.
-  assert.ok((await requestsOf(() => election)) < 900, `${requests} requests`);
+  assert.ok(requests < 900, `${requests} requests`);
   assert.ok(answers > 990);
-  assert.ok((await requestsOf((reader) => `e${reader}`)) < 1_600, `${requests} requests`);
-  // The readers that were turned away leave no queue behind.
-  await world.run(11_000);
-  const before = requests;
-  await world.run(5_000);
-  assert.ok(answers > 450 && requests - before < 25, `${answers} answers`);
+});
+
+test('P6.1: a pass over all histories is answered every 30 s, and a flood is bounded', async () => {
+  const world = new World();
+  const { process: clock } = (await join(world, 'a')).life;
+  let [reads, answers, names] = [0, 0, 0];
+  // The reads are scripted, because the world would take their burst of requests for a busy loop.
+  const readers = new HistoryReaders(clock, async () => {
+    reads++;
+    await clock.sleep(100);
+    return { leaderships: [] };
+  });
+  function read(count: number): void {
+    for (let each = 0; each < count; each++) {
+      readers.read(parseElectionName(`e${names++}`)).then(
+        () => answers++,
+        () => 0,
+      );
+    }
+  }
+  for (let pass = 0; pass < 3; pass++) {
+    [reads, answers] = [0, 0];
+    read(limits.electionsMax);
+    await world.run(50);
+    assert.equal(reads, 64);
+    await world.run(1_950);
+    assert.equal(answers, limits.electionsMax);
+    await world.run(28_000);
+  }
+  reads = 0;
+  for (let second = 0; second < 20; second++) {
+    read(500);
+    await world.run(1_000);
+  }
+  assert.ok(3 * reads <= 3_072 + 20 * 105, `${reads} reads`);
+  // The flood leaves no queue behind.
+  await world.run(31_000);
+  answers = 0;
+  read(1);
+  await world.run(200);
+  assert.equal(answers, 1);
 });
 
 test('P16.3: a record that a standby has vouched for is no sign of life of the leader', async () => {

@@ -1,5 +1,5 @@
 /** P6.1: limits what the readers of histories cost etcd, however many clients ask this elector. */
-import { limits, TokenBucket } from '@herald/core';
+import { limits, Slots, TokenBucket } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import type { History } from '@herald/wire';
 import { ElectorError } from '../errors.ts';
@@ -8,15 +8,18 @@ import { Turns } from '../time/wait.ts';
 
 /** How long an answer is reused. A change is written only after a longer delay (P16.4). */
 const reuseMs = 250;
-/** Each read is three requests to etcd. */
-const reads = { burst: 200, perSecond: 5 };
-/** By then a reader has given up, and its read would only delay those of others. */
-const waitMsMax = 10_000;
+/** A dashboard may read all elections at once, and again every 30 s. Each read is three requests to etcd. */
+const reads = { burst: limits.electionsMax, perSecond: 35 };
+/** The renewals of the lease share this process and its connection to etcd, and must not wait behind a whole burst. */
+const atOnceMax = 64;
+/** The budget serves a full queue in this time. A read that has waited longer would only delay those of others. */
+const waitMsMax = 30_000;
 
 export class HistoryReaders {
   readonly #clock: Clock;
   readonly #read: (election: ElectionName) => Promise<History>;
   readonly #budget: TokenBucket;
+  readonly #slots = new Slots(atOnceMax);
   readonly #turns = new Turns();
   readonly #closing = new AbortController();
   /** The reads that wait, run, or have just ended. */
@@ -35,9 +38,10 @@ export class HistoryReaders {
     const known = this.#shared.get(election);
     if (known !== undefined) return known.answer;
     if (this.#shared.size >= limits.electionsMax) throw tooMany();
-    const answer = this.#turns
-      .take(() => this.#admit(nowMs + waitMsMax))
-      .then(() => this.#read(election));
+    const answer = this.#slots.run(async () => {
+      await this.#turns.take(() => this.#admit(nowMs + waitMsMax));
+      return this.#read(election);
+    });
     const shared = { answer, untilMs: Infinity };
     this.#shared.set(election, shared);
     try {
@@ -54,9 +58,10 @@ export class HistoryReaders {
 
   async #admit(untilMs: number): Promise<void> {
     const closing = this.#closing.signal;
-    while (!this.#budget.take(this.#clock.nowMs())) {
+    for (;;) {
       if (closing.aborted) throw new ElectorError('CLOSED', 'the elector is closed');
       if (this.#clock.nowMs() >= untilMs) throw tooMany();
+      if (this.#budget.take(this.#clock.nowMs())) return;
       await this.#clock.sleep(1_000 / reads.perSecond, closing);
     }
   }

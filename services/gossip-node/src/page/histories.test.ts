@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
-import { parseAddress, parseElectionName } from '@herald/core';
+import { limits, parseAddress, parseElectionName } from '@herald/core';
 import { Histories } from './histories.ts';
+import type { KnownHistory } from './histories.ts';
 
 const election = parseElectionName('payments');
+const everyElection = Array.from({ length: limits.electionsMax }, (_, at) =>
+  parseElectionName(`e${at}`),
+);
 const leaderships = [{ lineage: 0, epoch: 7n, leaderId: undefined, beganMs: 1, end: undefined }];
 
 class AskedElectors {
@@ -31,6 +35,10 @@ class AskedElectors {
     },
   );
 
+  pass(): Promise<KnownHistory[]> {
+    return Promise.all(everyElection.map((each) => this.histories.get(each)));
+  }
+
   /** Fifty pages ask once a second. */
   async readUntil(endMs: number): Promise<void> {
     for (; this.nowMs < endMs; this.nowMs += 1_000) {
@@ -50,10 +58,30 @@ test('all readers share a history, which is read again after a change until its 
   assert.deepEqual(fleet.askedAtMs, [57_000, 60_000]);
 });
 
-test('readers of 1,000 elections cause a bounded number of reads', async () => {
-  const { askedAtMs, histories } = new AskedElectors();
-  for (let each = 0; each < 1_000; each++) await histories.get(parseElectionName(`e${each}`));
-  assert.equal(askedAtMs.length, 10);
+test('a pass over all elections is answered every 30 s, and a faster one gets the last answers', async () => {
+  const fleet = new AskedElectors();
+  for (; fleet.nowMs <= 90_000; fleet.nowMs += 30_000) {
+    assert.deepEqual(
+      await fleet.pass(),
+      everyElection.map(() => ({ leaderships })),
+    );
+  }
+  fleet.nowMs = 91_000;
+  fleet.change = 'second';
+  fleet.askedAtMs.length = 0;
+  const problem = 'this node is reading too many histories';
+  assert.deepEqual((await fleet.pass()).at(-1), { leaderships, problem });
+  assert.equal(fleet.askedAtMs.length, 35);
+});
+
+test('a pass asks a few at a time, and gives up behind electors that do not answer', async () => {
+  const fleet = new AskedElectors();
+  for (const port of '1234') fleet.failures.set(port, status.DEADLINE_EXCEEDED);
+  const pass = fleet.pass();
+  fleet.nowMs = 30_000;
+  await pass;
+  // Each read tries three electors.
+  assert.equal(fleet.askedAtMs.length, 16 * 3);
 });
 
 test('released electors are passed over, and the last answer outlasts a failure', async () => {

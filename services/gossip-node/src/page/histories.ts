@@ -3,14 +3,19 @@
  * and all elections share one rate limit.
  */
 import { status } from '@grpc/grpc-js';
-import { TokenBucket } from '@herald/core';
+import { limits, Slots, TokenBucket } from '@herald/core';
 import type { Address, ElectionName } from '@herald/core';
 import { dropOldest } from '@herald/member';
 import type { ListedLeadership } from '@herald/wire';
 import type { AskElector } from './ask-elector.ts';
 
-const keptMax = 64;
-const reads = { burst: 10, perSecond: 2 };
+/** A dashboard may read all elections at once, and again every 30 s. An elector allows as much (P6.1). */
+const reads = { burst: limits.electionsMax, perSecond: 35 };
+/** An elector whose budget is spent still answers this many reads within their time limit. */
+const atOnceMax = 16;
+/** Ends the queue behind electors that do not answer. */
+const waitMsMax = 30_000;
+const tooMany = 'this node is reading too many histories';
 /** Electors that one read tries. The next read goes on with the following ones. */
 const triesMax = 3;
 /** A leader's entry and its predecessor's cause are written up to 3 s after the change. */
@@ -50,6 +55,7 @@ export class Histories {
   readonly #ask: Pick<AskElector, 'history'>;
   readonly #kept = new Map<ElectionName, Kept>();
   readonly #reads: TokenBucket;
+  readonly #slots = new Slots(atOnceMax);
   /** Selects the elector to ask. It stays with one that answers. */
   #turn = 0;
 
@@ -68,10 +74,11 @@ export class Histories {
     const isSame = last?.change === change;
     if (isSame && nowMs - last.askedMs < reuseMsOf(last, hasLeader)) return last.answer;
     const { leaderships = [] } = last?.known ?? {};
-    if (!this.#reads.take(nowMs)) {
-      return { leaderships, problem: 'this node is reading too many histories' };
-    }
-    const answer = this.#read(election, leaderships);
+    const refusal = { leaderships, problem: tooMany };
+    if (!this.#reads.take(nowMs)) return refusal;
+    const answer = this.#slots.run(async () =>
+      this.#source.nowMs() - nowMs < waitMsMax ? this.#read(election, leaderships) : refusal,
+    );
     const kept: Kept = {
       change,
       changedMs: isSame ? last.changedMs : nowMs,
@@ -80,7 +87,7 @@ export class Histories {
     };
     this.#kept.delete(election);
     this.#kept.set(election, kept);
-    dropOldest(this.#kept, keptMax);
+    dropOldest(this.#kept, limits.electionsMax);
     kept.known = await answer;
     return kept.known;
   }
