@@ -118,7 +118,7 @@ export const lists = [
     tests: ['../command/service-check'],
     edits: [
       ['P5.8', 'one timeout after resets is a hang', 'timeouts >= silencesMax', 'timeouts > 0'],
-      ['P5.8', 'resets are a hang', 'timeouts >= silencesMax', 'silences >= silencesMax'],
+      ['P5.8', 'resets are a hang', "found?.kind === 'timeout'", 'found !== undefined'],
     ],
   },
   {
