@@ -24,6 +24,7 @@ import { bun, deno, runtimeVersions } from './runtimes.mjs';
 const toolVersions = [
   ...runtimeVersions,
   '@prisma/client@4.11.0',
+  'close-with-grace@2.5.0',
   'postject@1.0.0-alpha.6',
   'signal-exit-3@npm:signal-exit@3.0.7',
   'signal-exit-4@npm:signal-exit@4.1.0',
@@ -121,6 +122,9 @@ describe('P12.6: after SIGTERM and the hand-over', { concurrency: 3 }, () => {
       ...calledAgain,
     ]),
     ['bound elector on', ...ownEnd],
+    ['elector exits-at-second', ...ownEnd],
+    ['elector close-with-grace', ...ownEnd],
+    ['prisma elector bound', ...calledAgain],
     ['prisma elector', 'SIGTERM', 'works told worked'],
     ['prisma-hook elector signal-exit-4', 'SIGTERM', 'works told hook worked hook'],
     ['prisma elector once', ...ownEnd],
@@ -153,6 +157,7 @@ describe('P12.6: after SIGTERM and the hand-over', { concurrency: 3 }, () => {
         assert.equal(program.lines.map(({ msg }) => msg).join(' '), lines);
         assert.equal(program.exit, runtime === 'tsx' && exit === 'SIGTERM' ? 143 : exit);
         assert.ok(!(await holdsKey()), 'its lease was given back');
+        assert.doesNotMatch(program.stderr, /still runs/);
       });
     }
   }

@@ -67,6 +67,15 @@ const alone = {
   },
 };
 
+let isStopping = false;
+function exitAtSecondCall(signal) {
+  const mayExit = isAlone(signal);
+  if (!isStopping) {
+    isStopping = true;
+    cleanUp();
+  } else if (mayExit) process.exit(1);
+}
+
 /** Prisma installs its hook with its first engine. No engine is there to load, which does not matter to the hook. */
 async function startPrisma() {
   const { getPrismaClient } = createRequire(import.meta.url)('@prisma/client/runtime/library.js');
@@ -102,6 +111,15 @@ const parts = {
   'on-counting': () =>
     process.on('SIGTERM', () => {
       if (process.listenerCount('SIGTERM') > 0) cleanUp();
+    }),
+  'exits-at-second': () => process.on('SIGTERM', exitAtSecondCall.bind(null)),
+  'close-with-grace': async () =>
+    (await import('close-with-grace')).default({ delay: 600_000, skip: ['SIGUSR2'] }, async () => {
+      say('handler');
+      await new Promise(afterElector);
+      // Herald warns 5 s after the hand-over, if it doubts that anybody ends the process.
+      await new Promise((resolve) => setTimeout(resolve, 5_500));
+      say('cleaned');
     }),
   'signal-exit-3': async () => (await import('signal-exit-3')).default(() => void say('hook')),
   'signal-exit-4': async () => (await import('signal-exit-4')).onExit(() => void say('hook')),

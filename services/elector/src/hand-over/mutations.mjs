@@ -66,7 +66,19 @@ export const lists = [
     file: 'other-listeners.ts',
     tests: ['./other-listeners'],
     edits: [
-      ['P12.6', "the signal cuts a program's own handler", "ofKind('unknown').length > 0", 'false'],
+      [
+        'P12.6',
+        "the signal cuts a program's own handler",
+        '!unknown.every((other) => beginsAlone(signal, other))',
+        'false',
+      ],
+      ['P12.6', "a program's own handler is run dry", 'mayCount.test(String(listener))', 'true'],
+      [
+        'P12.6',
+        'a handler is run dry after it has begun its clean-up',
+        'mayCount.test(String(listener))',
+        'false',
+      ],
       [
         'P12.6',
         'a listener that has acted is called again',
@@ -76,14 +88,14 @@ export const lists = [
       [
         'P12.6',
         'a listener that ignores the signal is taken to wait',
-        '!isIdle(signal, listener, isWrapped ? [] : [raw])',
+        '!isIdle(signal, listener, isOnce(other) ? [] : [raw])',
         'true',
       ],
       [
         'P12.6',
         "the clean-up of Prisma's hook is cut",
-        '[handedOver, ...cleanUps]',
-        '[handedOver]',
+        '[handedOver, ...cleanUps,',
+        '[handedOver,',
       ],
       [
         'P12.6',

@@ -3,7 +3,8 @@
  * `integration-tests/packaging/runtimes.slow.test.mjs` have real programs.
  */
 import assert from 'node:assert/strict';
-import { afterEach, test } from 'node:test';
+import { Session } from 'node:inspector';
+import { afterEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { runInThisContext } from 'node:vm';
 import { eventually } from '@herald/testbed';
@@ -13,9 +14,17 @@ import { whenLeftToHerald } from './other-listeners.ts';
 const signal = 'SIGURG';
 afterEach(() => process.removeAllListeners(signal));
 
+type How = 'on' | 'once';
+
 /** Raises the signal for listeners with these sources, and completes the hand-over. They get a `process` that cannot end. */
-async function raise(how: 'on' | 'once', ...sources: readonly string[]) {
-  const seen = { outcome: 'stays', calls: [] as string[], finish: (): void => undefined };
+async function raise(how: How | readonly How[], ...sources: readonly string[]) {
+  process.removeAllListeners(signal);
+  const seen = {
+    outcome: 'stays',
+    calls: [] as string[],
+    dryRuns: 0,
+    finish: (): void => undefined,
+  };
   const act = (name: string) => (): void => void seen.calls.push(name);
   const finished = new Promise<void>((resolve) => (seen.finish = resolve));
   const scope = {
@@ -28,11 +37,12 @@ async function raise(how: 'on' | 'once', ...sources: readonly string[]) {
     finished,
     state: {},
   };
-  for (const source of sources) {
-    const create = runInThisContext(`({ ${Object.keys(scope).join()} }) => (${source})`) as (
+  for (const [index, source] of sources.entries()) {
+    const code = `({ ${Object.keys(scope).join()} }) => (${source})`;
+    const create = runInThisContext(code, `listener-${index}.js`) as (
       given: typeof scope,
     ) => () => void;
-    process[how](signal, create(scope));
+    process[typeof how === 'string' ? how : (how[index] ?? 'on')](signal, create(scope));
   }
   const own = (): void => {
     const handedOver = nextTurn()
@@ -46,20 +56,28 @@ async function raise(how: 'on' | 'once', ...sources: readonly string[]) {
       onDoubt: () => (seen.outcome = 'doubted'),
     });
   };
+  const sessions = mock.method(Session.prototype, 'connect');
   process.prependListener(signal, own).emit(signal, signal);
   await nextTurn().then(nextTurn).then(nextTurn);
+  seen.dryRuns = sessions.mock.callCount();
+  sessions.mock.restore();
   return seen;
 }
+
+/** A bound function shows no source. */
+const bound = (source: string): string => `(${source}).bind(null)`;
+const signalExit = `function(t){log(),process.listeners(t).length===(state.count??1)&&(log("exit",null,t),process.kill(0,t))}`;
+const prismaHook = `async n=>{cleanUp();await finished;log(),state&&process.listenerCount(n)===0&&process.exit(n)}`;
+const boundAlone = bound(`(s) => { if (process.listenerCount(s) === 1) cleanUp(); }`);
 
 const actOnlyAlone = [
   `(s) => { log(); if (process.listenerCount(s) === 1) process.kill(process.pid, s); }`,
   `() => process.listeners('SIGURG').length < 2 && process.exit(143)`,
   `function(e){process.listenerCount(e)>1||cleanUp(()=>process.exit(0))}`,
   `(s) => { const count = process.listenerCount(s); if (count === 1) cleanUp(); }`,
-  `((s) => { if (process.listenerCount(s) === 1) cleanUp(); }).bind(null)`,
+  boundAlone,
   `async (s) => { // Why\n /* and how */ if (process.listenerCount(s) > 1) return; await cleanUp(); }`,
-  // signal-exit 3, minified
-  `function(t){log(),process.listeners(t).length===(state.count??1)&&(log("exit",null,t),process.kill(0,t))}`,
+  signalExit,
 ];
 
 const ownHandlers = [
@@ -68,6 +86,10 @@ const ownHandlers = [
   `() => { state.isStopping = true; }`,
   `() => { if (state.listenerCount?.('order') === 0) process.exit(); cleanUp(); }`,
   `function closeAll() { Promise.all([...[]].map(cleanUp)); }`,
+  `() => { if (process.listenerCount('message') > 9) process.exit(); cleanUp(); }`,
+  bound(`() => cleanUp()`),
+  // Node counts when a listener is removed.
+  `(s) => { const none = () => undefined; process.on(s, none).off(s, none); cleanUp(); }`,
 ];
 
 const countingHandlers = [
@@ -77,7 +99,18 @@ const countingHandlers = [
   `((s) => { state.isShared = process.listenerCount(s) > 1; }).bind(null)`,
   `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(() => process.exit()); }`,
   `async (s) => { await finished; if (process.listenerCount(s) === 0) process.exit(); }`,
-  `() => { if (process.listenerCount('message') > 9) process.exit(); cleanUp(); }`,
+];
+
+/** Each begins its clean-up at the first call, and exits at a second one if it is alone. */
+const countsFirst = `(s) => { const isAlone = process.listenerCount(s) === 1; if (!state.isStopping) { state.isStopping = true; cleanUp(() => 0); } else if (isAlone) process.exit(1); }`;
+const countsAtSecond = `(s) => { if (!state.isStopping) { state.isStopping = true; cleanUp(); } else if (process.listenerCount(s) === 1) process.exit(1); () => 0; }`;
+const countsLast = `(s) => { const isSecond = state.isStopping; if (!isSecond) { state.isStopping = true; cleanUp(() => 0); } if (process.listenerCount(s) === 1 && isSecond) process.exit(1); }`;
+const exitAtSecondCall = [
+  countsFirst,
+  countsAtSecond,
+  countsLast,
+  bound(countsFirst),
+  bound(countsAtSecond),
 ];
 
 test('P12.6: without other listeners, the end is left to Herald', async () => {
@@ -92,23 +125,88 @@ for (const source of actOnlyAlone) {
   });
 }
 
+const countsTwice = bound(
+  `(s) => process.listenerCount(s) > 1 && process.listeners(s).length > 1 || cleanUp()`,
+);
+
 for (const source of ownHandlers) {
-  test(`P12.6: ends the process itself, without a warning: ${source}`, async () => {
-    assert.equal((await raise('once', source)).outcome, 'stays');
-    assert.equal((await raise('on', source, ...actOnlyAlone)).outcome, 'stays');
+  test(`P12.6: ends the process itself, without a dry run or a warning: ${source}`, async () => {
+    for (const how of ['on', 'once'] as const) {
+      for (const beside of [
+        [],
+        [signalExit],
+        [countsTwice],
+        [bound(`() => log()`)],
+        actOnlyAlone,
+      ]) {
+        for (const sources of [
+          [source, ...beside],
+          [...beside, source],
+        ]) {
+          const { outcome, dryRuns } = await raise(how, ...sources);
+          assert.deepEqual(
+            { outcome, dryRuns },
+            { outcome: 'stays', dryRuns: 0 },
+            sources.join('\n'),
+          );
+        }
+      }
+    }
   });
 }
 
 for (const source of countingHandlers) {
   test(`P12.6: ends the process itself, though it counts listeners: ${source}`, async () => {
-    assert.equal((await raise('on', source, ...actOnlyAlone)).outcome, 'doubted');
+    assert.equal((await raise('on', source)).outcome, 'doubted');
+    assert.equal((await raise('on', source, signalExit)).outcome, 'doubted');
+    assert.notEqual((await raise('on', source, ...actOnlyAlone)).outcome, 'left');
   });
 }
 
+for (const source of exitAtSecondCall) {
+  test(`P12.6: is not called a second time: ${source}`, async () => {
+    const { outcome, calls } = await raise('on', source);
+    assert.notEqual(outcome, 'left');
+    assert.deepEqual(calls, ['cleanUp']);
+  });
+}
+
+test('P12.6: a listener that a pattern matches is not run dry', async () => {
+  const guarded = `(s) => { if (process.listenerCount(s) > 1) return; cleanUp(); }`;
+  const { outcome, dryRuns } = await raise('on', guarded, signalExit);
+  assert.deepEqual({ outcome, dryRuns }, { outcome: 'left', dryRuns: 0 });
+});
+
+test('P12.6: a bound listener that acts only alone is recognised beside others', async () => {
+  const onceAlone = bound(`(s) => { if (process.listenerCount(s) === 0) log(); }`);
+  assert.equal((await raise(['once', 'on'], onceAlone, signalExit)).outcome, 'left');
+  assert.deepEqual((await raise(['once', 'on'], onceAlone, boundAlone)).calls, ['cleanUp']);
+
+  const seen = await raise(['once', 'on'], prismaHook, boundAlone);
+  assert.deepEqual([seen.outcome, seen.calls], ['stays', ['cleanUp']]);
+  seen.finish();
+  await eventually('the end is left to Herald', () => seen.outcome === 'left');
+  assert.deepEqual(seen.calls, ['cleanUp', 'log', 'cleanUp']);
+});
+
+test("P12.6: Prisma's hook keeps its place after the program's own handler", async () => {
+  assert.deepEqual((await raise(['on', 'once'], `() => log()`, prismaHook)).calls, [
+    'log',
+    'cleanUp',
+  ]);
+});
+
 test('P12.6: a dry run has no effect, and leaves the process as it was', async () => {
-  const before = [Reflect.ownKeys(globalThis), Reflect.ownKeys(process)];
-  assert.deepEqual((await raise('on', `() => cleanUp()`)).calls, ['cleanUp']);
-  assert.deepEqual([Reflect.ownKeys(globalThis), Reflect.ownKeys(process)], before);
+  const state = () => [
+    Reflect.ownKeys(globalThis),
+    Reflect.ownKeys(process),
+    Error.stackTraceLimit,
+    typeof new Error().stack,
+  ];
+  const before = state();
+  const { calls, dryRuns } = await raise('on', bound(`(s) => cleanUp(process.listenerCount(s))`));
+  assert.deepEqual({ calls, dryRuns }, { calls: ['cleanUp'], dryRuns: 1 });
+  assert.deepEqual(state(), before);
   assert.equal(process.listenerCount(signal), 1);
 });
 
@@ -124,10 +222,7 @@ test('P12.6: after `once`, a listener is called again only if it has done nothin
 });
 
 test("P12.6: the clean-up of Prisma's hook is waited for, and runs once", async () => {
-  const seen = await raise(
-    'once',
-    `async n=>{cleanUp();await finished;log(),state&&process.listenerCount(n)===0&&process.exit(n)}`,
-  );
+  const seen = await raise('once', prismaHook);
   assert.equal(seen.outcome, 'stays');
   seen.finish();
   await eventually('the end is left to Herald', () => seen.outcome === 'left');

@@ -5,15 +5,17 @@
  * of `signal-exit`, end the process only if they are the only listener. After its hand-over, Herald raises the signal
  * again only if every other listener is of that kind, and only after the electors of an earlier Herald have closed.
  *
- * In Node and `tsx`, two dry runs show such a listener however it is spelt: it has no effect beside Herald's listener,
- * and has one alone. So it has begun no clean-up that could be cut, and can be called again.
+ * Patterns of source recognise the usual ones in every runtime. They are narrow, because a wrong match would cut a
+ * clean-up. They match `signal-exit`, an earlier Herald, the hook of Prisma 4 (in Node), a listener that begins with
+ * `if (process.listenerCount(signal) > 1) return;`, and one that compares that count and then calls `process.exit` or
+ * `process.kill` without a callback or `await`.
  *
- * A dry run shows nothing in Bun and Deno, or if the listener logs, contains `await`, or reads an imported or exported
- * variable of an ES module: V8 takes these for effects. For these cases there are patterns of source, which are narrow
- * because a wrong match would cut a clean-up. They match `signal-exit`, an earlier Herald, the hook of Prisma 4 (in
- * Node), a listener that begins with `if (process.listenerCount(signal) > 1) return;`, and one that compares that count
- * and then calls `process.exit` or `process.kill` without a callback or `await`.
+ * In Node and `tsx`, two dry runs recognise other spellings: the listener has no effect beside Herald's, and has one
+ * alone. They show nothing if it logs, contains `await`, or reads an imported or exported variable of an ES module,
+ * because V8 takes these for effects. A dry run stops a process with a large heap for seconds, so there is none until
+ * every listener has shown that it counts. One that does not count is the program's own handler.
  */
+import { whenAllCount } from './counting.ts';
 import { isIdle, isNode } from './dry-run.ts';
 
 type Listener = NodeJS.SignalsListener;
@@ -30,13 +32,15 @@ type Kind =
   | 'ends-last'
   /** Alone, it would have begun its clean-up. */
   | 'begins-alone'
-  /** It is taken for the program's own handler. */
+  /** No pattern matches it. It is taken for the program's own handler, unless dry runs show that it begins alone. */
   | 'unknown';
 
 interface Other {
   readonly listener: Listener;
   readonly raw: RawListener;
   readonly kind: Kind;
+  /** The signal's listeners at the time of this one's call. */
+  readonly present: readonly Listener[];
 }
 
 /** What Herald does after the hand-over. */
@@ -46,7 +50,7 @@ export interface Ending {
    * @param mayCleanUp Whether a listener may then begin a clean-up that outlasts its call.
    */
   onLeft(emit: () => boolean, mayCleanUp: boolean): void;
-  /** A listener that counts listeners is taken for the program's own handler, so nobody may end the process. */
+  /** Every listener counts listeners, but one is taken for the program's own handler, so nobody may end the process. */
   onDoubt(): void;
 }
 
@@ -72,7 +76,7 @@ const ofEarlyHerald = new RegExp(
   String.raw`^(?=.*(?:function closeAll|Promise\.all\(\[\.\.\.)).*=\s*${count}>\s*1;`,
   's',
 );
-const mayCount = /process\S*\.(?:listenerCount|listeners|rawListeners)\(/;
+const mayCount = /process\S*\.(?:listenerCount|listeners|rawListeners)\((?!['"`](?!SIG))/;
 
 /** Bun does not report the removal of a signal's listener, so Herald has to look for it. */
 const pollMs = 20;
@@ -85,50 +89,61 @@ export function whenLeftToHerald(
   ending: Ending,
 ): void {
   const others = classify(signal, own);
-  const ofKind = (kind: Kind): Other[] => others.filter((other) => other.kind === kind);
+  const unknown = others.filter(({ kind }) => kind === 'unknown');
+  // Only its caller gets a hook's promise. The wrapper of `once` ignores all later calls.
+  const callHooks = (among: readonly Other[]): unknown[] =>
+    among.filter(isHook).map(({ raw }): unknown => raw.call(process, signal));
+  // A hook that comes after a handler of the program keeps its place.
+  const cleanUps = callHooks(others.slice(0, unknown[0] && others.indexOf(unknown[0])));
+
+  const decide = (): void => {
+    if (!unknown.every((other) => beginsAlone(signal, other))) {
+      void handedOver.then(() => ending.onDoubt());
+      return;
+    }
+    void Promise.all([handedOver, ...cleanUps, ...callHooks(others)]).then(() => {
+      leave(signal, others, ending);
+    });
+  };
+  // Decide as early as possible: once a handler has begun its clean-up, it may look like one that
+  // waits to be alone, and take Herald's call for a second signal. Only the last listener can be
+  // alone, so it is the one that must not get past its count.
+  if (unknown.every(({ listener }) => mayCount.test(String(listener)))) decide();
+  // A hook counts only after its clean-up.
+  else whenAllCount(signal, own, others.filter((other) => !isHook(other)).length, decide);
+}
+
+/** Lets Herald end the process, as soon as the electors of an earlier Herald have closed. */
+function leave(signal: NodeJS.Signals, others: readonly Other[], ending: Ending): void {
   const isListening = ({ listener }: Other): boolean =>
     process.listeners(signal).includes(listener);
-
-  if (ofKind('unknown').length > 0) {
-    void Promise.all([watchCounting(signal), handedOver]).then(([counts]) => {
-      // Each known listener counts once, and so does Node when it removes a listener.
-      const explained = others.filter((other) => other.kind !== 'unknown' || !isListening(other));
-      const mentionsCount = ({ listener }: Other): boolean => mayCount.test(String(listener));
-      if (counts > explained.length || ofKind('unknown').some(mentionsCount)) ending.onDoubt();
-    });
-    return;
-  }
-
-  // Only its caller gets a listener's promise. The wrapper of `once` then ignores Node's call.
-  const cleanUps = ofKind('ends-last').map(({ raw }): unknown => raw.call(process, signal));
-  void Promise.all([handedOver, ...cleanUps]).then(() => {
-    const waiting = ofKind('begins-alone');
-    // Bun does not show which listeners were added with `once`. Such a listener has taken Herald's for its own, and acted.
-    if (waiting.some((other) => !isOnce(other) && !isListening(other))) return;
-    const emit = (): boolean => {
-      const firstListening = others.findIndex(isListening);
-      for (const other of waiting.filter(isOnce)) {
-        if (others.indexOf(other) < firstListening)
-          process.prependOnceListener(signal, other.listener);
-        else process.once(signal, other.listener);
-      }
-      return process.emit(signal, signal);
-    };
-    const heralds = ofKind('early-herald');
-    when(
-      () => !heralds.some(isListening),
-      () => {
-        const isAlone = process.listenerCount(signal) === 1;
-        ending.onLeft(
-          emit,
-          waiting.some((other) => isAlone || isOnce(other)),
-        );
-      },
-    );
-  });
+  const waiting = others.filter(({ kind }) => kind === 'begins-alone' || kind === 'unknown');
+  // Bun does not show which listeners were added with `once`. Such a listener has taken Herald's for its own, and acted.
+  if (waiting.some((other) => !isOnce(other) && !isListening(other))) return;
+  const emit = (): boolean => {
+    const firstListening = others.findIndex(isListening);
+    for (const other of waiting.filter(isOnce)) {
+      if (others.indexOf(other) < firstListening)
+        process.prependOnceListener(signal, other.listener);
+      else process.once(signal, other.listener);
+    }
+    return process.emit(signal, signal);
+  };
+  const heralds = others.filter(({ kind }) => kind === 'early-herald');
+  when(
+    () => !heralds.some(isListening),
+    () => {
+      const isAlone = process.listenerCount(signal) === 1;
+      ending.onLeft(
+        emit,
+        waiting.some((other) => isAlone || isOnce(other)),
+      );
+    },
+  );
 }
 
 const isOnce = ({ raw }: Pick<Other, 'raw'>): boolean => raw.listener !== undefined;
+const isHook = ({ kind }: Other): boolean => kind === 'ends-last';
 
 function classify(signal: NodeJS.Signals, own: Listener): Other[] {
   const raws = process.rawListeners(signal) as RawListener[];
@@ -141,50 +156,22 @@ function classify(signal: NodeJS.Signals, own: Listener): Other[] {
   let present: readonly Listener[] = raws;
   return unwrapped.map(({ raw, listener }) => {
     if (isOnce({ raw })) present = present.filter((each) => each !== raw);
-    return { raw, listener, kind: kindOf(signal, raw, present) };
+    return { raw, listener, present, kind: kindOf(String(listener), isOnce({ raw })) };
   });
 }
 
-/** @param present The signal's listeners at the time of this one's call. */
-function kindOf(signal: NodeJS.Signals, raw: RawListener, present: readonly Listener[]): Kind {
-  const listener = raw.listener ?? raw;
-  const isWrapped = isOnce({ raw });
-  const source = String(listener);
+function kindOf(source: string, isWrapped: boolean): Kind {
   if (ofEarlyHerald.test(source)) return 'early-herald';
   if (ofSignalExit.test(source) || (endsIfAlone.test(source) && !continuesLater.test(source))) {
     return 'ends-alone';
-  }
-  if (isIdle(signal, listener, present)) {
-    if (!isIdle(signal, listener, isWrapped ? [] : [raw])) return 'begins-alone';
   }
   if (isWrapped) return isNode && endsLastIfAlone.test(source) ? 'ends-last' : 'unknown';
   return returnsUnlessAlone.test(source) ? 'begins-alone' : 'unknown';
 }
 
-let isWatching = false;
-
-/** @returns how often the signal's listeners are counted while the runtime calls them */
-async function watchCounting(signal: NodeJS.Signals): Promise<number> {
-  if (isWatching) return 0;
-  isWatching = true;
-  let counts = 0;
-  const restorers = ['listenerCount', 'listeners', 'rawListeners'].map((name) => {
-    const before = Object.getOwnPropertyDescriptor(process, name);
-    const method = Reflect.get(process, name) as (...args: unknown[]) => unknown;
-    const value = (...args: unknown[]): unknown => {
-      if (args[0] === signal) counts++;
-      return method.apply(process, args);
-    };
-    Reflect.defineProperty(process, name, { value, configurable: true, writable: true });
-    return () =>
-      before
-        ? Reflect.defineProperty(process, name, before)
-        : Reflect.deleteProperty(process, name);
-  });
-  await new Promise((resolve) => setImmediate(resolve));
-  for (const restore of restorers) restore();
-  isWatching = false;
-  return counts;
+function beginsAlone(signal: NodeJS.Signals, other: Other): boolean {
+  const { raw, listener, present } = other;
+  return isIdle(signal, listener, present) && !isIdle(signal, listener, isOnce(other) ? [] : [raw]);
 }
 
 /** Waits for a condition without keeping the process alive. */
