@@ -93,6 +93,7 @@ const ownHandlers = [
 ];
 
 const countingHandlers = [
+  `(s) => void process.listenerCount(s)`,
   `(s) => { log(process.listenerCount(s)); if (state.isSecond) process.exit(1); cleanUp(); }`,
   `(s) => { if (process.listenerCount(s) > 1) log(); cleanUp(); }`,
   `(s) => { state.isShared = process.listenerCount(s) > 1; }`,
