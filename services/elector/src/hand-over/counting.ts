@@ -5,23 +5,26 @@
 import { runInNewContext } from 'node:vm';
 
 /** In Deno, some of Node's modules are named `ext:`. */
-const ofRuntime = /^(?:node|ext):/;
+const isOfProgram = (site: NodeJS.CallSite): boolean =>
+  !/^(?:node|ext):/.test(site.getFileName() ?? '');
 
 let stopWatching = (): void => undefined;
 
 /**
  * Call this function from the signal's first listener, `own`.
  *
- * @param then Called inside the last of `expected` listeners, at its first count, if all of them count.
+ * @param then Called inside the last of `expected` listeners, at its first count, if all of them count. It gets the
+ *   program's calls that have led to that count.
  */
 export function whenAllCount(
   signal: NodeJS.Signals,
   own: NodeJS.SignalsListener,
   expected: number,
-  then: () => void,
+  then: (path: readonly NodeJS.CallSite[]) => void,
 ): void {
   stopWatching();
   const runtimeDepth = callersOf(own).length;
+  const count = process.listenerCount.bind(process);
   const counters = new Set<string>();
 
   const restorers = ['listenerCount', 'listeners', 'rawListeners'].map((name) => {
@@ -31,10 +34,13 @@ export function whenAllCount(
       const result = method.apply(process, args);
       if (args[0] !== signal) return result;
       const callers = callersOf(value);
-      const listener = listenerAmong(callers.slice(0, callers.length - runtimeDepth));
-      if (listener !== undefined && counters.add(listener).size === expected) {
+      const path = callers.slice(0, callers.length - runtimeDepth).filter(isOfProgram);
+      // The runtime itself counts when it removes a listener.
+      if (path[0] !== callers[0]) return result;
+      // Listeners of one source that were added with `once` differ in how many are left.
+      if (counters.add(`${definitionOf(path.at(-1))} ${count(signal)}`).size === expected) {
         stopWatching();
-        then();
+        then(path);
       }
       return result;
     };
@@ -50,12 +56,8 @@ export function whenAllCount(
   process.nextTick(stopWatching);
 }
 
-/** @returns where the outermost function is defined, unless it is the runtime that counts, as it does to remove a listener */
-function listenerAmong(callers: readonly NodeJS.CallSite[]): string | undefined {
-  const isOfProgram = (site: NodeJS.CallSite): boolean => !ofRuntime.test(site.getFileName() ?? '');
-  if (callers[0] === undefined || !isOfProgram(callers[0])) return undefined;
-  // Bun has no enclosing position.
-  const site: Partial<NodeJS.CallSite> | undefined = callers.findLast(isOfProgram);
+/** Bun has no enclosing position. */
+function definitionOf(site: Partial<NodeJS.CallSite> | undefined): string {
   return [
     site?.getFileName?.(),
     site?.getFunctionName?.(),

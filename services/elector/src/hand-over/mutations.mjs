@@ -69,8 +69,14 @@ export const lists = [
       [
         'P12.6',
         "the signal cuts a program's own handler",
-        '!unknown.every((other) => beginsAlone(signal, other))',
-        'false',
+        'beginsAlone(signal, other) && !hasBegun(other)',
+        'true',
+      ],
+      [
+        'P12.6',
+        'a handler that has set a flag before it counts is called again',
+        '!hasBegun(other)',
+        'true',
       ],
       ['P12.6', "a program's own handler is run dry", 'mayCount.test(String(listener))', 'true'],
       [

@@ -3,6 +3,7 @@
  * `integration-tests/packaging/runtimes.slow.test.mjs` have real programs.
  */
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { Session } from 'node:inspector';
 import { afterEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -36,10 +37,11 @@ async function raise(how: How | readonly How[], ...sources: readonly string[]) {
     cleanUp: act('cleanUp'),
     finished,
     state: {},
+    Emitter: EventEmitter,
   };
   for (const [index, source] of sources.entries()) {
     const code = `({ ${Object.keys(scope).join()} }) => (${source})`;
-    const create = runInThisContext(code, `listener-${index}.js`) as (
+    const create = runInThisContext(code, `listener-${sources.indexOf(source)}.js`) as (
       given: typeof scope,
     ) => () => void;
     process[typeof how === 'string' ? how : (how[index] ?? 'on')](signal, create(scope));
@@ -76,6 +78,8 @@ const actOnlyAlone = [
   `function(e){process.listenerCount(e)>1||cleanUp(()=>process.exit(0))}`,
   `(s) => { const count = process.listenerCount(s); if (count === 1) cleanUp(); }`,
   boundAlone,
+  bound(`(s) => { try { if (process.listeners(s).length === 1) cleanUp(); } catch {} }`),
+  `(s) => { if (Emitter.listenerCount(process, s) === 1) cleanUp(); }`,
   `async (s) => { // Why\n /* and how */ if (process.listenerCount(s) > 1) return; await cleanUp(); }`,
   signalExit,
 ];
@@ -106,7 +110,9 @@ const countingHandlers = [
 const countsFirst = `(s) => { const isAlone = process.listenerCount(s) === 1; if (!state.isStopping) { state.isStopping = true; cleanUp(() => 0); } else if (isAlone) process.exit(1); }`;
 const countsAtSecond = `(s) => { if (!state.isStopping) { state.isStopping = true; cleanUp(); } else if (process.listenerCount(s) === 1) process.exit(1); () => 0; }`;
 const countsLast = `(s) => { const isSecond = state.isStopping; if (!isSecond) { state.isStopping = true; cleanUp(() => 0); } if (process.listenerCount(s) === 1 && isSecond) process.exit(1); }`;
+const countsInBoth = `(s) => { const isAlone = () => process.listenerCount(s) === 1; if (state.isStopping) { if (isAlone()) process.exit(1); return; } state.isStopping = true; cleanUp(isAlone()); }`;
 const exitAtSecondCall = [
+  bound(countsInBoth),
   countsFirst,
   countsAtSecond,
   countsLast,
@@ -182,6 +188,7 @@ test('P12.6: a bound listener that acts only alone is recognised beside others',
   const onceAlone = bound(`(s) => { if (process.listenerCount(s) === 0) log(); }`);
   assert.equal((await raise(['once', 'on'], onceAlone, signalExit)).outcome, 'left');
   assert.deepEqual((await raise(['once', 'on'], onceAlone, boundAlone)).calls, ['cleanUp']);
+  assert.equal((await raise('once', onceAlone, onceAlone)).outcome, 'left');
 
   const seen = await raise(['once', 'on'], prismaHook, boundAlone);
   assert.deepEqual([seen.outcome, seen.calls], ['stays', ['cleanUp']]);

@@ -16,7 +16,7 @@
  * every listener has shown that it counts. One that does not count is the program's own handler.
  */
 import { whenAllCount } from './counting.ts';
-import { isIdle, isNode } from './dry-run.ts';
+import { countsElsewhere, isIdle, isNode } from './dry-run.ts';
 
 type Listener = NodeJS.SignalsListener;
 /** A listener, or the wrapper that `once` puts around it. */
@@ -76,7 +76,8 @@ const ofEarlyHerald = new RegExp(
   String.raw`^(?=.*(?:function closeAll|Promise\.all\(\[\.\.\.)).*=\s*${count}>\s*1;`,
   's',
 );
-const mayCount = /process\S*\.(?:listenerCount|listeners|rawListeners)\((?!['"`](?!SIG))/;
+const mayCount =
+  /process\S*\.(?:listenerCount|listeners|rawListeners)\((?!['"`](?!SIG))|(?:listenerCount|getEventListeners)\)?\([\w.]*process\b/;
 
 /** Bun does not report the removal of a signal's listener, so Herald has to look for it. */
 const pollMs = 20;
@@ -96,8 +97,16 @@ export function whenLeftToHerald(
   // A hook that comes after a handler of the program keeps its place.
   const cleanUps = callHooks(others.slice(0, unknown[0] && others.indexOf(unknown[0])));
 
-  const decide = (): void => {
-    if (!unknown.every((other) => beginsAlone(signal, other))) {
+  // A hook counts only after its clean-up.
+  const counting = others.filter((other) => !isHook(other));
+
+  /** @param path How the last listener has come to count, if it is running. */
+  const decide = (path?: readonly NodeJS.CallSite[]): void => {
+    const hasBegun = (other: Other): boolean =>
+      path !== undefined &&
+      other === counting.at(-1) &&
+      countsElsewhere(signal, other.listener, path);
+    if (!unknown.every((other) => beginsAlone(signal, other) && !hasBegun(other))) {
       void handedOver.then(() => ending.onDoubt());
       return;
     }
@@ -109,8 +118,7 @@ export function whenLeftToHerald(
   // waits to be alone, and take Herald's call for a second signal. Only the last listener can be
   // alone, so it is the one that must not get past its count.
   if (unknown.every(({ listener }) => mayCount.test(String(listener)))) decide();
-  // A hook counts only after its clean-up.
-  else whenAllCount(signal, own, others.filter((other) => !isHook(other)).length, decide);
+  else whenAllCount(signal, own, counting.length, decide);
 }
 
 /** Lets Herald end the process, as soon as the electors of an earlier Herald have closed. */
