@@ -39,6 +39,20 @@ describe('the handlers of a Node program', { skip: needsLinux('the handlers in /
     assert.deepEqual(ownSignalsOf(pid), []);
   });
 
+  for (const [title, script] of [
+    ['a launcher, whose child may not be ready', `child_process.spawn('/bin/cat')`],
+    [
+      'a process that catches every fatal signal',
+      `for (const name of ['SIGHUP', 'SIGALRM', 'SIGVTALRM', 'SIGQUIT']) process.on(name, () => {})`,
+    ],
+  ] as const) {
+    test(`none counts in ${title}`, async (t) => {
+      const pid = await startNode(t, `${script}; process.on('SIGUSR2', () => {})`);
+      assert.ok(hasHandler(pid, 'SIGUSR2'));
+      assert.deepEqual(ownSignalsOf(pid), []);
+    });
+  }
+
   test('those that a flag of Node installs do not count', async (t) => {
     for (const pid of [
       await startNode(t, '', ['--report-on-signal']),

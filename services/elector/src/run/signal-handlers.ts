@@ -15,6 +15,12 @@ const caughtByNode: readonly NodeJS.Signals[] = [
   'SIGCHLD',
   'SIGPROF',
 ];
+/**
+ * A process that catches one of these may catch other signals without being ready for them. Node
+ * catches SIGCHLD once it has a child, to which it may forward them. SIGVTALRM is of use only to
+ * code that catches every fatal signal, to clean up before it lets the process end.
+ */
+const doubtful: readonly NodeJS.Signals[] = ['SIGCHLD', 'SIGVTALRM'];
 /** These flags make Node catch a further signal, which is usually SIGUSR2. */
 const catchingFlags = /--(report[-_]on|heapsnapshot)[-_]signal/;
 
@@ -42,7 +48,8 @@ export function hasHandler(pid: number, signal: NodeJS.Signals): boolean {
 export function hasOwnHandler(pid: number, signal: NodeJS.Signals): boolean {
   try {
     if (!hasHandler(pid, signal)) return false;
-    if (isNode(pid)) return !mayNodeCatch(pid, signal);
+    if (isNode(pid))
+      return !mayNodeCatch(pid, signal) && !doubtful.some((each) => hasHandler(pid, each));
     return readdirSync(`/proc/${pid}/task`).length === 1;
   } catch {
     return false;
