@@ -20,7 +20,7 @@ export const processLimits = {
    * can take minutes, and the kill would turn a success into exit code 137.
    */
   slowFileMs: 300_000,
-  /** What remains of that wait after a stop signal or an uncaught error. */
+  /** What remains of that wait after a stop signal or an uncaught error, or if only a log's reader is awaited. */
   stuckFileMs: 2_000,
   /** How deeply a logged field may be nested, and how many causes of an error are logged. */
   logDepthMax: 8,

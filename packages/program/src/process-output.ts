@@ -54,28 +54,34 @@ export class ProcessOutput {
     ]);
   }
 
+  /**
+   * Node's exit waits for each read or write of a file, also on a blocking socket or a disk that hangs. Only a signal ends
+   * the process then, so its exit code is lost. A disk gets a long time, and the reader of a log a short one.
+   *
+   * @param hurry Shortens the wait for a disk, whether it aborts before or during it.
+   */
+  async exitInTime(exitCode: () => number, hurry: AbortSignal): Promise<never> {
+    const lastMs = performance.now() + processLimits.slowFileMs;
+    let untilMs = performance.now() + processLimits.stuckFileMs;
+    while (fileRequests() > 0 && performance.now() < untilMs) {
+      await pause(1);
+      const toReaders = [...this.#logs.values()].filter((log) => log.isWritingToReader).length;
+      if (!hurry.aborted && fileRequests() > toReaders)
+        untilMs = Math.min(lastMs, performance.now() + processLimits.stuckFileMs);
+    }
+    // This listener is the last, so the others still run.
+    if (fileRequests() > 0) process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
+    return process.exit(exitCode());
+  }
+
   get #isService(): boolean {
     return this.#logs.size > 0;
   }
 }
 
-/**
- * Node's exit waits for each read or write of a file, also on a blocking socket or a disk that hangs. Only a signal ends
- * the process then, so its exit code is lost.
- *
- * @param hurry Shortens the wait, whether it aborts before or during it.
- */
-export async function exitInTime(exitCode: () => number, hurry: AbortSignal): Promise<never> {
-  const isBusy = (): boolean =>
-    process.getActiveResourcesInfo().some((kind) => kind.startsWith('FSReq'));
-  let untilMs = performance.now() + processLimits.slowFileMs;
-  while (isBusy() && performance.now() < untilMs) {
-    if (hurry.aborted) untilMs = Math.min(untilMs, performance.now() + processLimits.stuckFileMs);
-    await pause(1);
-  }
-  // This listener is the last, so the others still run.
-  if (isBusy()) process.once('exit', () => process.kill(process.pid, 'SIGKILL'));
-  return process.exit(exitCode());
+/** How many reads and writes of files are running. */
+function fileRequests(): number {
+  return process.getActiveResourcesInfo().filter((kind) => kind.startsWith('FSReq')).length;
 }
 
 /**

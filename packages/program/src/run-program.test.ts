@@ -376,6 +376,17 @@ describe('when a read of a file is still running at its end', { concurrency: tru
   }
 });
 
+test('without a signal a stalled reader of the log is not awaited as long as a disk', async (t) => {
+  // A stream without a listener stops reading when its buffer is full.
+  const child = spawn(process.execPath, [script, '--mode', 'flood-and-fail'], { env: {} });
+  t.after(() => {
+    child.kill('SIGKILL');
+    child.stdout.destroy();
+  });
+  await eventually('the exit', () => (child.exitCode ?? child.signalCode) !== null);
+  assert.equal(child.signalCode, 'SIGKILL');
+});
+
 test('a process escapes invisible characters in whatever its command prints', async () => {
   const sample = await runSample('--mode', 'return', '--note', 'a\u202eb\x9b');
   assert.equal(await event(sample, 'note'), 'a\\u202eb\\u009b');

@@ -19,7 +19,7 @@ import { silentLogger } from './log/log-levels.ts';
 import { monotonicNowMs } from './clock.ts';
 import { describeError, exitCodeOf, exitCodes, ProcessError } from './process-error.ts';
 import type { ExitCode } from './process-error.ts';
-import { exitInTime, ProcessOutput } from './process-output.ts';
+import { ProcessOutput } from './process-output.ts';
 import { ProcessScope } from './process-scope.ts';
 import { claimUnit } from './systemd.ts';
 import type { Unit } from './systemd.ts';
@@ -77,7 +77,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     const timeout = pause(processLimits.secondSignalTimeoutMs);
     await Promise.race([second.act?.().catch(() => undefined), timeout]);
     await output.flush(stopping.signal, hurry.signal);
-    await exitInTime(() => exitCode, hurry.signal);
+    await output.exitInTime(() => exitCode, hurry.signal);
   });
   // The reader of the output is gone, as in `… | head`. Errors of standard error cannot be reported anywhere.
   process.stdout.on('error', (error) => {
@@ -119,7 +119,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
     return exitCodeOf(error);
   });
   await output.flush(stopping.signal, hurry.signal);
-  return exitInTime(
+  return output.exitInTime(
     () => second.exitCode ?? (crashes.length > 0 ? exitCodes.failed : exitCode),
     hurry.signal,
   );

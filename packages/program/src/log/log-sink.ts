@@ -5,7 +5,7 @@
  * a named pipe can get another reader. Pino's own destination is not used, because its exit hook
  * writes to a broken or full pipe for ever.
  */
-import { write, writeSync } from 'node:fs';
+import { fstatSync, write, writeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { processLimits } from '../limits.ts';
 import { isJournal, levelOf, withPriority } from './journal.ts';
@@ -23,6 +23,8 @@ export interface LogDestination {
 }
 
 export interface OpenLog extends LogDestination {
+  /** Whether a write is running that waits for a reader, and not for a disk. */
+  readonly isWritingToReader: boolean;
   /** Waits until all lines are written, however long that takes. */
   drained(): Promise<void>;
 }
@@ -47,11 +49,13 @@ class LogSink implements OpenLog {
   readonly isTerminal: boolean;
   readonly #descriptor: number;
   readonly #isJournal: boolean;
+  readonly #isFile: boolean;
   #lines: string[] = [];
   /** Bytes of the waiting lines, and of the chunk that is being written. */
   #pendingBytes = 0;
   readonly #droppedLines = { slow: 0, failed: 0 };
   #isMidLine = false;
+  #isWriting = false;
   /** Whether a flush has timed out. */
   #isAbandoned = false;
   #draining: Promise<void> | undefined;
@@ -60,6 +64,11 @@ class LogSink implements OpenLog {
     this.#descriptor = descriptor;
     this.isTerminal = isatty(descriptor);
     this.#isJournal = isJournal(descriptor);
+    this.#isFile = isFile(descriptor);
+  }
+
+  get isWritingToReader(): boolean {
+    return this.#isWriting && !this.#isFile;
   }
 
   write(text: string, level?: string): void {
@@ -138,7 +147,9 @@ class LogSink implements OpenLog {
     const start = this.#isMidLine ? Buffer.of(lineBreak) : undefined;
     let rest = start === undefined ? chunk : Buffer.concat([start, chunk]);
     while (rest.length > 0 && !this.#isAbandoned) {
+      this.#isWriting = true;
       const result = await writeOnce(this.#descriptor, rest);
+      this.#isWriting = false;
       if (result === 'failed') break;
       if (result === 'busy') {
         await pause(processLimits.logRetryMs);
@@ -162,6 +173,15 @@ class LogSink implements OpenLog {
       const rest = await this.#writeChunk(Buffer.from(this.#marked(`${JSON.stringify(line)}\n`)));
       if (rest.length === 0) this.#droppedLines[cause] -= droppedLines;
     }
+  }
+}
+
+function isFile(descriptor: number): boolean {
+  try {
+    return fstatSync(descriptor).isFile();
+  } catch {
+    // The descriptor is closed, so its writes fail at once.
+    return false;
   }
 }
 
