@@ -268,7 +268,7 @@ test('P6.1: a pass over all histories is answered every 30 s, and a flood is bou
     [reads, answers] = [0, 0];
     read(limits.electionsMax);
     await world.run(50);
-    assert.equal(reads, 64);
+    assert.equal(reads, 200);
     await world.run(1_950);
     assert.equal(answers, limits.electionsMax);
     await world.run(28_000);

@@ -24,7 +24,7 @@ export const lists = [
       ['P6.1', 'each reader of a history reads etcd', 'known !== undefined', 'false'],
       ['P6.1', 'reads of many histories are not limited', 'perSecond: 35', 'perSecond: 350'],
       ['P6.1', 'a pass over all histories waits', 'burst: limits.electionsMax', 'burst: 200'],
-      ['P6.1', 'all histories are read at once', 'atOnceMax = 64', 'atOnceMax = 2_000'],
+      ['P6.1', 'all histories are read at once', 'atOnceMax = 200', 'atOnceMax = 2_000'],
     ],
   },
   {

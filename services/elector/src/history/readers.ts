@@ -11,7 +11,7 @@ const reuseMs = 250;
 /** A dashboard may read all elections at once, and again every 30 s. Each read is three requests to etcd. */
 const reads = { burst: limits.electionsMax, perSecond: 35 };
 /** The renewals of the lease share this process and its connection to etcd, and must not wait behind a whole burst. */
-const atOnceMax = 64;
+const atOnceMax = 200;
 /** The budget serves a full queue in this time. A read that has waited longer would only delay those of others. */
 const waitMsMax = 30_000;
 
