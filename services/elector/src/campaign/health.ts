@@ -4,13 +4,14 @@
  * service has to pass several checks, so that a flapping service does not move the leadership each
  * time.
  *
- * The service counts as hanging only if each of those checks ran into its time limit. Callers then
- * stop waiting for its answers (P5.8). A refusal, a reset or an error is no hang, because a service
+ * The service counts as hanging only if each of those checks ran into its time limit, or if a check
+ * gave up at a limit of its own, which is a failure at once. Callers then stop
+ * waiting for its answers (P5.8). A refusal, a reset or an error is no hang, because a service
  * that drains fails its checks in those ways while it still answers the requests that it has.
  *
  * Rule K1: `herald elector` leads only while its service passes its health check.
  */
-import { isInstance } from '@herald/core';
+import { isInstance, tryRead } from '@herald/core';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
@@ -86,9 +87,10 @@ export async function* healthOf(
       if (answers >= answersNeeded) isFit = true;
     } else {
       const { detail, kind, what } = found;
-      problem = new CheckError(`the health check ${what}`, detail, timeouts >= silencesMax);
+      const isHang = kind === 'own-timeout' || timeouts >= silencesMax;
+      problem = new CheckError(`the health check ${what}`, detail, isHang);
       [answers, silences] = [0, silences + 1];
-      if (kind === 'failure' || silences >= silencesMax) isFit = false;
+      if (kind === 'failure' || kind === 'own-timeout' || silences >= silencesMax) isFit = false;
     }
     if (isFit) {
       answersNeeded = answersToReturn;
@@ -102,7 +104,7 @@ export async function* healthOf(
 }
 
 interface FailedCheck {
-  readonly kind: 'failure' | 'inconclusive' | 'timeout';
+  readonly kind: 'failure' | 'inconclusive' | 'own-timeout' | 'timeout';
   /** Continues "the health check ". */
   readonly what: string;
   readonly detail: string;
@@ -123,8 +125,17 @@ async function ask(
     if (answer === undefined) return finding('timeout', `took longer than ${timeoutMs} ms`);
     return answer ? undefined : finding('failure', 'returned false');
   } catch (error) {
-    const kind = isInstance(error, NoAnswer) ? 'inconclusive' : 'failure';
     const trouble = describeTrouble(error);
-    return finding(signal.aborted ? 'timeout' : kind, `failed: ${trouble}`, trouble);
+    return finding(signal.aborted ? 'timeout' : kindOf(error), `failed: ${trouble}`, trouble);
   }
+}
+
+function kindOf(error: unknown): FailedCheck['kind'] {
+  if (isInstance(error, NoAnswer)) return 'inconclusive';
+  // `fetch` throws the reason of `AbortSignal.timeout`, and `node:http` gives it as the cause.
+  const isTimeout = tryRead(() => {
+    const { name, cause } = error as Error;
+    return name === 'TimeoutError' || (cause as Error | undefined)?.name === 'TimeoutError';
+  });
+  return isTimeout === true ? 'own-timeout' : 'failure';
 }

@@ -1,7 +1,7 @@
 /** An elector beside a real service that dies, hangs, reports a failure, and comes back. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, get } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { createServer as createTcpServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
@@ -144,7 +144,7 @@ test('late answers over HTTP make a service unhealthy only if there are three in
   assert.match(String((await health.next()).value), /took longer than 1000 ms/);
 });
 
-describe('P5.8: a service hangs only if three checks in a row time out', () => {
+describe('P5.8: a service hangs only if its checks time out', () => {
   type Step = 'passes' | 'late' | 'reset' | 'refused' | '503';
   const overHttp: readonly (readonly [readonly Step[], boolean])[] = [
     [['late', 'late', 'late'], true],
@@ -195,6 +195,24 @@ describe('P5.8: a service hangs only if three checks in a row time out', () => {
       }
       assert.ok(problem !== undefined);
       assert.equal(CheckError.isHang(problem), isHang);
+    });
+  }
+
+  for (const [name, wait] of [
+    ['fetch', (url: string, signal: AbortSignal) => fetch(url, { signal })],
+    ['node:http', (url: string, signal: AbortSignal) => once(get(url, { signal }), 'response')],
+  ] as const) {
+    test(`a function whose own limit ends ${name} fails at once, as a hang`, async () => {
+      await using service = new Service(() => undefined);
+      await service.start();
+      let isLate = false;
+      const checks = checksOf(async () => {
+        if (isLate) await wait(service.url, AbortSignal.timeout(10));
+        return true;
+      });
+      assert.equal(await checks.next(), undefined);
+      isLate = true;
+      assert.ok(CheckError.isHang(await checks.next()));
     });
   }
 
