@@ -9,6 +9,12 @@ import { resolve } from 'node:path';
 const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** Linux reads at most this much of a script's first line. */
 const firstLineBytesMax = 256;
+/**
+ * `#!/usr/bin/env NAME` and `#!/usr/bin/env -S NAME …`. Every other line passes, because options and
+ * assignments can change the search, and systems differ in how they split several words.
+ */
+const throughEnv =
+  /^#![ \t]*(?:\/usr)?\/bin\/env[ \t]+(?:(\w[\w.+-]*\r?)[ \t]*\n|-S[ \t]*(\w[\w.+-]*)[ \t\n])/;
 
 export interface ProgramProblem {
   readonly message: string;
@@ -28,13 +34,8 @@ export async function programProblem(
 ): Promise<ProgramProblem | undefined> {
   const file = await findProgram(name, env);
   if (file !== undefined) {
-    const interpreter = await interpreterOf(file);
-    if (interpreter === undefined || (await exists(interpreter))) return undefined;
-    const fix = interpreter.endsWith('\r')
-      ? 'save it with Unix line ends'
-      : 'correct its first line';
-    const message = `${name} needs ${JSON.stringify(interpreter)}, which does not exist; ${fix}`;
-    return { message, exitCode: 127 };
+    const lack = await interpreterProblem(await startOf(file), env);
+    return lack === undefined ? undefined : { message: `${name} needs ${lack}`, exitCode: 127 };
   }
   const found = name === '' ? undefined : await firstThat(exists, placesOf(name, env));
   if (found !== undefined) {
@@ -44,6 +45,25 @@ export async function programProblem(
     ? `${resolve(name)} does not exist`
     : `${JSON.stringify(name)} is not found in ${env['PATH'] ?? defaultPath}; give its full path`;
   return { message, exitCode: 127 };
+}
+
+async function interpreterProblem(
+  start: string,
+  env: NodeJS.ProcessEnv,
+): Promise<string | undefined> {
+  const describe = (name: string, lack: string, fix: string): string =>
+    `${JSON.stringify(name)}, which ${lack}; ${name.endsWith('\r') ? 'save it with Unix line ends' : fix}`;
+  const path = /^#![ \t]*([^ \t\n]+)/.exec(start)?.[1];
+  if (path === undefined) return undefined;
+  if (!(await exists(path))) return describe(path, 'does not exist', 'correct its first line');
+  const [, alone, split] = throughEnv.exec(start) ?? [];
+  const name = alone ?? split;
+  if (name === undefined || (await findProgram(name, env)) !== undefined) return undefined;
+  return describe(
+    name,
+    `is not found in ${env['PATH'] ?? defaultPath}`,
+    'install it, or add its folder to PATH',
+  );
 }
 
 function placesOf(
@@ -77,12 +97,12 @@ async function isExecutable(file: string): Promise<boolean> {
   }
 }
 
-async function interpreterOf(file: string): Promise<string | undefined> {
+async function startOf(file: string): Promise<string> {
   try {
     await using handle = await open(file, 'r');
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(firstLineBytesMax));
-    return /^#![ \t]*([^ \t\n]+)/.exec(buffer.toString('utf8', 0, bytesRead))?.[1];
+    return buffer.toString('utf8', 0, bytesRead);
   } catch {
-    return undefined; // a program can be executable without being readable
+    return ''; // a program can be executable without being readable
   }
 }

@@ -52,6 +52,34 @@ describe('before a command starts', async () => {
     assert.match(await problemOf(fileWith('dos', '#!/bin/sh\r\n')), /^127 .*Unix line ends/);
   });
 
+  test('an interpreter that env would not find is detected, and an unclear first line passes', async () => {
+    const problemOf = async (line: string): Promise<string | undefined> => {
+      const script = fileWith('through-env', `#!${line}\nexit 0\n`);
+      const problem = await programProblem(script, { PATH: folder });
+      return problem && `${problem.exitCode} ${problem.message}`;
+    };
+    fileWith('present', '');
+    for (const words of ['absent', ' absent ', '-S absent --flag'])
+      assert.match(
+        (await problemOf(`/usr/bin/env ${words}`)) ?? '',
+        /^127 .*needs "absent", which is not found in .*PATH$/,
+      );
+    assert.match((await problemOf('/usr/bin/env present\r')) ?? '', /^127 .*Unix line ends/);
+    const passing = [
+      'present',
+      '-S present --flag',
+      '',
+      'absent --flag',
+      '-S PATH=/opt absent',
+      '-S -P /opt absent',
+      '-i absent',
+      '-S ${HOME}/absent',
+      `${' '.repeat(5_000)}absent`,
+    ];
+    for (const words of passing)
+      assert.equal(await problemOf(`/usr/bin/env ${words}`), undefined, words);
+  });
+
   test('the check of a program lets the event loop run while it waits for the disk', async () => {
     const order: string[] = [];
     setImmediate(() => order.push('loop'));
