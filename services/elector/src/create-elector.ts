@@ -23,6 +23,7 @@ import { whyNoGuardian } from './last-will/index.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import { checkedEtcdTls, openElectorCredentials } from './options/credentials.ts';
+import { warnOfWeakEtcd } from './options/etcd-protection.ts';
 import { ElectorServices } from './service.ts';
 import { takeEtcd, takeSettings } from './options/settings.ts';
 import type { ElectorExtras, ElectorSettings, GivenOptions } from './options/settings.ts';
@@ -69,6 +70,8 @@ export async function startElector(
       listen,
       metrics: registry,
     } = checked(() => takeSettings(options, identity, warn));
+    // A command has refused such options.
+    if (extras.keyFiles === undefined) warnOfWeakEtcd(options, warn);
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     warnOfStateFolder(options, warn);

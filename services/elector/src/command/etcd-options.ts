@@ -3,7 +3,6 @@ import {
   defineOptions,
   etcdTlsOptions,
   httpEndpoint,
-  isLoopback,
   keyPathsOf,
   listOf,
   parsedBy,
@@ -13,6 +12,7 @@ import type { KeyOptions, OptionProblem, ParsedOptions } from '@herald/program';
 import { commonOptionsHeading } from '@herald/gossip-node/command';
 import { parsePrefix } from '../campaign/candidate.ts';
 import { defaults } from '../config.ts';
+import { plainEndpoints } from '../options/etcd-protection.ts';
 
 export const etcdOptions = defineOptions({
   etcd: {
@@ -75,17 +75,15 @@ export function etcdProblems(options: EtcdCommandOptions): readonly OptionProble
     etcdUsername !== undefined,
     etcdPasswordFile !== undefined,
   );
-  const plain = etcd.filter((url) => url.startsWith('http://'));
-  const usesTls =
-    plain.length < etcd.length || options.etcdCa !== undefined || options.etcdCert !== undefined;
-  if (usesTls && plain.length > 0) {
-    const message = `must all begin with https:// if one does or --etcd-ca is given; got ${plain.join(', ')}`;
+  const hasCertificates = options.etcdCa !== undefined || options.etcdCert !== undefined;
+  const { besideTls, remote } = plainEndpoints({ endpoints: etcd, hasCertificates, insecure });
+  if (besideTls.length > 0) {
+    const message = `must all begin with https:// if one does or --etcd-ca is given; got ${besideTls.join(', ')}`;
     problems.push({ field: '--etcd', message });
   }
-  const away = plain.filter((url) => !isLoopback(url.slice('http://'.length)));
-  if (!insecure && away.length > 0) {
+  if (remote.length > 0) {
     const ca = etcdCa === undefined ? '' : ` (its certificate will be checked against ${etcdCa})`;
-    const message = `must begin with https:// unless it is on this machine${ca}; got ${away.join(', ')}`;
+    const message = `must begin with https:// unless it is on this machine${ca}; got ${remote.join(', ')}`;
     problems.push({ field: '--etcd', message });
   }
   return problems;

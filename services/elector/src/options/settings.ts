@@ -1,6 +1,6 @@
 /**
  * Validates an elector's options, and fills in the defaults. Both the library and the commands use
- * this, so they accept and refuse the same values.
+ * this, so they accept and refuse the same values. `etcd-protection.ts` has the exceptions.
  */
 import { harmlessLogger, optionCheck } from '@herald/wire';
 import {
