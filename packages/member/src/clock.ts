@@ -71,8 +71,18 @@ const machine: ClockSources = {
   // eslint-disable-next-line no-restricted-properties -- a hint, never compared with another machine's
   wallMs: () => Date.now(),
   bootMs: () => uptime() * 1_000,
-  bootStepMs: existsSync('/proc/uptime') ? fineStepMs : coarseStepMs,
+  bootStepMs: hasFineUptime() ? fineStepMs : coarseStepMs,
 };
+
+function hasFineUptime(): boolean {
+  try {
+    return existsSync('/proc/uptime');
+  } catch {
+    // Node's permission model hides the file from this code, but not from libuv. A fraction proves
+    // that libuv reads it.
+    return !Number.isInteger(uptime());
+  }
+}
 
 /** A monotonic clock that does not stop while the machine is suspended. */
 export class SuspendAwareClock implements LeaseClock {
