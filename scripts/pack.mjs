@@ -8,6 +8,9 @@
  * The program is bundled with all its libraries. Node takes longer to find and link a module than to run it. Refused: a
  * single executable, minifying, compile caches: none is faster.
  *
+ * `herald` sets `preferUnplugged`, so that Yarn does not keep it in a zip archive. The program's guardian and
+ * `herald-init` are started by their paths, without Yarn's loader.
+ *
  * The library installs only gRPC, and has `etcd3` and the others built in. An installed `etcd3` can get a different
  * grpc-js from Herald's. Refused: installing them, although their fixes would then need no release of Herald.
  *
