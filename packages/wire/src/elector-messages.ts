@@ -191,10 +191,14 @@ const electionStatus = sparse(
 );
 export type ElectionStatus = ValueOf<typeof electionStatus>;
 
-export const statusResponse = message({
-  electorId: nodeId,
-  elections: listOf(electionStatus, limits.electionsMax),
-});
+export const statusResponse = sparse(
+  message({
+    electorId: nodeId,
+    elections: listOf(electionStatus, limits.electionsMax),
+    /** Why this elector has no last will although it should have one; `undefined` if nothing shows that. */
+    noLastWillBecause: optional(detail, ''),
+  }),
+);
 export type StatusResponse = ValueOf<typeof statusResponse>;
 
 export const stepDownRequest = sparse(

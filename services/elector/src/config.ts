@@ -151,6 +151,8 @@ export const pace = {
    */
   guardianBackoff: { baseMs: 50, capMs: 60_000 },
   guardianProvenMs: 5_000,
+  /** If failures leave a process without a guardian for longer than this, it is more than a restart. */
+  guardianGapMsMax: 5_000,
   /**
    * How often a leader checks for a candidate with a higher priority. This needs no call, because
    * the candidates are cached.

@@ -19,7 +19,6 @@ import { closeOnSignal } from './hand-over/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';
-import { whyNoGuardian } from './last-will/index.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import { checkedEtcdTls, openElectorCredentials } from './options/credentials.ts';
@@ -66,7 +65,6 @@ export async function startElector(
     const { warn = warnerOf(options) } = extras;
     const {
       handleSignals,
-      lastWill,
       listen,
       metrics: registry,
     } = checked(() => takeSettings(options, identity, warn));
@@ -75,10 +73,10 @@ export async function startElector(
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     warnOfStateFolder(options, warn);
-    if (lastWill) warnOfNoGuardian(options, warn);
+    const onNoLastWill = warnerOfNoLastWill(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => credentials.etcd) };
     const meter = registry && new ElectorMeter();
-    const allExtras = { ...extras, warn, ...(meter && { meter }) };
+    const allExtras = { ...extras, onNoLastWill, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
       // Compute the settings again, because the default id and the address depend on the port. The
       // first computation has already logged any warnings.
@@ -133,9 +131,10 @@ function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
 }
 
 /** If there is a logger, the last will logs the problem instead. */
-function warnOfNoGuardian({ logger }: GivenOptions, warn: Warn): void {
-  const obstacle = logger ? undefined : whyNoGuardian();
-  if (obstacle !== undefined) warn('lastWill', `there is no last will, because ${obstacle}`);
+function warnerOfNoLastWill({ logger }: GivenOptions, warn: Warn): (reason: string) => void {
+  return (reason) => {
+    if (!logger) warn('lastWill', `there is no last will, because ${reason}`);
+  };
 }
 
 export function warnerOf({ logger }: GivenOptions): Warn {

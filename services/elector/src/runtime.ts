@@ -183,6 +183,7 @@ export async function startRuntime(
         ttlMs: ttlSeconds * 1_000,
         random,
         logger,
+        onLack: extras.onNoLastWill,
       })
     : undefined;
   let hasWarnedOfUser = false;

@@ -116,6 +116,8 @@ export interface ElectorState {
   readonly silence: string | undefined;
   /** The id of another elector that answered at this address. One of the two advertises an address that is not its own. */
   readonly answeredBy: string | undefined;
+  /** Why the elector has no last will although it should have one. An earlier build never reports that. */
+  readonly noLastWillBecause?: string | undefined;
   readonly elections: readonly CandidacyState[];
 }
 
@@ -249,7 +251,7 @@ function silent(state: Omit<ElectorState, 'elections'>): ElectorAnswer {
 
 export function electorState(
   address: string,
-  { electorId, elections }: StatusResponse,
+  { electorId, elections, noLastWillBecause }: StatusResponse,
   only?: string,
 ): ElectorState {
   const chosen = elections.filter(({ election }) => only === undefined || election === only);
@@ -258,6 +260,7 @@ export function electorState(
     address,
     silence: undefined,
     answeredBy: undefined,
+    noLastWillBecause,
     elections: chosen.map(
       ({ candidates, checksPortOnly, election, handOver, idleBecause, place, state, trouble }) => ({
         election,

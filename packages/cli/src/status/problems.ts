@@ -51,6 +51,7 @@ export function notesOf(state: ClusterState, nowMs = new Date().getTime()): read
     ...narrowingOf(state),
     ...idleLeadersOf(state),
     ...handOversOf(state),
+    ...missingWillsOf(state),
     ...laxChecksOf(state),
     ...expiringCertificates(state, nowMs),
   ];
@@ -89,6 +90,15 @@ function laxChecksOf(state: ClusterState): readonly string[] {
     `${idsOf(lax)}: a service that hangs keeps the leadership, since only its port is checked; ` +
       'to check more: --check http://HOST:PORT/PATH',
   ];
+}
+
+function missingWillsOf({ electors }: ClusterState): readonly string[] {
+  return electors.flatMap(({ electorId, noLastWillBecause }) =>
+    noLastWillBecause === undefined
+      ? []
+      : `${electorId} has no last will (${noLastWillBecause}); if it is killed, a successor has to ` +
+        "wait for its lease, and a command of herald run keeps running beside the successor's",
+  );
 }
 
 interface ElectorCandidacy extends CandidacyState {

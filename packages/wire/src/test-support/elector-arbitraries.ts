@@ -119,6 +119,7 @@ const electionStatus = plain({
 export const statusResponse = plain({
   electorId: nodeId,
   elections: fc.array(electionStatus, { maxLength: 3 }),
+  noLastWillBecause: optional(fc.constant('it needs the main thread')),
 });
 
 export const stepDownRequest = plain({

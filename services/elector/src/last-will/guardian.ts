@@ -14,6 +14,7 @@
  * A guardian watches a pipe and its parent (P1.8). A closed pipe alone does not prove a crash, because a live process
  * can close one. Refused: process ids: they are reused.
  */
+import { writeSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { atDeadline, overdueMs } from './deadline.ts';
 import type { LeasedGroup, Will } from './last-will.ts';
@@ -28,6 +29,13 @@ const pollMs = 2;
 // A service manager sends its signals to all processes of a service. The guardian must outlive the
 // leader.
 for (const signal of ['SIGHUP', 'SIGINT', 'SIGTERM'] as const) process.on(signal, () => undefined);
+
+try {
+  // Tells the parent that this process has started up.
+  writeSync(1, '\n');
+} catch {
+  // The parent has died already, and its will is in the pipe.
+}
 
 let will: Will | undefined;
 let endWait = (): void => undefined;

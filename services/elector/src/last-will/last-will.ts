@@ -9,7 +9,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Writable } from 'node:stream';
+import type { Readable, Writable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import { Backoff } from '@herald/core';
 import type { Random } from '@herald/core';
@@ -77,7 +77,21 @@ export interface LastWillOptions {
   readonly ttlMs: number;
   readonly random: Random;
   readonly logger: Logger;
+  /** Called once, when `lack` is first set. The log has the reason by then. */
+  readonly onLack?: ((reason: string) => void) | undefined;
 }
+
+const risk =
+  'if this process is killed, the successor has to wait for the lease to end, and a command of ' +
+  'herald run or herald once keeps running, so two can run at once';
+
+const notPermitted =
+  "Node's permission model forbids its guardian process: start Node with --allow-child-process";
+
+const notStarted = (error: unknown): string =>
+  `its guardian could not be started: ${describeTrouble(error)}`;
+
+type Pipe<Stream> = Stream & { unref?: () => void };
 
 export class LastWill implements AsyncDisposable {
   readonly #options: LastWillOptions;
@@ -89,6 +103,10 @@ export class LastWill implements AsyncDisposable {
   #guardian: ChildProcess | undefined;
   #startedAtMs = 0;
   #restart: NodeJS.Timeout | undefined;
+  /** Since when no guardian has been ready; undefined while one is. */
+  #gapSinceMs: number | undefined = monotonicNowMs();
+  #lack: string | undefined;
+  #hasLacked = false;
   #hasWarned = false;
   #isClosed = false;
 
@@ -97,7 +115,12 @@ export class LastWill implements AsyncDisposable {
     this.#backoff = new Backoff({ ...pace.guardianBackoff, random: options.random });
     const obstacle = whyNoGuardian();
     if (obstacle === undefined) this.#start();
-    else this.#warn(obstacle);
+    else this.#reportLack(obstacle);
+  }
+
+  /** Why no guardian can be had. Undefined if there is one, or if one is only starting or restarting. */
+  get lack(): string | undefined {
+    return this.#lack;
   }
 
   /**
@@ -167,22 +190,33 @@ export class LastWill implements AsyncDisposable {
         detached: true,
         // The guardian must not load the modules that NODE_OPTIONS preloads into this process.
         env: { ...process.env, ...guardianLaunch.env, NODE_OPTIONS: '' },
-        stdio: ['pipe', 'ignore', 'ignore'],
+        stdio: ['pipe', 'pipe', 'ignore'],
       });
       this.#guardian = guardian;
       guardian.once('error', (error) => {
-        this.#lost(guardian, describeTrouble(error));
+        this.#lost(guardian, notStarted(error));
       });
       guardian.once('exit', (code, signal) => {
         this.#lost(guardian, `its guardian ended: ${signal ?? `exit code ${String(code)}`}`);
       });
-      const pipe: Writable & { unref?: () => void } = guardian.stdin;
+      const pipe: Pipe<Writable> = guardian.stdin;
       pipe.on('error', () => undefined); // it has ended, and 'exit' says so
-      // Neither the pipe nor the guardian may keep this process running.
+      const ready: Pipe<Readable> = guardian.stdout;
+      ready.on('error', () => undefined);
+      ready.once('data', () => {
+        if (this.#guardian !== guardian) return;
+        this.#gapSinceMs = undefined;
+        this.#lack = undefined;
+      });
+      // Neither the pipes nor the guardian may keep this process running.
+      ready.unref?.();
       pipe.unref?.();
       guardian.unref();
     } catch (error) {
-      this.#lost(undefined, describeTrouble(error));
+      // Permissions never grow, so another attempt is useless.
+      const isDenied = (error as NodeJS.ErrnoException).code === 'ERR_ACCESS_DENIED';
+      if (isDenied) this.#reportLack(notPermitted);
+      else this.#lost(undefined, notStarted(error));
       return;
     }
     this.#sendWill();
@@ -210,18 +244,30 @@ export class LastWill implements AsyncDisposable {
       this.#backoff.reset();
       this.#hasWarned = false;
     }
-    this.#warn(reason);
+    const pauseMs = this.#backoff.nextMs();
     this.#restart = setTimeout(() => {
       this.#start();
-    }, this.#backoff.nextMs());
+    }, pauseMs);
     this.#restart.unref();
+    // The gap is judged only at a failure, so a guardian may take any time to start.
+    this.#gapSinceMs ??= monotonicNowMs();
+    const gapMs = monotonicNowMs() + pauseMs - this.#gapSinceMs;
+    if (gapMs > pace.guardianGapMsMax) this.#reportLack(reason);
+    else this.#warn(reason);
+  }
+
+  #reportLack(reason: string): void {
+    this.#lack = reason;
+    this.#warn(reason);
+    if (this.#hasLacked) return;
+    this.#hasLacked = true;
+    this.#options.onLack?.(reason);
   }
 
   /** Warns only once, however often the start is retried. */
   #warn(reason: string): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    // If this process dies now, its leases have to expire.
-    this.#options.logger.warn({ reason }, 'no last will at present');
+    this.#options.logger.warn({ reason, risk }, 'no last will at present');
   }
 }

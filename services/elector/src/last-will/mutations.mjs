@@ -43,8 +43,8 @@ export const lists = [
       [
         'P1.8',
         'a guardian that was killed is not replaced',
-        'this.#start();\n    }, this.#backoff',
-        '}, this.#backoff',
+        'this.#start();\n    }, pauseMs',
+        '}, pauseMs',
       ],
     ],
   },

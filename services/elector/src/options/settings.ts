@@ -110,6 +110,8 @@ export interface ElectorExtras {
    * warning.
    */
   readonly warn?: Warn;
+  /** See `LastWillOptions.onLack`. */
+  readonly onNoLastWill?: (reason: string) => void;
 }
 
 /**
