@@ -6,6 +6,7 @@ import { before, describe, it } from 'node:test';
 import { createClient } from '@herald/client';
 import { createElector } from '@herald/elector';
 import { CertificateAuthority } from '@herald/certs';
+import { createLogger } from '@herald/program/log';
 import { eventually, patienceMs, startEtcd, temporaryFolder } from '@herald/testbed';
 import { generateKeyPair, keyFileNames, KeyFiles, keyPathsIn, partyPathsIn } from '@herald/wire';
 import type { KeyFile } from '@herald/wire';
@@ -76,6 +77,23 @@ describe('P10: a folder of keys', () => {
     }
     assert.deepEqual(counts, [0, 0, 1, 1]);
     assert.ok(warnings[0]?.startsWith(`the signing key ${pair.keyId} was removed, and is trusted`));
+  });
+
+  it('is refused in the log of an elector that has one', async () => {
+    const { signingKey, trustedKey: trustedKeys } = pair;
+    const material = await materialOf(authority, 'herald://prod/elector/c');
+    const lines: string[] = [];
+    const destination = { write: (line: string) => lines.push(line) };
+    await using etcd = await startEtcd();
+    await using elector = await createElector({
+      keys: await write('c', { ...material, signingKey, trustedKeys }),
+      elections: ['payments'],
+      etcd: etcd.endpoints,
+      listen: '127.0.0.1:0',
+      logger: createLogger({ name: 'test', level: 'warn', destination }),
+    });
+    await write(elector.id, { cert: 'half a file' });
+    await eventually('the line', () => /"keys: .*The previous files stay/.test(lines.join('')));
   });
 
   it('P7: is reloaded when its files match each other, and ignored while they do not', async () => {

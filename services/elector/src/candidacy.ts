@@ -364,11 +364,11 @@ export class Candidacy {
   }
 
   async #keepCheckingHealth(): Promise<void> {
-    const { clock, health } = this.#context;
+    const { clock, health, lapses } = this.#context;
     const service = () => ({ election: this.election, address: this.profile.address });
     const { closing } = this.#campaign;
     const trouble = this.#healthTrouble;
-    for await (const problem of healthOf(health, service, { clock, trouble }, closing)) {
+    for await (const problem of healthOf(health, service, { clock, lapses, trouble }, closing)) {
       this.#campaign.setHealth(problem);
     }
   }

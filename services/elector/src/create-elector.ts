@@ -9,13 +9,13 @@ import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
 import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
-import { addNodeService, harmlessLogger } from '@herald/wire';
+import { addNodeService, harmlessLogger, Lapses } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { onAnyPort, reserveIdForPortZero } from './options/any-port.ts';
 import type { ReservedId } from './options/any-port.ts';
 import { startRuntime } from './runtime.ts';
 import { processClock } from './time/clock.ts';
-import { closeOnSignal } from './hand-over/signals.ts';
+import { closeOnSignal, warnOfWorkerThread } from './hand-over/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
 import { checked, ElectorError, invalidArgument } from './errors.ts';
@@ -47,10 +47,17 @@ export async function startElector(
   extras: ElectorExtras = {},
 ): Promise<Elector> {
   const { access, endpoints } = checked(() => takeEtcd(takeObject(options, 'options').etcd));
+  const { warn = warnerOf(options), lapses = options.logger ? undefined : new Lapses(warn) } =
+    extras;
   // If etcd is reached in plain text, its certificates are unused and need not be valid.
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
-  const etcdTls = usesTls && access.tls !== undefined ? checkedEtcdTls(access.tls) : undefined;
-  const credentials = openElectorCredentials(options, usesTls && etcdTls === undefined);
+  const etcdTls =
+    usesTls && access.tls !== undefined ? checkedEtcdTls(access.tls, { lapses, warn }) : undefined;
+  const credentials = openElectorCredentials(
+    options,
+    usesTls && etcdTls === undefined,
+    options.logger && warn,
+  );
   let release = (): void => undefined;
   let unregister = (): void => undefined;
   let reserved: ReservedId | undefined;
@@ -62,7 +69,6 @@ export async function startElector(
   };
   try {
     const { identity } = credentials.tls ?? {};
-    const { warn = warnerOf(options) } = extras;
     const {
       handleSignals,
       listen,
@@ -72,11 +78,11 @@ export async function startElector(
     if (extras.keyFiles === undefined) warnOfWeakEtcd(options, warn);
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
-    warnOfStateFolder(options, warn);
+    if (lapses) warnOfStateFolder(options, lapses);
     const onNoLastWill = warnerOfNoLastWill(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => credentials.etcd) };
     const meter = registry && new ElectorMeter();
-    const allExtras = { ...extras, onNoLastWill, warn, ...(meter && { meter }) };
+    const allExtras = { ...extras, lapses, onNoLastWill, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
       // Compute the settings again, because the default id and the address depend on the port. The
       // first computation has already logged any warnings.
@@ -93,6 +99,7 @@ export async function startElector(
     }
     followOwnAddress(options.advertise, asMovable(elector));
     if (handleSignals) {
+      warnOfWorkerThread(warn);
       release = closeOnSignal({ stop: () => elector.stop(), hurry: () => elector.hurry(), warn });
     }
     return elector;
@@ -125,9 +132,10 @@ function asMovable({ elections, member }: Elector): MovableMember {
  * An unusable state folder is only a warning, because an elector leads even if its disk fails. If
  * there is a logger, the first write logs the problem instead.
  */
-function warnOfStateFolder({ logger, state }: GivenOptions, warn: Warn): void {
-  const problem = state === undefined || logger ? undefined : whyNotWritable(state, true);
-  if (problem !== undefined) warn('state', `${problem}, so a restarted elector remembers nothing`);
+function warnOfStateFolder({ state }: GivenOptions, lapses: Lapses): void {
+  const problem = state === undefined ? undefined : whyNotWritable(state, true);
+  if (problem !== undefined)
+    lapses.report('state', `${problem}, so a restarted elector remembers nothing`);
 }
 
 /** If there is a logger, the last will logs the problem instead. */

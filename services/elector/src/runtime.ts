@@ -172,7 +172,7 @@ export async function startRuntime(
 ): Promise<ElectorRuntime> {
   const { cluster, elections, id, join, logger, prefix, ttlSeconds } = settings;
   const { endpoints, waitMs } = settings.etcd;
-  const { clock = processClock, meter = noMeter, random = Math.random } = extras;
+  const { clock = processClock, lapses, meter = noMeter, random = Math.random } = extras;
   const { signal = new AbortController().signal } = settings;
 
   const lastWill = settings.lastWill
@@ -198,7 +198,9 @@ export async function startRuntime(
     onUserUnneeded: () => {
       if (hasWarnedOfUser) return;
       hasWarnedOfUser = true;
-      logger.warn('etcd has authentication switched off, so anybody who reaches it can lead');
+      const text = 'etcd has authentication switched off, so anybody who reaches it can lead';
+      logger.warn(text);
+      lapses?.report('etcd.user', text);
     },
     clusterId: () => lineageTracker.clusterId,
     onCall: (connection, outcome) => {
@@ -212,6 +214,7 @@ export async function startRuntime(
     elections: [...elections.keys()],
     etcd,
     id,
+    lapses,
     logger,
     stateFolder: settings.state,
     stateWaitMs: extras.stateWaitMs,
@@ -239,6 +242,7 @@ export async function startRuntime(
     clusterPath,
     etcd,
     gossip,
+    lapses,
     lineageTracker,
     logger,
     meter,

@@ -11,7 +11,7 @@ import type { RecordSigner } from '../signing/record-signer.ts';
 import { createTrustSet, TrustSet } from '../signing/trust-set.ts';
 import type { RecordCheck } from '../signing/trust-set.ts';
 import { checkSigningKey, KeyFiles } from './key-files.ts';
-import type { Credentials } from './key-files.ts';
+import type { Credentials, KeyFilesOptions } from './key-files.ts';
 import { keyPathsIn, partyPathsIn } from './key-folder.ts';
 import { TlsKeeper } from './tls-keeper.ts';
 import type { TlsMaterial } from './tls-material.ts';
@@ -37,6 +37,8 @@ export interface Needs {
    * even if they are invalid.
    */
   readonly etcd?: boolean;
+  /** Where the reloads of a folder are reported. */
+  readonly reporting?: KeyFilesOptions | undefined;
 }
 
 const plainText = { tls: undefined, trust: undefined, signer: undefined };
@@ -107,10 +109,13 @@ function takeKey<Made>(
 function openFolder(folder: string, needs: Needs): KeyFiles {
   const paths = keyPathsIn(folder);
   const { etcdCa: ca, etcdCert: cert, etcdKey: key } = paths;
-  return new KeyFiles({
-    party: partyPathsIn(paths, folder, needs.keys.includes('signingKey')),
-    etcd: needs.etcd === true ? { ca, cert, key } : undefined,
-  });
+  return new KeyFiles(
+    {
+      party: partyPathsIn(paths, folder, needs.keys.includes('signingKey')),
+      etcd: needs.etcd === true ? { ca, cert, key } : undefined,
+    },
+    needs.reporting,
+  );
 }
 
 function refuseBeside(field: string, given: readonly string[]): void {

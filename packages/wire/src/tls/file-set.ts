@@ -45,6 +45,11 @@ export class FileSet<Name extends string, Opened> {
     return this.#opened;
   }
 
+  /** Why the last reload rejected the files; empty if it did not. */
+  get refusal(): string {
+    return this.#refusal;
+  }
+
   /** Reads the files again. Never throws. */
   reload(): void {
     const { paths, report } = this.#options;

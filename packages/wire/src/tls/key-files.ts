@@ -5,6 +5,7 @@
  * Rule P7.6: An elector does not sign with a key that it does not trust itself. Unusable key files change nothing.
  */
 import { WireError } from '../errors.ts';
+import { Lapses } from '../lapses.ts';
 import { parseSigningKey, parseTrustedKeys, trustedKeysMax } from '../signing/keys.ts';
 import { RecordSigner } from '../signing/record-signer.ts';
 import { TrustSet } from '../signing/trust-set.ts';
@@ -45,7 +46,7 @@ export interface Credentials extends Disposable {
 }
 
 export interface KeyFilesOptions {
-  /** Default: a process warning for each rejection. */
+  /** Default: a process warning for a rejection that lasts. */
   readonly report?: FileReport | undefined;
   /** Called when a signing key that was removed is trusted again. Default: a process warning. */
   readonly warn?: ((text: string) => void) | undefined;
@@ -57,6 +58,15 @@ export interface KeyFilesOptions {
  * takes hours.
  */
 const reloadIntervalMs = 5_000;
+/**
+ * A poll can catch files in the middle of their replacement, so a process warning needs four
+ * rejections in a row.
+ */
+const patienceInPolls = 3.5;
+/** Shared, because many clients of a process may read the same folder. */
+const lapses = new Lapses((_, text) => {
+  emitWarning(text);
+});
 
 /**
  * The files are polled every few seconds, because a file system watch misses the swap of a symbolic
@@ -73,6 +83,7 @@ export class KeyFiles implements Credentials {
   readonly #warn: (text: string) => void;
   /** Ids of the signing keys that were once trusted and have since been removed. */
   #removedKeyIds: readonly string[] = [];
+  #isDisposed = false;
 
   /**
    * Reads the files and starts polling them. The timer does not keep the process alive.
@@ -81,16 +92,13 @@ export class KeyFiles implements Credentials {
    */
   constructor(
     { party, etcd }: KeySources,
-    {
-      report: tell = warnOfRefusal,
-      warn = emitWarning,
-      intervalMs = reloadIntervalMs,
-    }: KeyFilesOptions = {},
+    { report: tell, warn = emitWarning, intervalMs = reloadIntervalMs }: KeyFilesOptions = {},
   ) {
     this.#warn = warn;
     const report: FileReport = (outcome, text) => {
       this.reloads[outcome]++;
-      tell(outcome, text);
+      if (tell !== undefined) tell(outcome, text);
+      else if (outcome === 'refused') this.#warnIfLasting(text, patienceInPolls * intervalMs);
     };
     if (party !== undefined) {
       this.#party = new FileSet({ paths: party, open: openParty, report });
@@ -127,6 +135,17 @@ export class KeyFiles implements Credentials {
 
   [Symbol.dispose](): void {
     clearInterval(this.#timer);
+    this.#isDisposed = true;
+  }
+
+  /** The same mistake is reported again only after a replacement has succeeded. */
+  #warnIfLasting(text: string, patienceMs: number): void {
+    const isRefused = (files?: { readonly refusal: string }): boolean =>
+      files !== undefined && files.refusal !== '' && text.startsWith(files.refusal);
+    const problem = (): string | undefined =>
+      !this.#isDisposed && [this.#party, this.#etcd].some(isRefused) ? text : undefined;
+    const topic = `${this.reloads.replaced} ${text}`;
+    lapses.reportIfLasting('keys', problem, { topic, patienceMs });
   }
 
   /**
@@ -150,10 +169,6 @@ export class KeyFiles implements Credentials {
 function emitWarning(text: string): void {
   process.emitWarning(text, 'HeraldWarning');
 }
-
-const warnOfRefusal: FileReport = (outcome, text) => {
-  if (outcome === 'refused') emitWarning(text);
-};
 
 /** These objects last as long as the process. A reload replaces their contents. */
 interface Party {

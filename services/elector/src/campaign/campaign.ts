@@ -284,9 +284,9 @@ export class Campaign {
   lead(): void {
     const { ticket } = this;
     if (ticket?.phase !== 'waiting' || ticket === this.#unsavedTicket || !ticket.lead()) return;
-    const { changeLevel = 'info', clock, recorder, stopTimeoutMs } = this.#context;
+    const { changeLevel = 'info', clock, lapses, recorder, stopTimeoutMs } = this.#context;
     const logger = this.#context.logger.child({ election: this.election });
-    this.#lastTerm = new Term(ticket, { clock, logger, stopTimeoutMs });
+    this.#lastTerm = new Term(ticket, { clock, lapses, logger, stopTimeoutMs });
     const formerLeaderId = recorder?.began(this.election, ticket);
     const level = formerLeaderId === undefined ? 'info' : changeLevel;
     this.#log(level, 'leadership started', ticket, { formerLeaderId });

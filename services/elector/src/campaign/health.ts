@@ -12,6 +12,7 @@
  * Rule K1: `herald elector` leads only while its service passes its health check.
  */
 import { isInstance, tryRead } from '@herald/core';
+import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble, ElectorError } from '../errors.ts';
@@ -60,6 +61,12 @@ export class CheckError extends ElectorError {
   }
 }
 
+interface HealthContext {
+  readonly clock: Clock;
+  readonly trouble?: TroubleLog;
+  readonly lapses?: Lapses | undefined;
+}
+
 /**
  * Runs the check repeatedly until `signal` aborts, and records failures.
  *
@@ -68,19 +75,29 @@ export class CheckError extends ElectorError {
 export async function* healthOf(
   check: HealthCheck | undefined,
   service: () => CheckedService,
-  { clock, trouble }: { readonly clock: Clock; readonly trouble?: TroubleLog },
+  { clock, lapses, trouble }: HealthContext,
   signal: AbortSignal,
 ): AsyncGenerator<ElectorError | undefined, void, undefined> {
   const { answersToReturn, intervalMs, silencesMax, timeoutMs } = pace.health;
   let isFit = false;
   let problem: ElectorError | undefined;
   let [answers, answersNeeded, silences, timeouts] = [0, 1, 0, 0];
+  // A check that has answered once works, and its later failures are the service's.
+  let hasAnswered = false;
+  if (check !== undefined) {
+    lapses?.reportIfLasting('health', () =>
+      hasAnswered || signal.aborted || problem === undefined
+        ? undefined
+        : `the check has returned neither true nor false since the start, so this elector does not lead in ${service().election}: ${problem.message}`,
+    );
+  }
   while (check !== undefined && !signal.aborted) {
     const next = clock.sleep(intervalMs, signal);
     // The timeout is not disposed of, so that it also aborts anything that the check has left open.
     const late = clock.timeout(timeoutMs, signal);
     const found = await ask(check, service(), late.signal);
     if (isAborted(signal)) return;
+    hasAnswered ||= found === undefined || found.what === returnedFalse;
     timeouts = found?.kind === 'timeout' ? timeouts + 1 : 0;
     if (found === undefined) {
       [answers, silences] = [answers + 1, 0];
@@ -103,6 +120,8 @@ export async function* healthOf(
   }
 }
 
+const returnedFalse = 'returned false';
+
 interface FailedCheck {
   readonly kind: 'failure' | 'inconclusive' | 'own-timeout' | 'timeout';
   /** Continues "the health check ". */
@@ -122,8 +141,13 @@ async function ask(
   try {
     const answering = Promise.resolve().then(() => check({ ...service, signal }));
     const answer = await untilAborted(answering, signal);
-    if (answer === undefined) return finding('timeout', `took longer than ${timeoutMs} ms`);
-    return answer ? undefined : finding('failure', 'returned false');
+    if (answer === undefined) {
+      return finding(
+        'timeout',
+        signal.aborted ? `took longer than ${timeoutMs} ms` : 'returned nothing',
+      );
+    }
+    return answer ? undefined : finding('failure', returnedFalse);
   } catch (error) {
     const trouble = describeTrouble(error);
     return finding(signal.aborted ? 'timeout' : kindOf(error), `failed: ${trouble}`, trouble);

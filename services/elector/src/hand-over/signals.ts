@@ -7,6 +7,7 @@
  * fails, until the timeout of `close()`.
  */
 import { constants } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
 import type { Warn } from '@herald/core';
 import { monotonicNowMs } from '@herald/program/clock';
 import { processLimits } from '@herald/program/embedding';
@@ -56,6 +57,23 @@ const shared = process as unknown as Record<symbol, typeof register | undefined>
  */
 export function closeOnSignal(elector: Closable): () => void {
   return (shared[sharedKey] ??= register)(elector);
+}
+
+const warnedKey = Symbol.for('herald.warnedOfWorkerThread');
+
+/**
+ * Node delivers signals only to the main thread. The mark is on the thread's `process`, because a
+ * test runner starts many electors in one thread, and may load Herald anew for each file.
+ */
+export function warnOfWorkerThread(warn: Warn): void {
+  if (isMainThread || warnedKey in process) return;
+  Object.assign(process, { [warnedKey]: true });
+  warn(
+    'handleSignals',
+    'a worker thread gets no signals, so SIGTERM ends this elector without a hand-over. The main thread has to pass ' +
+      'the signal on, as a message at which the worker calls elector.close({ graceful: true }). ' +
+      'handleSignals: false silences this warning',
+  );
 }
 
 function register(elector: Closable): () => void {

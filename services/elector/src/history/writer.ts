@@ -22,6 +22,7 @@ import type { ElectionName, NodeId } from '@herald/core';
 import type { LeadershipRecorder, LoopContext } from '../campaign/context.ts';
 import type { Ticket } from '../term/ticket.ts';
 import { describeTrouble, isElectorError } from '../errors.ts';
+import { isPermissionDenied } from '../etcd/etcd-errors.ts';
 import type { EtcdKey, KeyEdit } from '../etcd/etcd.ts';
 import { compareTokens } from '../guard/index.ts';
 import type { Meter } from '../report/meter.ts';
@@ -51,6 +52,7 @@ const timing = {
 };
 /** Even keys of the largest size then fit into one request to etcd, which allows 1.5 MB. */
 const keysPerCallMax = 40;
+const notWritten = 'the history of leaderships is not written';
 const unrecorded: Cause = {
   code: 'unknown',
   detail: 'the leader did not crash, but could not record the cause',
@@ -63,6 +65,7 @@ export interface HistoryWriterOptions extends Pick<
   | 'clusterPath'
   | 'etcd'
   | 'gossip'
+  | 'lapses'
   | 'lineageTracker'
   | 'logger'
   | 'random'
@@ -107,6 +110,8 @@ export class HistoryWriter implements LeadershipRecorder {
   readonly #turns = new Turns();
   readonly #closing = new AbortController();
   #hasWarned = false;
+  /** Why etcd has refused the last write; undefined after any other outcome. */
+  #refusal: string | undefined;
 
   constructor(elections: readonly ElectionName[], options: HistoryWriterOptions) {
     const { gossip } = options;
@@ -209,11 +214,15 @@ export class HistoryWriter implements LeadershipRecorder {
           const overtaken = await this.#writeBatch(batch);
           if (overtaken.length > 0) await this.#writeBatch(overtaken);
         }
+        this.#refusal = undefined;
         return true;
       } catch (error) {
         const isRefused = !isElectorError(error) || error.code === 'ETCD_REFUSED';
-        if (!isRefused) return false;
-        this.#warnOnce(describeTrouble(error));
+        if (!isRefused) {
+          this.#refusal = undefined;
+          return false;
+        }
+        this.#noteRefusal(error);
         const nowMs = this.#options.clock.nowMs();
         for (const [election, notes] of this.#notes) this.#explain(election, notes, [], nowMs);
         return false;
@@ -324,10 +333,24 @@ export class HistoryWriter implements LeadershipRecorder {
     return facts.suspected || facts.reachability === 'unreachable' ? 'crashed' : 'runs';
   }
 
-  #warnOnce(trouble: string): void {
+  /** A refused password can pass by itself, when the new one arrives. A missing permission cannot. */
+  #noteRefusal(error: unknown): void {
+    const isNew = this.#refusal === undefined;
+    this.#refusal = describeTrouble(error);
+    this.#warnOnce(this.#refusal, isPermissionDenied(error));
+    if (!isNew) return;
+    this.#options.lapses?.reportIfLasting('history', () =>
+      this.#refusal === undefined || this.#closing.signal.aborted
+        ? undefined
+        : `${notWritten}: ${this.#refusal}`,
+    );
+  }
+
+  #warnOnce(trouble: string, isLasting = true): void {
+    if (isLasting) this.#options.lapses?.report('history', `${notWritten}: ${trouble}`);
     if (this.#hasWarned) return;
     this.#hasWarned = true;
-    this.#options.logger.warn({ trouble }, 'the history of leaderships is not written');
+    this.#options.logger.warn({ trouble }, notWritten);
   }
 }
 

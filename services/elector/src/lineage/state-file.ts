@@ -22,6 +22,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { NodeId } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
@@ -38,6 +39,7 @@ export interface StateFileOptions {
   readonly id: NodeId;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly lapses?: Lapses | undefined;
   /** Default: the real file system. */
   readonly disk?: StateDisk | undefined;
   /** How long to wait for a write. Default: `pace.stateWaitMs`. */
@@ -48,6 +50,9 @@ export interface StateFileOptions {
 const format = 1;
 /** A read may take this many times as long as a write, because it delays only the start. */
 const readPatience = 10;
+
+/** The disk has not answered in time, but it may only be slow. */
+class SlowDisk extends Error {}
 
 export class StateFile {
   readonly #options: StateFileOptions;
@@ -101,7 +106,7 @@ export class StateFile {
       // A write in progress may hold an older revision, so this loops.
       this.#writing ??= this.#writeNext().finally(() => (this.#writing = undefined));
       const isWritten = await untilAborted(this.#writing, late.signal);
-      if (isWritten === undefined) this.#logFailure(new Error(`no write within ${waitMs} ms`));
+      if (isWritten === undefined) this.#logFailure(new SlowDisk(`no write within ${waitMs} ms`));
       if (isWritten !== true) return;
     }
   }
@@ -132,7 +137,7 @@ export class StateFile {
       reading.then((value) => ({ value })),
       late.signal,
     );
-    if (read === undefined) throw new Error(`no read within ${limitMs} ms`);
+    if (read === undefined) throw new SlowDisk(`no read within ${limitMs} ms`);
     return read.value;
   }
 
@@ -148,14 +153,25 @@ export class StateFile {
     } catch (error) {
       const fields = { path, reason: describeTrouble(error) };
       this.#options.logger.warn(fields, 'ignored a damaged file in the state folder');
+      // A file that was deleted since the listing is not damaged.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
+        const text = `ignored the damaged file ${path} (${fields.reason}), so a restore of etcd before this start can go unnoticed`;
+        this.#options.lapses?.report('state', text, 'damaged state');
+      }
       return undefined;
     }
   }
 
   #logFailure(error: unknown): void {
+    const { folder, lapses } = this.#options;
+    const fields = { folder, reason: describeTrouble(error) };
+    const lapse = `${folder} cannot be used (${fields.reason}), so a restarted elector remembers nothing`;
+    if (!(error instanceof SlowDisk)) lapses?.report('state', lapse);
     if (this.#isTroubled) return;
     this.#isTroubled = true;
-    const fields = { folder: this.#options.folder, reason: describeTrouble(error) };
+    const written = this.#written;
+    const isStuck = (): boolean => this.#written === written && this.#writing !== undefined;
+    lapses?.reportIfLasting('state', () => (isStuck() ? lapse : undefined));
     const text = 'the state folder cannot be used: after a restart this elector remembers nothing';
     this.#options.logger.warn(fields, text);
   }

@@ -27,6 +27,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { compareVersions } from '@herald/core';
 import type { Address, ElectionName, NodeId, Version } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { ElectorError } from '../errors.ts';
 import type { Etcd, EtcdKey, LineageRead, KeyHead } from '../etcd/etcd.ts';
@@ -55,6 +56,7 @@ export interface LineageTrackerOptions {
   readonly stateDisk?: StateDisk | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly lapses?: Lapses | undefined;
 }
 
 interface LineageLoss {
@@ -92,6 +94,7 @@ export class LineageTracker {
       clock,
       clusterPath,
       id,
+      lapses,
       logger,
       stateDisk: disk,
       stateFolder: folder,
@@ -99,7 +102,16 @@ export class LineageTracker {
     } = options;
     this.#options = options;
     if (folder !== undefined) {
-      this.#stateFile = new StateFile({ clock, clusterPath, disk, folder, id, logger, waitMs });
+      this.#stateFile = new StateFile({
+        clock,
+        clusterPath,
+        disk,
+        folder,
+        id,
+        lapses,
+        logger,
+        waitMs,
+      });
     }
     this.markKey = markKey(options.clusterPath);
     this.elections = options.elections;
@@ -410,6 +422,7 @@ export class LineageTracker {
     const text =
       'etcd refuses Status to this user, so a restore under the same flags can go unnoticed';
     this.#options.logger.warn({ remedy }, text);
+    this.#options.lapses?.report('etcd', `${text}; ${remedy}`);
   }
 
   /** @returns false if this elector refuses etcd, and the given history does not end the refusal */

@@ -47,10 +47,14 @@ test('certificates for etcd must be valid at the start, and later the last valid
     code: 'INVALID_ARGUMENT',
     message: /^etcd\.tls\.ca: holds PUBLIC KEY; it must/,
   };
-  assert.throws(() => checkedEtcdTls(() => ({ ca: trustedKey })), refusal);
+  const log: string[] = [];
+  const warn = (field: string, text: string) => log.push(`${field}: ${text}`);
+  assert.throws(() => checkedEtcdTls(() => ({ ca: trustedKey }), { warn }), refusal);
   let given: EtcdTls = {};
-  const tls = checkedEtcdTls(() => given);
+  const tls = checkedEtcdTls(() => given, { warn });
   const before = tls();
   given = { cert: 'half a file', key: signingKey };
   assert.equal(tls(), before);
+  assert.equal(tls(), before);
+  assert.match(log.join('\n'), /^etcd\.tls: cert.* The previous ones stay in use$/);
 });

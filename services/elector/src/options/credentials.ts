@@ -1,7 +1,15 @@
 /** The credentials of an elector: its certificate, its signing key, and the public keys that it trusts. */
 import { isDeepStrictEqual } from 'node:util';
+import type { Warn } from '@herald/core';
 import { checkEtcdMaterial, openCredentials, within } from '@herald/wire';
-import type { Credentials, RecordCheck, RecordSigner, TlsKeeper, TlsMaterial } from '@herald/wire';
+import type {
+  Credentials,
+  Lapses,
+  RecordCheck,
+  RecordSigner,
+  TlsKeeper,
+  TlsMaterial,
+} from '@herald/wire';
 import { checked, describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
 
@@ -33,21 +41,34 @@ export interface ProtectionOptions {
 
 /**
  * @param usesEtcdTls Whether to load the etcd certificates from the `keys` folder.
+ * @param log Writes to the program's logger, if it has one.
  * @throws ElectorError `INVALID_ARGUMENT` that names the missing or conflicting options
  */
 export function openElectorCredentials(
   options: ProtectionOptions,
   usesEtcdTls: boolean,
+  log?: Warn,
 ): Credentials {
   const keys = ['tls', 'trustedKeys', 'signingKey'] as const;
-  return checked(() => openCredentials(options, { keys, etcd: usesEtcdTls }), 'keys');
+  const reporting = log && {
+    warn: (text: string) => log('keys', text),
+    report: (outcome: string, text: string) => {
+      if (outcome === 'refused') log('keys', text);
+    },
+  };
+  return checked(() => openCredentials(options, { keys, etcd: usesEtcdTls, reporting }), 'keys');
 }
 
 /**
  * Validates the program's certificates for etcd whenever they change. Invalid ones fail the start.
  * Later, the last valid ones stay in use, because a leader must be able to reconnect to etcd.
+ *
+ * @param reporting Without `lapses`, `warn` gets each refusal at once.
  */
-export function checkedEtcdTls(given: () => EtcdTls): () => EtcdTls {
+export function checkedEtcdTls(
+  given: () => EtcdTls,
+  { lapses, warn }: { readonly lapses?: Lapses | undefined; readonly warn: Warn },
+): () => EtcdTls {
   let inUse: { readonly given: EtcdTls; readonly checked: EtcdTls } | undefined;
   let refusal = '';
   const look = (): EtcdTls => {
@@ -59,14 +80,21 @@ export function checkedEtcdTls(given: () => EtcdTls): () => EtcdTls {
     return inUse.checked;
   };
   checked(look, 'etcd');
-  return () => {
+  const problem = (): string | undefined => {
     try {
-      return look();
+      look();
+      return undefined;
     } catch (error) {
-      const reason = `${describeTrouble(error)}. The previous ones stay in use`;
-      if (reason !== refusal) process.emitWarning(reason, 'HeraldWarning');
-      refusal = reason;
-      return inUse?.checked ?? {};
+      return `${describeTrouble(error).replace(/^etcd\.tls[.:] ?/, '')}. The previous ones stay in use`;
     }
+  };
+  return () => {
+    const reason = problem();
+    if (reason !== undefined && reason !== refusal) {
+      if (lapses) lapses.reportIfLasting('etcd.tls', problem, { topic: reason });
+      else warn('etcd.tls', reason);
+      refusal = reason;
+    }
+    return inUse?.checked ?? {};
   };
 }

@@ -108,7 +108,7 @@ export interface ElectorOptions extends ProtectionOptions {
    * Handles SIGTERM and SIGINT: waits for the leader's work to end and then closes the elector, so
    * that a successor leads within milliseconds. A second signal skips the wait. Afterwards the
    * signal terminates the process. If the program has its own listener for the signal, it must exit
-   * by itself. Default: true.
+   * by itself. A worker thread gets no signals. Default: true.
    */
   readonly handleSignals?: boolean;
   /**

@@ -37,7 +37,7 @@ import {
   takeServiceAddress,
 } from '@herald/program/embedding';
 import type { ListenAddress } from '@herald/program/embedding';
-import type { Credentials, PeerIdentity } from '@herald/wire';
+import type { Lapses, Credentials, PeerIdentity } from '@herald/wire';
 import type { ProfileChange } from '../candidacy.ts';
 import { checkProfile, parsePrefix } from '../campaign/candidate.ts';
 import type { LeaseObserver } from '../campaign/context.ts';
@@ -112,6 +112,8 @@ export interface ElectorExtras {
   readonly warn?: Warn;
   /** See `LastWillOptions.onLack`. */
   readonly onNoLastWill?: (reason: string) => void;
+  /** See `ElectorContext.lapses`. */
+  readonly lapses?: Lapses | undefined;
 }
 
 /**

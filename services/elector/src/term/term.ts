@@ -14,6 +14,7 @@
  */
 import type { FencingToken } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import type { Lapses } from '@herald/wire';
 import type { Clock } from '../time/clock.ts';
 import { defaults } from '../config.ts';
 import { isAborted } from '../time/wait.ts';
@@ -56,6 +57,7 @@ export interface HandOverProgress {
 export interface TermOptions {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly lapses?: Lapses | undefined;
   /**
    * How long a hand-over waits for work in progress (step 3). Also the default for how long it lets
    * a job's run finish (step 1).
@@ -221,13 +223,15 @@ export class Term {
     const limitMs = isPlanned(request) ? this.#options.stopTimeoutMs : resultMs;
     if (await this.#wait(request, isAwaited, limitMs, this.held.signal)) return;
     const mayWaitForItself = this.has('loop', 'call') && this.#hasOwnRequest;
-    this.#log('warn', 'handing over although work is still in progress', {
-      waitingFor: this.#work.describe(isAwaited),
-      limitMs,
-      ...(mayWaitForItself && {
-        hint: 'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work',
-      }),
-    });
+    const text = 'handing over although work is still in progress';
+    const waitingFor = this.#work.describe(isAwaited);
+    const hint =
+      'if this work awaits close(), stepDown() or pause(), it waits for itself: make that call after the work';
+    this.#log('warn', text, { waitingFor, limitMs, ...(mayWaitForItself && { hint }) });
+    // Other changes wait only for the write of a run's result, which an outage of etcd delays.
+    if (!isPlanned(request)) return;
+    const lapse = `${text} after ${limitMs} ms: ${waitingFor}${mayWaitForItself ? `; ${hint}` : ''}`;
+    this.#options.lapses?.report('stopTimeoutMs', lapse);
   }
 
   async #kill(): Promise<void> {

@@ -1,0 +1,257 @@
+/** A protection that gives up warns a program without a logger once. Passing trouble does not. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, beforeEach, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { createLogger } from '@herald/program/log';
+import { eventually, startEtcd, startProgram, temporaryFolder } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import { generateKeyPair, Lapses } from '@herald/wire';
+import { startElector } from './create-elector.ts';
+import type { Elector } from './elector.ts';
+import type { EtcdTls } from './etcd/channel.ts';
+import { historyKey } from './history/entries.ts';
+import { realDisk } from './lineage/state-disk.ts';
+import { checkedEtcdTls } from './options/credentials.ts';
+import type { ElectorExtras, GivenOptions } from './options/settings.ts';
+
+let etcd: EtcdServer;
+let warnings: string[];
+let cluster = '';
+let clusterCount = 0;
+
+before(async () => {
+  etcd = await startEtcd();
+  process.on('warning', ({ message, name }) => {
+    if (name === 'HeraldWarning') warnings.push(message);
+  });
+});
+after(() => etcd[Symbol.asyncDispose]());
+beforeEach(() => {
+  warnings = [];
+  cluster = `c${++clusterCount}`;
+});
+
+/** Its patience ends when the test calls `lookAgain`. */
+class SteppedLapses extends Lapses {
+  readonly #looks: (() => void)[] = [];
+
+  constructor() {
+    super((field, text) => warnings.push(`${field}: ${text}`));
+  }
+
+  override reportIfLasting(field: string, problem: () => string | undefined): void {
+    this.#looks.push(() => {
+      const text = problem();
+      if (text !== undefined) this.report(field, text);
+    });
+  }
+
+  lookAgain(): void {
+    assert.notEqual(this.#looks.length, 0, 'some trouble has begun');
+    for (const look of this.#looks) look();
+  }
+}
+
+function start(options: Partial<GivenOptions>, extras?: ElectorExtras): Promise<Elector> {
+  const base = { cluster, elections: ['a', 'b'], id: 'one', insecure: true, ttlSeconds: 60 };
+  return startElector({ ...base, listen: '127.0.0.1:0', etcd: etcd.endpoint, ...options }, extras);
+}
+
+const leads = (elector: Elector): Promise<unknown> =>
+  eventually('it leads', () => elector.elections.every((each) => each.isLeader()));
+
+async function leadAgain(elector: Elector): Promise<void> {
+  await leads(elector);
+  await elector.election('a').stepDown();
+  await leads(elector);
+}
+
+async function assertWarned(pattern?: RegExp): Promise<void> {
+  await setImmediate();
+  assert.equal(warnings.length, pattern ? 1 : 0, warnings.join('\n'));
+  if (pattern) assert.match(warnings.join(), pattern);
+}
+
+test('an elector whose protections work prints nothing', async () => {
+  await using folder = await temporaryFolder('herald-state');
+  const lapses = new SteppedLapses();
+  await using elector = await start({ state: folder.path, health: () => true }, { lapses });
+  await leadAgain(elector);
+  lapses.lookAgain();
+  await elector.close({ graceful: true });
+  await assertWarned();
+});
+
+test('a state folder that is unusable from the start is reported once, or logged once', async () => {
+  const state = join(process.execPath, 'state');
+  {
+    await using elector = await start({ state });
+    await leadAgain(elector);
+  }
+  await assertWarned(/^state: .* is not a folder/);
+  warnings = [];
+  const lines: string[] = [];
+  const destination = { write: (line: string) => lines.push(line) };
+  const logger = createLogger({ name: 'test', level: 'warn', destination });
+  await using elector = await start({ state, logger });
+  await leadAgain(elector);
+  assert.equal(lines.filter((line) => line.includes('remembers nothing')).length, 1);
+  await assertWarned();
+});
+
+test('a state folder that fails later is reported once', async () => {
+  await using folder = await temporaryFolder('herald-state');
+  const state = join(folder.path, 'state');
+  await using elector = await start({ state });
+  await leads(elector);
+  await rm(state, { recursive: true, force: true, maxRetries: 5 });
+  await writeFile(state, '');
+  await leadAgain(elector);
+  await leadAgain(elector);
+  await assertWarned(/^state: .* cannot be used .* remembers nothing$/);
+});
+
+test('a damaged state file is reported', async () => {
+  await using folder = await temporaryFolder('herald-state');
+  {
+    await using elector = await start({ state: folder.path });
+    await leads(elector);
+  }
+  const name = (await readdir(folder.path)).find((each) => each.endsWith('.json'));
+  await writeFile(join(folder.path, `other-${name}`), '{');
+  await using elector = await start({ state: folder.path });
+  await leads(elector);
+  await assertWarned(/^state: ignored the damaged file/);
+});
+
+for (const recovers of [true, false]) {
+  test(`a disk that ${recovers ? 'is slow once is not' : 'hangs is'} reported`, async () => {
+    await using folder = await temporaryFolder('herald-state');
+    const disk = new EventTarget();
+    const awake = once(disk, 'awake');
+    const replace: typeof realDisk.replace = async (...args) => {
+      await awake;
+      await realDisk.replace(...args);
+      disk.dispatchEvent(new Event('written'));
+    };
+    const lapses = new SteppedLapses();
+    const extras = { lapses, stateDisk: { ...realDisk, replace }, stateWaitMs: 200 };
+    await using elector = await start({ state: folder.path }, extras);
+    await leads(elector);
+    if (recovers) {
+      disk.dispatchEvent(new Event('awake'));
+      await once(disk, 'written');
+      await setImmediate();
+    }
+    lapses.lookAgain();
+    await assertWarned(recovers ? undefined : /^state: .*no write within 200 ms/);
+  });
+}
+
+test('a health check that never answers is reported once for all elections', async () => {
+  const lapses = new SteppedLapses();
+  await using elector = await start({ health: (() => undefined) as never }, { lapses });
+  await eventually('trouble', () => elector.elections.every(({ trouble }) => trouble !== ''));
+  lapses.lookAgain();
+  await assertWarned(/^health: .* does not lead in a: the health check returned nothing$/);
+});
+
+test('a health check that throws during the start, and then returns false, is not reported', async () => {
+  const lapses = new SteppedLapses();
+  let isStarted = false;
+  const health = (): boolean => (isStarted ? false : assert.fail('starting'));
+  await using elector = await start({ health }, { lapses });
+  const allHave = (text: string) => elector.elections.every((each) => each.trouble.includes(text));
+  await eventually('an error', () => allHave('starting'));
+  isStarted = true;
+  await eventually('an answer', () => allHave('returned false'));
+  lapses.lookAgain();
+  await assertWarned();
+});
+
+test('a history that cannot be continued is reported', async () => {
+  await etcd.ctl('put', historyKey(`herald/${cluster}`, 'a' as never), 'something else');
+  await using elector = await start({});
+  await leadAgain(elector);
+  await eventually('the warning', () => warnings.length > 0);
+  await elector.close();
+  await assertWarned(/^history: the history of leaderships is not written/);
+});
+
+test('a history that the user may not write is reported', async () => {
+  await using own = await startEtcd();
+  const user = { username: 'herald', password: 'secret' };
+  const path = `herald/${cluster}/`;
+  await own.admitOnly(user, 'elsewhere/');
+  const grant = (from: string, to: string) =>
+    own.ctl('role', 'grant-permission', 'herald', 'readwrite', path + from, path + to);
+  await grant('', '.history/');
+  await grant('.history0', '~');
+  await using elector = await start({ etcd: { endpoints: [own.endpoint], user } });
+  await leadAgain(elector);
+  await eventually('the warning', () => warnings.some((each) => each.startsWith('history')));
+  await elector.close();
+  // Some releases of etcd also hide their status from this user.
+  warnings = warnings.filter((each) => !each.includes('refuses Status'));
+  await assertWarned(/^history: .*permission denied/);
+});
+
+test('a user that etcd does not ask for is reported', async () => {
+  const user = { username: 'herald', password: 'secret' };
+  await using elector = await start({ etcd: { endpoints: [etcd.endpoint], user } });
+  await leadAgain(elector);
+  await assertWarned(/^etcd\.user: etcd has authentication switched off/);
+});
+
+test('a hand-over that stops waiting for work is reported once', async () => {
+  await using elector = await start({ stopTimeoutMs: 100 });
+  // The bodies of these loops never end.
+  for (const each of elector.elections) await each.leadership()[Symbol.asyncIterator]().next();
+  await elector.close({ graceful: true });
+  await assertWarned(/^stopTimeoutMs: handing over although work is still in progress/);
+});
+
+test('invalid certificates for etcd are reported only if they stay', async () => {
+  const lapses = new SteppedLapses();
+  const half = { cert: 'half a file', key: generateKeyPair().signingKey };
+  let given: EtcdTls = {};
+  const tls = checkedEtcdTls(() => given, { lapses, warn: () => assert.fail('there is no log') });
+  given = half;
+  tls();
+  given = {};
+  lapses.lookAgain();
+  await assertWarned();
+  given = half;
+  lapses.lookAgain();
+  await assertWarned(/^etcd\.tls: cert.* stay in use$/);
+});
+
+for (const handleSignals of [true, false]) {
+  test(`a worker thread ${handleSignals ? 'warns once' : 'is quiet'} with handleSignals: ${handleSignals}, and hands over at a message`, async () => {
+    const options = { cluster, insecure: true, listen: '127.0.0.1:0', etcd: etcd.endpoint };
+    const inWorker = `
+      const { parentPort } = require('node:worker_threads');
+      import(${JSON.stringify(new URL('./index.js', import.meta.url))}).then(async ({ createElector }) => {
+        const options = ${JSON.stringify({ ...options, ttlSeconds: 600, ...(!handleSignals && { handleSignals }) })};
+        await (await createElector({ ...options, id: 'first', elections: ['b'] })).close();
+        const elector = await createElector({ ...options, id: 'second', elections: ['a'] });
+        parentPort.once('message', () => elector.close({ graceful: true }));
+        for await (const _ of elector.election('a').leadership()) console.log('leads');
+      });`;
+    const main = `
+      const worker = new (require('node:worker_threads').Worker)(${JSON.stringify(inWorker)}, { eval: true });
+      process.once('SIGTERM', () => worker.postMessage('stop'));`;
+    await using program = startProgram([process.execPath, '-e', main]);
+    await eventually('it leads', () => program.stdout.includes('leads'));
+    await using standby = await start({});
+    program.signal('SIGTERM');
+    await leads(standby);
+    await eventually('its end', () => program.exit !== undefined);
+    assert.equal(program.exit, 0);
+    const count = program.stderr.match(/HeraldWarning: handleSignals: .*main thread/g)?.length;
+    assert.equal(count, handleSignals ? 1 : undefined, program.stderr);
+  });
+}
