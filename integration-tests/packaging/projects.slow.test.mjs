@@ -6,10 +6,24 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { eventually, startEtcd, takeFreePorts, temporaryFolder } from '@herald/testbed';
+import {
+  eventually,
+  startEtcd,
+  startProgram,
+  takeFreePorts,
+  temporaryFolder,
+} from '@herald/testbed';
 import { execute } from '../../scripts/documents.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
 import { bun, deno, runtimeVersions } from './runtimes.mjs';
@@ -25,10 +39,12 @@ const toolVersions = [
   'esbuild@0.28.2',
   'jest@30.5.2',
   'pnpm@10.34.10',
+  'newest-pnpm@npm:pnpm@12.31.0',
   'publint@0.3.25',
   'typescript@5.9.3',
   'vitest@4.1.12',
   'yarn@1.22.22',
+  'yarn-4@npm:@yarnpkg/cli-dist@4.19.0',
 ];
 
 const { path: scratch } = await temporaryFolder('herald-projects');
@@ -46,7 +62,6 @@ const environment = {
   npm_config_update_notifier: 'false',
   TMPDIR: scratch,
   YARN_CACHE_FOLDER: join(scratch, 'yarn-cache'),
-  YARN_DISABLE_SELF_UPDATE_CHECK: 'true',
 };
 
 let etcd, tarballs, tools, shared;
@@ -99,6 +114,9 @@ async function install(name, ...packages) {
 
 const tool = (name, cwd = tools) => join(cwd, 'node_modules/.bin', name);
 
+/** For tools that are installed in two versions, of which only one can be in `.bin`. */
+const toolFile = (path) => join(tools, 'node_modules', path);
+
 /** The variables that `lead.cjs` reads. */
 async function settings(given) {
   const [port] = await takeFreePorts(1);
@@ -131,6 +149,35 @@ describe('Herald leads in Node', () => {
     leads(shared, ['node', 'both.mjs']));
 
   it('in a worker thread', () => leads(shared, ['node', 'worker.mjs']));
+});
+
+describe("under Node's permission model", () => {
+  const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
+  const node = (...words) => [
+    ...['node', isStable ? '--permission' : '--experimental-permission'],
+    ...(process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : []),
+    ...[`--allow-fs-read=${realpathSync(shared)}`, ...words],
+  ];
+  const crashed = { signal: 'SIGKILL', killed: false };
+
+  it('Herald leads', () => leads(shared, node('import.mjs')));
+
+  it('the client can be imported alone', () =>
+    run(shared, node('--eval', "require('@herald/client')")));
+
+  it('`lastWill` warns once, and names the remedy', async () => {
+    const error = await leads(shared, node('import.mjs'), { CRASH: 'yes' }).catch((each) => each);
+    const warnings = error.stderr.match(/HeraldWarning.*/g);
+    assert.equal(warnings.length, 1);
+    assert.match(warnings[0], /no last will.*--allow-child-process/);
+  });
+
+  it('the last will works with that remedy', async () => {
+    const [command, ELECTION] = [node('--allow-child-process', 'import.mjs'), randomUUID()];
+    const silently = { ...crashed, stderr: /^(?![^]*HeraldWarning)/ };
+    await assert.rejects(leads(shared, command, { ELECTION, CRASH: 'yes' }), silently);
+    await leads(shared, command, { ELECTION });
+  });
 });
 
 describe('Herald leads in another runtime', () => {
@@ -230,17 +277,63 @@ describe('Herald leads in a project', () => {
   it('of Yarn 1, which rejects dependencies that need a later Node', async () => {
     const cwd = project('yarn');
     const registry = await run(cwd, ['npm', 'config', 'get', 'registry']);
-    const env = { YARN_REGISTRY: registry.trim() };
-    await run(cwd, [tool('yarn'), 'add', '--non-interactive', tarballs.herald], { env });
+    const env = { YARN_DISABLE_SELF_UPDATE_CHECK: 'true', YARN_REGISTRY: registry.trim() };
+    await run(cwd, [toolFile('yarn/bin/yarn.js'), 'add', '--non-interactive', tarballs.herald], {
+      env,
+    });
     await leads(cwd, ['node', 'import.mjs']);
   });
 
-  it('of pnpm', async () => {
-    const cwd = project('pnpm');
-    const folders = ['store', 'cache'].map((name) => `--${name}-dir=${scratch}/pnpm-${name}`);
-    await run(cwd, [tool('pnpm'), 'add', ...folders, tarballs.herald]);
-    await leads(cwd, ['node', 'import.mjs']);
+  it("of Yarn 4 with Plug'n'Play", async (t) => {
+    const cwd = project('yarn-4');
+    writeFileSync(join(cwd, 'yarn.lock'), '');
+    const registry = new URL((await run(cwd, ['npm', 'config', 'get', 'registry'])).trim());
+    const env = {
+      YARN_ENABLE_TELEMETRY: '0',
+      YARN_GLOBAL_FOLDER: join(scratch, 'yarn-4-global'),
+      YARN_NPM_REGISTRY_SERVER: registry.href.replace(/\/$/, ''),
+      YARN_UNSAFE_HTTP_WHITELIST: registry.hostname,
+    };
+    const yarn = [process.execPath, toolFile('yarn-4/bin/yarn.js'), '--cwd', cwd];
+    await run(cwd, [...yarn, 'add', `herald@file:${tarballs.herald}`], { env });
+    assert.ok(existsSync(join(cwd, '.pnp.cjs')));
+    await leads(cwd, [...yarn, 'node', 'import.mjs'], env);
+
+    await t.test('where the command of `herald run` ends if that is killed', async () => {
+      const script = `trap 'echo ended; exit' TERM; echo "runs under $PPID"
+        for _ in $(seq 600); do sleep 0.1; done`;
+      const options = ['--insecure', '--etcd', etcd.endpoint, '--listen', '127.0.0.1:0'];
+      const words = ['run', '--id', 'a', ...options, '--election', randomUUID(), '--ttl', '60s'];
+      const variables = Object.entries(env).map((pair) => pair.join('='));
+      const command = ['env', ...variables, ...yarn, 'herald', ...words, '--', 'sh', '-c', script];
+      const program = startProgram(command);
+      t.after(() => program[Symbol.asyncDispose]());
+      const started = () => /runs under (\d+)/.exec(program.stdout)?.[1];
+      process.kill(Number(await eventually('the command', started)), 'SIGKILL');
+      await eventually('its end', () => /^ended$/m.test(program.stdout));
+    });
+
+    await t.test('where `yarn bin herald-init` prints a path that can be started', async () => {
+      const init = await run(cwd, [...yarn, 'bin', 'herald-init'], { env });
+      assert.equal(await run(cwd, [init.trim(), 'echo', 'started']), 'started\n');
+    });
   });
+
+  const pnpms = {
+    10: ['pnpm/bin/pnpm.cjs'],
+    // It fails unless it is told what to do with the install script of this library, which gRPC needs.
+    12: ['newest-pnpm/bin/pnpm.mjs', '--allow-build=protobufjs'],
+  };
+  for (const [version, [file, ...options]] of Object.entries(pnpms)) {
+    it(`of pnpm ${version}`, async () => {
+      const cwd = project(`pnpm-${version}`);
+      const folders = ['store', 'cache'].map(
+        (name) => `--config.${name}-dir=${scratch}/pnpm-${name}`,
+      );
+      await run(cwd, ['node', toolFile(file), 'add', ...folders, ...options, tarballs.herald]);
+      await leads(cwd, ['node', 'import.mjs']);
+    });
+  }
 });
 
 for (const name of ['herald', 'client']) {
