@@ -1,8 +1,10 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
 import { defineOptions, durationMs, oneOf } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
+import type { Logger } from '@herald/program/log';
 import { electorLimits } from '../config.ts';
 import { killModes } from '../last-will/index.ts';
+import { watchTerminal } from '../run/index.ts';
 import type { Runner } from '../run/index.ts';
 import { campaignOptions } from './elector-options.ts';
 
@@ -10,9 +12,9 @@ import { campaignOptions } from './elector-options.ts';
 const closingMs = 9_000;
 /**
  * Signals that are forwarded to the command. SIGTERM and SIGINT instead end this process, which
- * ends the command.
+ * ends the command. SIGHUP is forwarded unless it comes with the loss of the terminal.
  */
-const passedOn = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
+const passedOn = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 export const leasedOptions = defineOptions({
   stopTimeoutMs: {
@@ -59,7 +61,7 @@ export function shutdownTimeoutMsOf({
 }
 
 /** @param stopping Aborts at the first SIGTERM or SIGINT. */
-export function passSignalsOn(runner: Runner, stopping: AbortSignal): void {
+export function passSignalsOn(runner: Runner, stopping: AbortSignal, logger: Logger): void {
   // A second signal ends this process at once. Kill the command too, or the guardian (the last
   // will's helper process) would let it run until the leader's deadline.
   process.once('exit', () => {
@@ -70,4 +72,15 @@ export function passSignalsOn(runner: Runner, stopping: AbortSignal): void {
       runner.passOn(name);
     });
   }
+  watchTerminal({
+    onAbandoned: () => {
+      // After Ctrl-C, this would be the second signal, which kills the command.
+      if (stopping.aborted) return;
+      logger.warn('ending, because the terminal was closed');
+      process.kill(process.pid, 'SIGTERM');
+    },
+    onOtherHangUp: () => {
+      runner.passOn('SIGHUP');
+    },
+  });
 }

@@ -5,3 +5,4 @@ export { launcherProblem } from './launcher-problem.ts';
 export { Runner } from './runner.ts';
 export type { RunningElector } from './runner.ts';
 export { parseStandby, standbyProblem } from './standby.ts';
+export { watchTerminal } from './terminal.ts';

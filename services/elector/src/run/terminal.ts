@@ -1,0 +1,116 @@
+/**
+ * Notices that this process has lost its terminal, and tells the SIGHUPs of that loss from others.
+ *
+ * A SIGHUP alone proves nothing. A loss can bring one from the shell and one from the kernel, or
+ * none, and operators send it too. Linux also forgets the foreground job together with the
+ * terminal, and does not announce `fg`. So this polls `/proc`. Without it, no loss is noticed.
+ */
+import { closeSync, fstatSync, readFileSync } from 'node:fs';
+import { isatty } from 'node:tty';
+import { hasHandler } from './signal-handlers.ts';
+
+const pollMs = 250;
+/** Some terminals send SIGHUP just before they close, so a SIGHUP waits this long for the loss. */
+const closingMs = 500;
+/** A SIGHUP belongs to the loss for this long after the terminal and its shell are gone. */
+const echoMs = 1_000;
+/** The longest wait for the shell to end, because a session's leader may also survive the loss. */
+const shellMsMax = 10_000;
+/** The device number of `/dev/tty`, which stands for the terminal of whichever process opens it. */
+const ownTerminal = 5 << 8;
+
+export interface TerminalListeners {
+  /** The terminal is lost, this process was its foreground job, and a standard stream is on it. */
+  readonly onAbandoned: () => void;
+  /** A SIGHUP that does not come with the loss of the terminal. */
+  readonly onOtherHangUp: () => void;
+}
+
+/** Handles SIGHUP, and watches the terminal for the rest of this process's life. */
+export function watchTerminal({ onAbandoned, onOtherHangUp }: TerminalListeners): void {
+  const first = readProcess('self');
+  const terminals = first === undefined ? [] : [0, 1, 2].filter((stream) => isatty(stream));
+  process.once('exit', () => closeLost(terminals));
+  if (first === undefined || first.terminal === 0) {
+    process.on('SIGHUP', onOtherHangUp);
+    return;
+  }
+  const { session, terminal } = first;
+  const isOnTerminal = terminals.some((stream) =>
+    [terminal, ownTerminal].includes(fstatSync(stream).rdev),
+  );
+  let { isForeground } = first;
+  let waitingSignals = 0;
+  let lostMs: number | undefined;
+  let echoUntilMs = 0;
+
+  const look = (): void => {
+    const nowMs = performance.now();
+    if (lostMs === undefined) {
+      const self = readProcess('self');
+      if (self?.terminal !== 0) {
+        // A shell that has passed SIGHUP on takes the foreground back before it ends.
+        if (self !== undefined && waitingSignals === 0) ({ isForeground } = self);
+        return;
+      }
+      lostMs = nowMs;
+      if (isForeground && isOnTerminal) onAbandoned();
+    }
+    echoUntilMs = nowMs + echoMs;
+    if (nowMs > lostMs + shellMsMax || !mayStillHangUp(session)) clearInterval(poll);
+  };
+  const poll = setInterval(look, pollMs).unref();
+
+  process.on('SIGHUP', () => {
+    if (lostMs !== undefined) {
+      if (performance.now() > echoUntilMs) onOtherHangUp();
+      return;
+    }
+    waitingSignals++;
+    setTimeout(() => {
+      if (lostMs === undefined) look();
+      waitingSignals--;
+      if (lostMs === undefined) onOtherHangUp();
+    }, closingMs).unref();
+  });
+}
+
+/** Whether the session's leader may yet pass SIGHUP on, or cause one by ending. */
+function mayStillHangUp(leader: number): boolean {
+  return (
+    leader !== process.pid && readProcess(leader)?.runs === true && hasHandler(leader, 'SIGHUP')
+  );
+}
+
+/** At its exit, Node restores the settings of each open terminal, and crashes if one is lost. */
+function closeLost(streams: readonly number[]): void {
+  for (const stream of streams) if (!isatty(stream)) closeSync(stream);
+}
+
+interface ProcessFacts {
+  readonly runs: boolean;
+  readonly session: number;
+  /** The device number of its controlling terminal; 0 if it has none. */
+  readonly terminal: number;
+  readonly isForeground: boolean;
+}
+
+function readProcess(pid: number | 'self'): ProcessFacts | undefined {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
+    // The fields follow the program's name, which may contain spaces and brackets.
+    const [state, , group, session, terminal, foreground] = stat
+      .slice(stat.lastIndexOf(')') + 2)
+      .split(' ');
+    return {
+      runs: state !== 'Z',
+      session: Number(session),
+      terminal: Number(terminal),
+      // All groups outside this PID namespace appear as 0.
+      isForeground: group === foreground && group !== '0',
+    };
+  } catch {
+    // The process has ended, or the system has no /proc.
+    return undefined;
+  }
+}
