@@ -79,10 +79,9 @@ export async function startElector(
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (lapses) warnOfStateFolder(options, lapses);
-    const onNoLastWill = warnerOfNoLastWill(options, warn);
     const etcdAccess = { ...access, tls: etcdTls ?? (() => credentials.etcd) };
     const meter = registry && new ElectorMeter();
-    const allExtras = { ...extras, lapses, onNoLastWill, warn, ...(meter && { meter }) };
+    const allExtras = { ...extras, lapses, warn, ...(meter && { meter }) };
     const elector = await onAnyPort(options, (port) => {
       // Compute the settings again, because the default id and the address depend on the port. The
       // first computation has already logged any warnings.
@@ -136,13 +135,6 @@ function warnOfStateFolder({ state }: GivenOptions, lapses: Lapses): void {
   const problem = state === undefined ? undefined : whyNotWritable(state, true);
   if (problem !== undefined)
     lapses.report('state', `${problem}, so a restarted elector remembers nothing`);
-}
-
-/** If there is a logger, the last will logs the problem instead. */
-function warnerOfNoLastWill({ logger }: GivenOptions, warn: Warn): (reason: string) => void {
-  return (reason) => {
-    if (!logger) warn('lastWill', `there is no last will, because ${reason}`);
-  };
 }
 
 export function warnerOf({ logger }: GivenOptions): Warn {

@@ -183,7 +183,7 @@ export async function startRuntime(
         ttlMs: ttlSeconds * 1_000,
         random,
         logger,
-        onLack: extras.onNoLastWill,
+        lapses,
       })
     : undefined;
   let hasWarnedOfUser = false;

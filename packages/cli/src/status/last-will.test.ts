@@ -5,6 +5,7 @@ import type { TestContext } from 'node:test';
 import { createElector } from '@herald/elector';
 import type { Elector, ElectorOptions } from '@herald/elector';
 import { exitCodes } from '@herald/program';
+import { createLogger } from '@herald/program/log';
 import { runHere } from '@herald/program/test-support';
 import { childrenOf, eventually, patienceMs, startEtcd } from '@herald/testbed';
 import type { EtcdServer } from '@herald/testbed';
@@ -49,11 +50,8 @@ function collectWarnings(context: TestContext): () => readonly string[] {
 test('a guardian that keeps failing is a note and one warning, and the note goes when it works again', async (context) => {
   const warnings = collectWarnings(context);
   const logged: string[] = [];
-  const ignore = (): void => undefined;
-  const logger = {
-    ...{ debug: ignore, info: ignore, error: ignore, child: () => logger },
-    warn: (...words: unknown[]) => logged.push(JSON.stringify(words)),
-  };
+  const destination = { write: (line: string) => void logged.push(line) };
+  const logger = createLogger({ name: 'logs', level: 'warn', destination });
   const { execPath } = process;
   context.after(() => (process.execPath = execPath));
   process.execPath = '/usr/bin/false';

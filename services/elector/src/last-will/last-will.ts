@@ -16,6 +16,7 @@ import type { Random } from '@herald/core';
 import { systemClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
+import type { Lapses } from '@herald/wire';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
@@ -77,8 +78,8 @@ export interface LastWillOptions {
   readonly ttlMs: number;
   readonly random: Random;
   readonly logger: Logger;
-  /** Called once, when `lack` is first set. The log has the reason by then. */
-  readonly onLack?: ((reason: string) => void) | undefined;
+  /** See `ElectorContext.lapses`. */
+  readonly lapses?: Lapses | undefined;
 }
 
 const risk =
@@ -106,7 +107,6 @@ export class LastWill implements AsyncDisposable {
   /** Since when no guardian has been ready; undefined while one is. */
   #gapSinceMs: number | undefined = monotonicNowMs();
   #lack: string | undefined;
-  #hasLacked = false;
   #hasWarned = false;
   #isClosed = false;
 
@@ -259,9 +259,7 @@ export class LastWill implements AsyncDisposable {
   #reportLack(reason: string): void {
     this.#lack = reason;
     this.#warn(reason);
-    if (this.#hasLacked) return;
-    this.#hasLacked = true;
-    this.#options.onLack?.(reason);
+    this.#options.lapses?.report('lastWill', `there is no last will, because ${reason}`);
   }
 
   /** Warns only once, however often the start is retried. */

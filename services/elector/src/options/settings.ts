@@ -110,8 +110,6 @@ export interface ElectorExtras {
    * warning.
    */
   readonly warn?: Warn;
-  /** See `LastWillOptions.onLack`. */
-  readonly onNoLastWill?: (reason: string) => void;
   /** See `ElectorContext.lapses`. */
   readonly lapses?: Lapses | undefined;
 }
