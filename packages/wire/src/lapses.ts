@@ -10,6 +10,7 @@ export class Lapses {
   readonly #warn: (field: string, text: string) => void;
   readonly #patienceMs: number;
   readonly #reported = new Set<string>();
+  #isClosed = false;
 
   constructor(warn: (field: string, text: string) => void, patienceMs = patienceMsDefault) {
     this.#warn = warn;
@@ -22,7 +23,7 @@ export class Lapses {
    * @param field The option that asked for the protection.
    */
   report(field: string, text: string, topic = field): void {
-    if (this.#reported.has(topic)) return;
+    if (this.#isClosed || this.#reported.has(topic)) return;
     this.#reported.add(topic);
     this.#warn(field, text);
   }
@@ -42,5 +43,10 @@ export class Lapses {
       const text = problem();
       if (text !== undefined) this.report(field, text, topic);
     }, patienceMs).unref();
+  }
+
+  /** Ends the warnings. A last write may still fail, because the program has removed its folder. */
+  close(): void {
+    this.#isClosed = true;
   }
 }

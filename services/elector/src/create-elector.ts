@@ -65,6 +65,7 @@ export async function startElector(
     reserved?.release();
     release();
     unregister();
+    lapses?.close();
     credentials[Symbol.dispose]();
   };
   try {
@@ -104,6 +105,7 @@ export async function startElector(
     return elector;
   } catch (error) {
     reserved?.release();
+    lapses?.close();
     credentials[Symbol.dispose]();
     throw asElectorError(error);
   }

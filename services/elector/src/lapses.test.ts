@@ -76,7 +76,7 @@ async function assertWarned(pattern?: RegExp): Promise<void> {
 }
 
 test('an elector whose protections work prints nothing', async () => {
-  await using folder = await temporaryFolder('herald-state');
+  const folder = await temporaryFolder('herald-state');
   const lapses = new SteppedLapses();
   await using elector = await start({ state: folder.path, health: () => true }, { lapses });
   await leadAgain(elector);
@@ -103,19 +103,26 @@ test('a state folder that is unusable from the start is reported once, or logged
 });
 
 test('a state folder that fails later is reported once', async () => {
-  await using folder = await temporaryFolder('herald-state');
+  const folder = await temporaryFolder('herald-state');
   const state = join(folder.path, 'state');
   await using elector = await start({ state });
   await leads(elector);
-  await rm(state, { recursive: true, force: true, maxRetries: 5 });
-  await writeFile(state, '');
+  // A write in progress can make the folder again.
+  await eventually('a file in its place', () =>
+    rm(state, { recursive: true, force: true })
+      .then(() => writeFile(state, ''))
+      .then(
+        () => true,
+        () => false,
+      ),
+  );
   await leadAgain(elector);
   await leadAgain(elector);
   await assertWarned(/^state: .* cannot be used .* remembers nothing$/);
 });
 
 test('a damaged state file is reported', async () => {
-  await using folder = await temporaryFolder('herald-state');
+  const folder = await temporaryFolder('herald-state');
   {
     await using elector = await start({ state: folder.path });
     await leads(elector);
@@ -129,7 +136,7 @@ test('a damaged state file is reported', async () => {
 
 for (const recovers of [true, false]) {
   test(`a disk that ${recovers ? 'is slow once is not' : 'hangs is'} reported`, async () => {
-    await using folder = await temporaryFolder('herald-state');
+    const folder = await temporaryFolder('herald-state');
     const disk = new EventTarget();
     const awake = once(disk, 'awake');
     const replace: typeof realDisk.replace = async (...args) => {
@@ -150,6 +157,16 @@ for (const recovers of [true, false]) {
     await assertWarned(recovers ? undefined : /^state: .*no write within 200 ms/);
   });
 }
+
+test('a write that fails after the elector has closed is not reported', async () => {
+  const folder = await temporaryFolder('herald-state');
+  const disk = new EventTarget();
+  const replace = (): Promise<never> => once(disk, 'gone').then(() => assert.fail('it is gone'));
+  const extras = { stateDisk: { ...realDisk, replace }, stateWaitMs: 1 };
+  await (await start({ state: folder.path }, extras)).close();
+  disk.dispatchEvent(new Event('gone'));
+  await assertWarned();
+});
 
 test('a health check that never answers is reported once for all elections', async () => {
   const lapses = new SteppedLapses();

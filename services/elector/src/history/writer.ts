@@ -340,9 +340,7 @@ export class HistoryWriter implements LeadershipRecorder {
     this.#warnOnce(this.#refusal, isPermissionDenied(error));
     if (!isNew) return;
     this.#options.lapses?.reportIfLasting('history', () =>
-      this.#refusal === undefined || this.#closing.signal.aborted
-        ? undefined
-        : `${notWritten}: ${this.#refusal}`,
+      this.#refusal === undefined ? undefined : `${notWritten}: ${this.#refusal}`,
     );
   }
 
