@@ -151,6 +151,8 @@ export interface CommandContext<Table extends OptionTable> {
    * at most.
    */
   readonly onSecondSignal: (act: () => Promise<void>) => void;
+  /** Aborts `signal` as a stop signal does, but the next stop signal still counts as the first. */
+  readonly requestStop: (reason: string) => void;
 }
 
 /** Keeps a table's literal types, and checks its form at the place where it is written. */

@@ -55,6 +55,7 @@ export interface ProgramIo {
   /** Resolves with the first uncaught error. The state of the process can no longer be trusted then. */
   readonly uncaught?: Promise<unknown>;
   readonly onSecondSignal?: (act: () => Promise<void>) => void;
+  readonly requestStop?: (reason: string) => void;
   readonly openLog?: (to: 'stdout' | 'stderr') => LogDestination;
 }
 
@@ -102,6 +103,7 @@ export async function runProgram(program: ProgramDefinition): Promise<never> {
       output.note(visibleJson(text));
     },
     signal: stopping.signal,
+    requestStop: stopSoon,
     onSecondSignal: (act) => {
       second.act = act;
     },
@@ -176,7 +178,7 @@ async function runCommand(
   io: ProgramIo,
 ): Promise<number> {
   const { note, noteError = note, onSecondSignal = () => undefined } = io;
-  const { openLog, print, signal, uncaught, unit } = io;
+  const { openLog, print, requestStop = () => undefined, signal, uncaught, unit } = io;
   const { service } = command;
   const shutdownTimeoutMs = command.shutdownTimeoutMs?.(options) ?? processLimits.shutdownTimeoutMs;
   const destination = service && openLog?.(service.log);
@@ -221,6 +223,7 @@ async function runCommand(
         own,
         ready,
         onSecondSignal,
+        requestStop,
       };
       exitCode = (await command.run(context)) ?? exitCodes.ok;
     }),

@@ -1,7 +1,6 @@
 /** What `herald run` and `herald once` have in common: a command that runs only under a lease. */
 import { defineOptions, durationMs, oneOf } from '@herald/program';
-import type { ParsedOptions } from '@herald/program';
-import type { Logger } from '@herald/program/log';
+import type { CommandContext, ParsedOptions } from '@herald/program';
 import { electorLimits } from '../config.ts';
 import { killModes } from '../last-will/index.ts';
 import { watchTerminal } from '../run/index.ts';
@@ -60,8 +59,14 @@ export function shutdownTimeoutMsOf({
   return finishTimeoutMs + stopTimeoutMs + closingMs;
 }
 
-/** @param stopping Aborts at the first SIGTERM or SIGINT. */
-export function passSignalsOn(runner: Runner, stopping: AbortSignal, logger: Logger): void {
+export function passSignalsOn(
+  runner: Runner,
+  {
+    logger,
+    requestStop,
+    signal: stopping,
+  }: Pick<CommandContext<never>, 'logger' | 'requestStop' | 'signal'>,
+): void {
   // A second signal ends this process at once. Kill the command too, or the guardian (the last
   // will's helper process) would let it run until the leader's deadline.
   process.once('exit', () => {
@@ -74,10 +79,8 @@ export function passSignalsOn(runner: Runner, stopping: AbortSignal, logger: Log
   }
   watchTerminal({
     onAbandoned: () => {
-      // After Ctrl-C, this would be the second signal, which kills the command.
-      if (stopping.aborted) return;
       logger.warn('ending, because the terminal was closed');
-      process.kill(process.pid, 'SIGTERM');
+      requestStop('the terminal was closed');
     },
     onOtherHangUp: () => {
       runner.passOn('SIGHUP');

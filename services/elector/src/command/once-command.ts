@@ -131,7 +131,7 @@ export const onceCommand = defineCommand({
       restart: false,
       standby: undefined,
     });
-    passSignalsOn(runner, signal, logger);
+    passSignalsOn(runner, context);
     const startedMs = options.now ? calledMs : startOf(schedule, calledMs);
     const onSkip = (last: Run | undefined, hold: Order | undefined): void => {
       const text = describeSkip(schedule, last, { calledMs, nowMs: processClock.dayMs() });

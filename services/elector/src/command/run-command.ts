@@ -209,7 +209,7 @@ export const runCommand = defineCommand({
       standby,
       stopTimeoutMs,
     });
-    passSignalsOn(runner, signal, logger);
+    passSignalsOn(runner, context);
     const elector = await serveElector(context, {
       // This command logs only warnings by default, and a change of leader must leave a trace.
       changeLevel: 'warn',

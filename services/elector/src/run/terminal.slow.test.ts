@@ -1,7 +1,7 @@
 /** `herald run` and `herald once` on a real pseudo-terminal that is closed. */
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { TestContext } from 'node:test';
@@ -20,7 +20,7 @@ while signal.sigwait(signals) == signal.SIGUSR1: os.write(terminal, b'fg\\n')
 os.close(terminal)
 print('shell ended with', os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))`;
 const worker = `trap 'echo HUP >>notes' HUP; trap 'echo USR2 >>notes' USR2
-  trap 'echo TERM >>notes; exit 7' TERM
+  trap 'echo TERM >>notes; while [ -e drains ]; do sleep 0.1; done; echo drained >ends; exit 7' TERM
   echo $PPID >pid; echo runs >>notes
   while :; do sleep 0.1; done`;
 const bash = ['bash', '--norc', '-i'];
@@ -67,7 +67,7 @@ describe('a terminal that is closed', { concurrency: 3, skip }, () => {
       terminal.signal('SIGUSR2');
       await terminal.ended();
     };
-    return { close, isFree, noted, notes, pid, terminal };
+    return { close, isFree, noted, notes, path, pid, read, terminal };
   }
 
   for (const [title, line, shell] of [
@@ -84,6 +84,17 @@ describe('a terminal that is closed', { concurrency: 3, skip }, () => {
     });
   }
 
+  test('a SIGTERM after the loss is the first signal, and cuts nothing', async (t) => {
+    const { close, noted, path, pid, read } = await open(t, 'touch drains; $RUN');
+    await close();
+    await noted('TERM');
+    await pause(noticeMs);
+    process.kill(pid, 'SIGTERM');
+    await pause(noticeMs);
+    await rm(join(path, 'drains'));
+    await eventually('the end of its work', () => read('ends') === 'drained');
+  });
+
   test('a job hands over after "fg"', async (t) => {
     const { close, noted, terminal } = await open(t, '$RUN &');
     terminal.signal('SIGUSR1');
@@ -98,7 +109,13 @@ describe('a terminal that is closed', { concurrency: 3, skip }, () => {
     await terminal.logged('shell ended with 7');
   });
 
-  for (const line of ['$RUN &', 'nohup $RUN', 'nohup $ONCE &', 'trap "sleep 2" EXIT; nohup $RUN']) {
+  for (const line of [
+    '$RUN &',
+    'sh -c "$RUN >log & wait"',
+    'nohup $RUN',
+    'nohup $ONCE &',
+    'trap "sleep 2" EXIT; nohup $RUN',
+  ]) {
     test(`${line} keeps running, and passes only a later SIGHUP on`, async (t) => {
       const { close, isFree, noted, notes, pid } = await open(t, line);
       await close();

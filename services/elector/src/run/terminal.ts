@@ -5,7 +5,7 @@
  * none, and operators send it too. Linux also forgets the foreground job together with the
  * terminal, and does not announce `fg`. So this polls `/proc`. Without it, no loss is noticed.
  */
-import { closeSync, fstatSync, readFileSync } from 'node:fs';
+import { closeSync, fstatSync, readFileSync, statSync } from 'node:fs';
 import { isatty } from 'node:tty';
 import { hasHandler } from './signal-handlers.ts';
 
@@ -39,6 +39,9 @@ export function watchTerminal({ onAbandoned, onOtherHangUp }: TerminalListeners)
   const isOnTerminal = terminals.some((stream) =>
     [terminal, ownTerminal].includes(fstatSync(stream).rdev),
   );
+  // A script's `&` leaves its job in the script's process group, and only replaces its input.
+  const isLeftByScript =
+    first.group !== process.pid && fstatSync(0).rdev === statSync('/dev/null').rdev;
   let { isForeground } = first;
   let waitingSignals = 0;
   let lostMs: number | undefined;
@@ -54,7 +57,7 @@ export function watchTerminal({ onAbandoned, onOtherHangUp }: TerminalListeners)
         return;
       }
       lostMs = nowMs;
-      if (isForeground && isOnTerminal) onAbandoned();
+      if (isForeground && isOnTerminal && !isLeftByScript) onAbandoned();
     }
     echoUntilMs = nowMs + echoMs;
     if (nowMs > lostMs + shellMsMax || !mayStillHangUp(session)) clearInterval(poll);
@@ -89,6 +92,7 @@ function closeLost(streams: readonly number[]): void {
 
 interface ProcessFacts {
   readonly runs: boolean;
+  readonly group: number;
   readonly session: number;
   /** The device number of its controlling terminal; 0 if it has none. */
   readonly terminal: number;
@@ -104,6 +108,7 @@ function readProcess(pid: number | 'self'): ProcessFacts | undefined {
       .split(' ');
     return {
       runs: state !== 'Z',
+      group: Number(group),
       session: Number(session),
       terminal: Number(terminal),
       // All groups outside this PID namespace appear as 0.
