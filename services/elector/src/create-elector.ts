@@ -75,8 +75,7 @@ export async function startElector(
       listen,
       metrics: registry,
     } = checked(() => takeSettings(options, identity, warn));
-    // A command has refused such options.
-    if (extras.keyFiles === undefined) warnOfWeakEtcd(options, warn);
+    warnOfWeakEtcd(options, warn);
     const isNamed = (options.id ?? identity?.name) !== undefined;
     if (listen.port === 0 && !isNamed) reserved = reserveIdForPortZero();
     if (lapses) warnOfStateFolder(options, lapses);

@@ -189,6 +189,22 @@ test('a health check that throws during the start, and then returns false, is no
   await assertWarned();
 });
 
+for (const [error, isReported] of [
+  [new TypeError('pool.ping is not a function'), true],
+  [new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') }), false],
+  [new Error('the database is starting up'), false],
+] as const) {
+  test(`a health check that keeps throwing "${error.message}" is ${isReported ? '' : 'not '}reported`, async () => {
+    const lapses = new SteppedLapses();
+    await using elector = await start({ health: () => Promise.reject(error) }, { lapses });
+    await eventually('trouble', () =>
+      elector.elections.every(({ trouble }) => trouble.includes('failed')),
+    );
+    lapses.lookAgain();
+    await assertWarned(isReported ? /^health: .*is not a function$/ : undefined);
+  });
+}
+
 test('a history that cannot be continued is reported', async () => {
   await etcd.ctl('put', historyKey(`herald/${cluster}`, 'a' as never), 'something else');
   await using elector = await start({});

@@ -82,7 +82,8 @@ export async function* healthOf(
   let isFit = false;
   let problem: ElectorError | undefined;
   let [answers, answersNeeded, silences, timeouts] = [0, 1, 0, 0];
-  // A check that has answered once works, and its later failures are the service's.
+  // A check that has answered once works, and its later failures are the service's. An error is an
+  // answer too, because a database may refuse for long, unless it shows a mistake in the check.
   let hasAnswered = false;
   if (check !== undefined) {
     lapses?.reportIfLasting('health', () =>
@@ -97,7 +98,7 @@ export async function* healthOf(
     const late = clock.timeout(timeoutMs, signal);
     const found = await ask(check, service(), late.signal);
     if (isAborted(signal)) return;
-    hasAnswered ||= found === undefined || found.what === returnedFalse;
+    hasAnswered ||= found === undefined || (found.kind === 'failure' && found.isMistake !== true);
     timeouts = found?.kind === 'timeout' ? timeouts + 1 : 0;
     if (found === undefined) {
       [answers, silences] = [answers + 1, 0];
@@ -120,13 +121,12 @@ export async function* healthOf(
   }
 }
 
-const returnedFalse = 'returned false';
-
 interface FailedCheck {
   readonly kind: 'failure' | 'inconclusive' | 'own-timeout' | 'timeout';
   /** Continues "the health check ". */
   readonly what: string;
   readonly detail: string;
+  readonly isMistake?: boolean;
 }
 
 async function ask(
@@ -147,11 +147,20 @@ async function ask(
         signal.aborted ? `took longer than ${timeoutMs} ms` : 'returned nothing',
       );
     }
-    return answer ? undefined : finding('failure', returnedFalse);
+    return answer ? undefined : finding('failure', 'returned false');
   } catch (error) {
     const trouble = describeTrouble(error);
-    return finding(signal.aborted ? 'timeout' : kindOf(error), `failed: ${trouble}`, trouble);
+    const kind = signal.aborted ? 'timeout' : kindOf(error);
+    return { ...finding(kind, `failed: ${trouble}`, trouble), isMistake: isMistake(error) };
   }
+}
+
+/** `fetch` throws a `TypeError` for a refused connection too, but gives it a cause. */
+function isMistake(error: unknown): boolean {
+  return (
+    isInstance(error, ReferenceError) ||
+    (isInstance(error, TypeError) && tryRead(() => error.cause) === undefined)
+  );
 }
 
 function kindOf(error: unknown): FailedCheck['kind'] {

@@ -23,7 +23,6 @@ test('P10: the library warns once of plain text that the commands refuse', () =>
     [{ etcd: [secure, remote] }, remote],
     [{ etcd: [secure, local], insecure: true }, local],
     [{ etcd: { endpoints: local, tls: { ca: 'PEM' } }, insecure: true }, local],
-    [{ etcd: { endpoints: local, tls: unread } }, local],
   ] as const) {
     assert.match(
       warningsOf(options),
@@ -38,6 +37,7 @@ test('settings that protect as much as they suggest cause no warning', () => {
     { etcd: ['http://localhost:2379', 'http://[::1]:2379'] },
     { etcd: remote, insecure: true },
     { etcd: { endpoints: local, tls: {} } },
+    { etcd: { endpoints: local, tls: unread } },
     { etcd: { endpoints: secure, tls: { ca: 'PEM' } } },
     { etcd: { endpoints: secure, tls: () => ({ cert: 'PEM', key: 'PEM' }) } },
   ]) {
@@ -56,7 +56,7 @@ test('the library warns of half a client certificate', async () => {
 
 test('an elector warns before it connects', async () => {
   const [port] = await takeFreePorts(1);
-  const etcd = { endpoints: `http://127.0.0.1:${port}`, tls: unread, waitMs: 1 };
+  const etcd = { endpoints: `http://127.0.0.1:${port}`, tls: { ca: 'PEM' }, waitMs: 1 };
   const fields: string[] = [];
   const options = { etcd, elections: ['payments'], insecure: true, listen: '127.0.0.1:0' };
   await assert.rejects(startElector(options, { warn: (field) => fields.push(field) }), {

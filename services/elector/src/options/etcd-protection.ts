@@ -41,14 +41,14 @@ export function plainEndpoints({
 export function warnOfWeakEtcd(options: GivenOptions, warn: Warn): void {
   const { access, endpoints } = takeEtcd(options.etcd);
   const usesTls = endpoints.some((url) => url.startsWith('https:'));
-  // Without TLS, the program's function may fail for want of its files.
+  // Without TLS, the program's function is not called, because it may fail for want of its files.
   const given = usesTls ? access.tls?.() : (options.etcd as Partial<EtcdOptions> | undefined)?.tls;
-  const hasCertificates = typeof given === 'function' || Object.values(given ?? {}).some(Boolean);
+  const hasCertificates = Object.values(given ?? {}).some(Boolean);
   const insecure = takeYesNo(options.insecure, 'insecure');
   const { besideTls, remote } = plainEndpoints({ endpoints, hasCertificates, insecure });
   const plain = besideTls.length > 0 ? besideTls : remote;
   if (plain.length > 0) {
-    const risk = 'so anybody on the way can read it and decide who leads';
+    const risk = 'so no certificate protects the keys that decide who leads';
     warn(
       'etcd',
       `the connection to ${plain.join(', ')} is plain text, ${risk}; give etcd a certificate, and write https://`,
