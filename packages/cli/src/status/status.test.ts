@@ -13,6 +13,9 @@ import {
   waiting,
 } from '../test-support/memory-cluster.ts';
 import type { Standing } from '../test-support/memory-cluster.ts';
+import type { Screen } from '../output.ts';
+import type { ClusterState } from './cluster-state.ts';
+import { formatElections } from './status.ts';
 
 test('status: shows the whole cluster through one member', async () => {
   const c = clusterOf({ 'elector-a': leading, 'elector-b': waiting });
@@ -34,6 +37,19 @@ test('status: shows the whole cluster through one member', async () => {
     '',
   ]);
   assert.equal(code, exitCodes.ok);
+});
+
+test('status: says that its count leaves out unreachable members, which the web UI counts', () => {
+  const news = { informed: 27, members: 27, behind: [], unanswered: 0 };
+  const cellWith = (unreachable: readonly string[]): string | undefined => {
+    const state = {
+      elections: [{ election: 'payments', status: 'vacant', news }],
+      members: { unreachable },
+    };
+    const screen = { tone: (text: string) => text } as unknown as Screen;
+    return /27 of.*/.exec(formatElections(state as unknown as ClusterState, screen))?.[0];
+  };
+  assert.deepEqual([cellWith([]), cellWith(['a', 'b'])], ['27 of 27', '27 of 27 reachable']);
 });
 
 test('status: reports each problem with a remedy, and exits with 5', async () => {

@@ -86,7 +86,7 @@ export function formatStatus(
   const parts = [
     `${screen.tone(`cluster ${cluster}`, 'bold')}, as ${toldBy ?? 'one of its members'} sees it\n`,
     verdict === 'first' ? problems : '',
-    elections.length === 0 ? '' : formatElections(elections, screen),
+    elections.length === 0 ? '' : formatElections(state, screen),
     formatJobs(elections, screen),
     electors.length === 0 ? '' : formatElectors(electors, screen),
     formatMembers(state),
@@ -98,14 +98,18 @@ export function formatStatus(
   return parts.filter((part) => part !== '').join('\n');
 }
 
-function formatElections(elections: readonly ElectionState[], screen: Screen): string {
+export function formatElections({ elections, members }: ClusterState, screen: Screen): string {
+  // The web UI counts the unreachable members too.
+  const which = members.unreachable.length > 0 ? ' reachable' : '';
   const rows = elections.map((each) => [
     each.election,
     each.status === 'current' ? leaderText(each) : screen.tone(leaderText(each), 'bad'),
     each.ledForMs === undefined ? '' : formatSpan(each.ledForMs),
     each.epoch === undefined ? '' : String(each.epoch),
     each.status === 'current' ? formatSpan(each.leaseLeftMs, 'down') : '',
-    each.news === undefined ? 'not counted' : `${each.news.informed} of ${each.news.members}`,
+    each.news === undefined
+      ? 'not counted'
+      : `${each.news.informed} of ${each.news.members}${which}`,
     each.address ?? '',
   ]);
   const header = ['ELECTION', 'LEADER', 'HAS LED', 'EPOCH', 'LEASE LEFT', 'KNOWN TO', 'ADDRESS'];
