@@ -1,6 +1,6 @@
 /** Creates clients and operators for Node. They use gRPC unless another transport is given. */
 import { ifAny, takeFunction, takeObject } from '@herald/core';
-import { optionCheck } from '@herald/wire';
+import { optionCheck, refuseMisnamed } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { createClientOver } from './client.ts';
 import type { Client } from './client.ts';
@@ -23,6 +23,10 @@ import { securityNames } from './options/option-names.ts';
  */
 export function createClient(options: ClientOptions): Client {
   const { transport, trustedKeys } = checked(() => takeObject(options, 'options'));
+  checked(() => {
+    refuseMisnamed(options, 'election', 'elections');
+    refuseMisnamed(options, 'seeds', 'join');
+  });
   const readFailure = checked(() => ifAny(options.readFailure, 'readFailure', takeFunction));
   const common = {
     ...options,

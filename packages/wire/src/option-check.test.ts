@@ -33,6 +33,18 @@ test('the warning about an unknown option suggests the nearest name', () => {
   }
 });
 
+test("the elector's and the client's names for their first contacts point to each other", () => {
+  for (const [given, meant] of [
+    ['seeds', 'join'],
+    ['join', 'seeds'],
+  ] as const) {
+    const warnings: string[] = [];
+    optionCheck('start', { [meant]: true })({ [given]: 'a:1' }, (_, text) => warnings.push(text));
+    assert.match(warnings.join(), new RegExp(`Did you mean ${meant}\\?$`));
+  }
+  assert.match(warningsOf({ seeds: 1 }).join(), /The options are/);
+});
+
 test('the warning lists all options if no name is near', () => {
   assert.match(warningsOf({ constructor: 1 }).join(), /The options are elections, .*ttlSeconds$/);
 });

@@ -1,8 +1,8 @@
 /**
- * Warns about unknown options. It never throws, because existing programs that pass them must keep
- * working.
+ * Warns about unknown options. They are not refused, because existing programs that pass them must
+ * keep working.
  */
-import { nearestName } from '@herald/core';
+import { InvalidValueError, nearestName } from '@herald/core';
 import type { Warn } from '@herald/core';
 
 /**
@@ -23,6 +23,12 @@ export type OptionCheck = <Given>(given: Given, warn?: Warn) => NonNullable<Give
  */
 const warningsMax = 32;
 
+/** The elector and the client have different names for the members that they contact first. */
+const synonyms = new Map([
+  ['join', 'seeds'],
+  ['seeds', 'join'],
+]);
+
 /** @param owner The function or the option that takes these options, such as `createClient` or `etcd`. */
 export function optionCheck<Options>(owner: string, known: OptionNames<Options>): OptionCheck {
   const warned = new Set<string>();
@@ -41,6 +47,19 @@ export function optionCheck<Options>(owner: string, known: OptionNames<Options>)
     warnOfUnknown(given, warn);
     return given ?? ({} as NonNullable<Given>);
   };
+}
+
+/**
+ * A program that lacks a required option usually ends before a warning is printed, so the error has
+ * to name the option that was given in its place.
+ *
+ * @throws InvalidValueError
+ */
+export function refuseMisnamed(given: object, required: string, misnomer: string): void {
+  if (Reflect.get(given, required) !== undefined || Reflect.get(given, misnomer) === undefined)
+    return;
+  const rule = `must be given, and the option "${misnomer}" is unknown. Did you mean ${required}?`;
+  throw new InvalidValueError(required, rule);
 }
 
 function describe(name: string, known: readonly string[]): string {
@@ -64,5 +83,5 @@ function nearestOption(name: string, known: readonly string[]): string | undefin
   const stem = stemOf(name.slice(0, 64));
   const stems = [...byStem.keys()];
   const containing = stem.length < 3 ? undefined : stems.find((each) => each.includes(stem));
-  return byStem.get(nearestName(stem, stems) ?? containing ?? '');
+  return byStem.get(nearestName(stem, stems) ?? containing ?? synonyms.get(stem) ?? '');
 }

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '@herald/program/clock';
 import { etcdctl, eventually, startEtcd, startProgram } from '@herald/testbed';
 import type { EtcdServer, Program } from '@herald/testbed';
-import { createElector, startElector } from './create-elector.ts';
+import { createElector, startElector, withVariableHint } from './create-elector.ts';
+import { ElectorError } from './errors.ts';
 import type { ElectorOptions } from './options/options.ts';
 import type { Elector } from './elector.ts';
 import { newsMs } from './hand-over/linger.ts';
@@ -35,6 +36,30 @@ test('a state folder that cannot be used is reported at the start, also without 
   assert.match(warnings.join('\n'), /^state: \S+leading-program\.js is not a folder/m);
 });
 
+test('a failure at the default address says that the library does not read HERALD_ETCD', async (t) => {
+  const { env } = process;
+  t.after(() => (process.env = env));
+  const error = new ElectorError('ETCD_UNREACHABLE', 'no etcd');
+  for (const value of [undefined, '', 'http://127.0.0.1:2379']) {
+    process.env = { ...env, HERALD_ETCD: value };
+    assert.equal(withVariableHint(error), error);
+  }
+  process.env = { ...env, HERALD_ETCD: 'https://etcd:2379' };
+  assert.throws(
+    () => {
+      throw withVariableHint(error);
+    },
+    {
+      code: 'ETCD_UNREACHABLE',
+      message: /^no etcd\. HERALD_ETCD is set, but the library does not read it/,
+    },
+  );
+  const etcd = { endpoints: 'http://127.0.0.1:1', waitMs: 1 };
+  await assert.rejects(createElector({ elections, etcd, insecure: true, listen: '127.0.0.1:0' }), {
+    message: /^no etcd at [^H]*$/,
+  });
+});
+
 test('an invalid option is refused by its name', async () => {
   const plain = { insecure: true, elections };
   const refused: readonly (readonly [ElectorOptions, RegExp])[] = [
@@ -44,6 +69,10 @@ test('an invalid option is refused by its name', async () => {
     [{ ...plain, elections: { 'a b': '10.0.0.7:1' } }, /^elections: must start with a letter/],
     [{ ...plain, elections: { payments: '10.0.0.7' } }, /^elections\.payments: must be host:port/],
     [{ ...plain, elections: ['a', { name: 'a' }] }, /^elections: must have different/],
+    [
+      { election: 'payments' } as never,
+      /^elections: .*"election" is unknown. Did you mean elections\?$/,
+    ],
     [{ ...plain, id: '-' }, /^id: must start with/],
     [{ ...plain, cluster: '' }, /^cluster: must not be empty/],
     [{ ...plain, etcd: '127.0.0.1:2379' }, /^etcd: must be a URL such as/],

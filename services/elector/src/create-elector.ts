@@ -2,14 +2,14 @@
  * `createElector`, the entry point of the library. Starts the parts of an elector in order: first
  * the gossip member, then the runtime that campaigns through it.
  */
-import { takeObject } from '@herald/core';
+import { takeObject, tryRead } from '@herald/core';
 import type { Warn } from '@herald/core';
 import { register } from '@herald/member/metrics';
 import { createMember, MemberError, nodeServiceHandlers } from '@herald/member';
 import type { Member } from '@herald/member';
 import { followOwnAddress, heraldVersion, whyNotWritable } from '@herald/program/embedding';
 import type { MovableMember } from '@herald/program/embedding';
-import { addNodeService, harmlessLogger, Lapses } from '@herald/wire';
+import { addNodeService, harmlessLogger, Lapses, refuseMisnamed } from '@herald/wire';
 import type { Credentials } from '@herald/wire';
 import { onAnyPort, reserveIdForPortZero } from './options/any-port.ts';
 import type { ReservedId } from './options/any-port.ts';
@@ -18,7 +18,7 @@ import { processClock } from './time/clock.ts';
 import { closeOnSignal, warnOfWorkerThread } from './hand-over/signals.ts';
 import { defaults } from './config.ts';
 import { Elector } from './elector.ts';
-import { checked, ElectorError, invalidArgument } from './errors.ts';
+import { checked, ElectorError, invalidArgument, isElectorError } from './errors.ts';
 import { ElectorMeter } from './metrics.ts';
 import type { ElectorOptions } from './options/options.ts';
 import { checkedEtcdTls, openElectorCredentials } from './options/credentials.ts';
@@ -47,6 +47,7 @@ export async function startElector(
   extras: ElectorExtras = {},
 ): Promise<Elector> {
   const { access, endpoints } = checked(() => takeEtcd(takeObject(options, 'options').etcd));
+  checked(() => refuseMisnamed(options, 'elections', 'election'));
   const { warn = warnerOf(options), lapses = options.logger ? undefined : new Lapses(warn) } =
     extras;
   // If etcd is reached in plain text, its certificates are unused and need not be valid.
@@ -106,7 +107,7 @@ export async function startElector(
     reserved?.release();
     lapses?.close();
     credentials[Symbol.dispose]();
-    throw asElectorError(error);
+    throw asElectorError(options.etcd ? error : withVariableHint(error));
   }
 }
 
@@ -203,6 +204,17 @@ async function waitForRecords(member: Member, { join, signal }: ElectorSettings)
   while (!either.aborted && member.links().length === 0)
     await processClock.sleep(linkPollMs, either);
   await processClock.sleep(defaults.linkSyncMs, either);
+}
+
+/** The commands read `HERALD_ETCD`, so a user may expect the library to read it too. */
+export function withVariableHint(error: unknown): unknown {
+  if (!isElectorError(error, 'ETCD_UNREACHABLE', 'ETCD_REFUSED')) return error;
+  // Deno may deny access to the environment.
+  const named = tryRead(() => process.env['HERALD_ETCD']?.trim());
+  if (!named || named === defaults.etcd) return error;
+  const hint =
+    'HERALD_ETCD is set, but the library does not read it: pass etcd: process.env.HERALD_ETCD';
+  return new ElectorError(error.code, `${error.message}. ${hint}`, { cause: error.cause });
 }
 
 /** Converts the member's errors to `ElectorError`, the only error class of this package. */

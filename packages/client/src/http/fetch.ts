@@ -11,6 +11,7 @@ import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
 import { onAbort } from '../base/on-abort.ts';
+import type { LeaderResult } from '../leader/results.ts';
 import type { ClientParts } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 import { NotLeaderError, readSocketFailure } from '../call/work-failure.ts';
@@ -40,14 +41,22 @@ type WithLeader = (
   limit: TimeLimit,
 ) => Promise<Response>;
 
+/** What a request and its redirects share. */
+interface FetchCall {
+  readonly limit: TimeLimit;
+  /** The leader that was tried last. */
+  leader?: LeaderResult;
+}
+
 export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderFetch {
   return async (input, init) => {
     const first = parseRequest(input, init ?? {}, parts);
     const limit = new TimeLimit(parts.clock.nowMs(), first.timeoutMs);
+    const call: FetchCall = { limit };
     let response: Response | undefined;
     try {
       let request = first;
-      response = await sendToLeader(withLeader, request, limit);
+      response = await sendToLeader(withLeader, request, call);
       for (let count = 1; redirectStatuses.has(response.status); count++) {
         if (request.redirect === 'manual') break;
         if (request.redirect === 'error') throw badRedirect(response, "redirect is 'error'");
@@ -58,7 +67,7 @@ export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderF
         discard(response);
         request = next;
         response = await (request.isForLeader
-          ? sendToLeader(withLeader, request, limit)
+          ? sendToLeader(withLeader, request, call)
           : sendElsewhere(parts, request, limit));
         Object.defineProperty(response, 'redirected', { value: true });
       }
@@ -68,11 +77,24 @@ export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderF
       // After an abort, reject with the signal's reason as the standard `fetch` does, because
       // libraries recognise their own aborts by that reason.
       first.signal?.throwIfAborted();
-      if (response === undefined || !(error instanceof HeraldClientError)) throw error;
-      error.message += '; the request before the redirect ran';
+      if (!(error instanceof HeraldClientError)) throw error;
+      const { leader } = call;
+      if (leader !== undefined && leader.address === leader.electorAddress) {
+        const fix = "give the election its service's address, as in payments=HOST:PORT";
+        addTo(error, `the leader publishes no address, so the request went to its elector: ${fix}`);
+      }
+      if (response === undefined) throw error;
+      addTo(error, 'the request before the redirect ran');
       throw afterWorkRan(error);
     }
   };
+}
+
+/** Node prints the stack of an uncaught error, which has its own copy of the message. */
+function addTo(error: Error, text: string): void {
+  const { message, stack } = error;
+  error.message = `${message}; ${text}`;
+  if (stack !== undefined) error.stack = stack.replace(message, () => error.message);
 }
 
 /** A failure that is already classified, so that `withLeader` need not infer from the error whether the request ran. */
@@ -95,17 +117,19 @@ export const readRequestFailure: Reader = (thrown) =>
 function sendToLeader(
   withLeader: WithLeader,
   request: LeaderRequest,
-  limit: TimeLimit,
+  call: FetchCall,
 ): Promise<Response> {
   const { body, idempotent, signal } = request;
-  const work: OwnWork<Response> = async ({ address }, context) => {
+  const work: OwnWork<Response> = async (leader, context) => {
+    const { address } = leader;
+    call.leader = leader;
     try {
       return await tryAt(address, request, context);
     } catch (error) {
       throw body instanceof ReplayBody ? afterTry(body, address, error) : error;
     }
   };
-  return withLeader(work, { idempotent, ...(signal && { signal }) }, limit);
+  return withLeader(work, { idempotent, ...(signal && { signal }) }, call.limit);
 }
 
 async function tryAt(
