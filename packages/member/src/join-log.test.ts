@@ -47,7 +47,7 @@ it('the cause of a failed join is logged once, and again when it changes; the fi
   const refusal = (): string | undefined => member.refusal;
   await eventually('three dials', () => dials >= 3);
   assert.equal(causes.length, 1);
-  assert.match(causes[0] ?? '', /speak TLS: give --keys, or start that one with --insecure/);
+  assert.match(causes[0] ?? '', /speak TLS: give this one keys \(--keys, keys\) instead of/);
   assert.equal(refusal(), `${address}: ${causes[0]}`);
   assert.equal(member.acceptance.strangers.size, 0, 'a busy member closes connections too');
 

@@ -29,7 +29,7 @@ const foreignCertificate = /not signed by an authority that we trust|not that of
  * A member that uses TLS ends a plain-text connection at once. So does a member that is stopping.
  */
 const endedAtOnce =
-  'it ended the connection at once, as members do that speak TLS: give --keys, or start that one with --insecure. If both are insecure, that is not its gRPC port';
+  'it ended the connection at once, as members do that speak TLS: give this one keys (--keys, keys) instead of plain text (--insecure, insecure), or let that one use plain text too. If both are insecure, that is not its gRPC port';
 
 /**
  * The message for an address that no operator has configured, so there is no setting to correct.
@@ -170,7 +170,7 @@ export class JoinLog {
     }
     const cause =
       reason === 'cluster-mismatch'
-        ? `wrong cluster: ${detail}; correct --cluster, or the address`
+        ? `wrong cluster: ${detail}; correct its name (--cluster, cluster), or the address`
         : `refused (${reason}): ${detail}`;
     if (reason === 'cluster-mismatch') this.acceptance.rejected(address, cause);
     // If only our node id is taken, the other member would accept us under a different one.

@@ -286,7 +286,8 @@ export function askCommand<const Table extends OptionTable & typeof security>(
 /** Maps the library's names of options to the flags of the command line. */
 const flagsByOption = [
   ['the seeds', '--join'],
-  ['allowExpired', '--allow-expired'],
+  // Other commands report an expired leader too, but lack the flag.
+  ['allowExpired', '"herald leader --allow-expired"'],
   ['trustedKeys', '--trusted-keys'],
 ] as const;
 

@@ -7,6 +7,7 @@ import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program'
 import type { ParsedOptions } from '@herald/program';
 import type { StatusResponse } from '@herald/wire';
 import { toLine } from '../output.ts';
+import { ownIdRemedy } from '../own-id.ts';
 import { electionState, electorState } from '../status/cluster-state.ts';
 import { leaderText } from '../status/status.ts';
 import {
@@ -278,7 +279,7 @@ function formatPaused(status: StatusResponse): string {
     const isOther = namesakes.includes(election);
     return `  ${election}: ${isOther ? `another elector with the id ${electorId}` : leader} leads\n`;
   });
-  const advice = `start one of the two with an --id of its own: "herald status" says where they are\n`;
+  const advice = `${ownIdRemedy}: "herald status" says where they are\n`;
   return (
     `${electorId} is paused, until "herald resume ${electorId}"\n${lines.join('')}` +
     (namesakes.length === 0 ? '' : advice)

@@ -4,6 +4,7 @@
  */
 import { counted, limits } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
+import { ownIdRemedy } from '../own-id.ts';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { describeKnown } from '../ask/known-elections.ts';
@@ -137,7 +138,7 @@ function leaderless(state: ClusterState): readonly Problem[] {
           ? 'no elector answers, so the elections are unknown'
           : 'the cluster has no elector, so nobody can lead',
         remedy: isSilent
-          ? 'name an election with --election to ask the nodes for its last leader'
+          ? 'ask the nodes for the last leader of an election: herald status --election NAME'
           : 'start one beside each replica of your service: herald elector --election NAME=HOST:PORT',
       },
     ];
@@ -194,7 +195,7 @@ function remedyOfVacancy(
   election = name,
 ): string {
   if (unknownHolder) {
-    return 'stop that candidate, or start the electors with --allow-foreign if it may lead';
+    return 'stop that candidate, or start the electors with --allow-foreign (allowForeign) if it may lead';
   }
   if (standings.length === 0) {
     return `bring back its electors, or start another: herald elector --election ${election}=HOST:PORT`;
@@ -280,7 +281,9 @@ function doubles(state: ClusterState): readonly Problem[] {
   const byElector = new Map(troubledBy(state, 'double').map((each) => [each.elector, each]));
   return [...byElector.values()].map(({ elector, trouble }) => ({
     problem: `${elector.electorId} at ${elector.address}: ${trouble}`,
-    remedy: `start one of the two with an ${trouble.includes('the id') ? '--id' : '--advertise'} of its own`,
+    remedy: trouble.includes('the id')
+      ? ownIdRemedy
+      : 'start one of the two with an --advertise of its own',
   }));
 }
 
@@ -292,7 +295,7 @@ function twins(state: ClusterState): readonly Problem[] {
     .filter(({ id }) => !reported.has(id))
     .map(({ addresses, id }) => ({
       problem: `two members have the id ${id}, at ${addresses.join(' and ')}: only one of them is listed`,
-      remedy: 'start one of the two with an --id of its own',
+      remedy: ownIdRemedy,
     }));
 }
 
@@ -442,7 +445,7 @@ function unreachableMembers({ electors, members }: ClusterState): readonly Probl
       problem: `${counted(gone.length, 'member')} cannot be reached: ${listNames(gone)}`,
       remedy:
         'start them again, or repair their network ("herald members" has the addresses). ' +
-        'Members that are gone for good are reported for a day, or for the time of --lost-for',
+        'Members that are gone for good are reported for a day, or for the time of "herald status --lost-for"',
     },
   ];
 }

@@ -71,7 +71,7 @@ function judgeAnswers(context: FailureContext): Judgement {
       return [
         'NO_LEADER',
         record?.kind === 'vacancy' && record.unknownHolder === true
-          ? `a candidate that is not Herald's holds ${election} since epoch ${epoch}, and the electors do not name it: end it, or start them with --allow-foreign`
+          ? `a candidate that is not Herald's holds ${election} since epoch ${epoch}, and the electors do not name it: end it, or start them with --allow-foreign (allowForeign)`
           : `nobody leads ${election} since epoch ${epoch} ended, and no new leader became known ${within}: check that electors run and reach etcd (herald status), and that the node you ask is linked to them (herald members)`,
       ];
     case 'epoch-too-low': {

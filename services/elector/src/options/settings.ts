@@ -231,13 +231,23 @@ export function parseElection(text: string, field: string): ElectionOptions {
   const [, name = '', sign = '', address = ''] = /^([^:=]*)([:=]?)([^]*)$/.exec(text) ?? [];
   const isPort = /^\d+$/.test(address);
   if (sign === ':' || isPort) {
-    const meant = `${name}=${isPort ? `127.0.0.1:${address}` : address}`;
-    throw new InvalidValueError(field, `write ${meant}`);
+    const meant = isPort ? `127.0.0.1:${address}` : address;
+    if (isElection(name, meant)) throw new InvalidValueError(field, `write ${name}=${meant}`);
   }
-  return {
-    name: parseElectionName(name, field),
-    ...(sign === '=' && { address: takeAddress(address, field) }),
-  };
+  // A colon that no address follows is a mistake in the name, as in `orders:drain`.
+  if (sign !== '=') return { name: parseElectionName(text, field) };
+  return { name: parseElectionName(name, field), address: takeAddress(address, field) };
+}
+
+function isElection(name: string, address: string): boolean {
+  try {
+    parseElectionName(name);
+    takeAddress(address, 'address');
+    return true;
+  } catch (error) {
+    if (error instanceof InvalidValueError) return false;
+    throw error;
+  }
 }
 
 /** @throws InvalidValueError */
