@@ -2,6 +2,7 @@
  * The commands by which an operator controls an elector: `herald step-down`, `herald pause` and
  * `herald resume`.
  */
+import { HeraldClientError } from '@herald/client';
 import { parseNodeId } from '@herald/core';
 import { exitCodes, onOff, parsedBy, ProcessError, text } from '@herald/program';
 import type { ParsedOptions } from '@herald/program';
@@ -13,6 +14,7 @@ import { leaderText } from '../status/status.ts';
 import {
   askCommand,
   connect,
+  describeClientError,
   election,
   elector,
   join,
@@ -31,6 +33,7 @@ import type { Addressee } from './reach.ts';
 import { clusterAt, formatRoute, routeTo } from './route.ts';
 import type { Route } from './route.ts';
 import { awaitSuccessor } from './successor.ts';
+import { unreachableLeaderAdvice } from './unreachable-leader.ts';
 
 /**
  * The time limit of each request if `--timeout` is not given. `pause` gets longer, because it also
@@ -97,7 +100,7 @@ export const stepDownCommand = (asking: Asking) =>
         election,
         signal,
         timeoutMs,
-      });
+      }).catch(failWithWayOut);
       const { address: asked, operator, status } = reached;
       const route = await routeTo(addressee, reached, connection, { signal, timeoutMs });
       const standbys = standbysIn(status);
@@ -141,6 +144,16 @@ export const stepDownCommand = (asking: Asking) =>
       return to === undefined || successor === to ? exitCodes.ok : exitCodes.failed;
     },
   });
+
+/** An order cannot move the leadership away from an elector that it does not reach. */
+function failWithWayOut(error: unknown): never {
+  const isSilent =
+    error instanceof HeraldClientError &&
+    (error.code === 'DEADLINE_EXCEEDED' || error.code === 'UNREACHABLE');
+  if (!isSilent) throw error;
+  const message = `${describeClientError(error)}. If it leads and ${unreachableLeaderAdvice}`;
+  throw new ProcessError('DEPENDENCY_UNAVAILABLE', message);
+}
 
 function isLeading({ elections }: StatusResponse): boolean {
   return elections.some(({ state }) => state === 'leading');
@@ -241,7 +254,12 @@ const askElector = (asking: Asking, { name, description, format, isDone }: Pause
       const list = await client.listMembers(call);
       const { address } = findMember(id, list, 'elector').contact;
       const addressee = { address, cluster: list.cluster, id, seeds: seedsOf(client) };
-      await using reached = await reachElector(addressee, connection, call);
+      await using reached = await reachElector(addressee, connection, call).catch(
+        (error: unknown) => {
+          if (name === 'resume') throw error;
+          return failWithWayOut(error);
+        },
+      );
       const { address: elector, operator } = reached;
       const route = await routeTo(addressee, reached, connection, call);
       const status =

@@ -227,6 +227,51 @@ for (const [name, judge] of Object.entries(judges)) {
   });
 }
 
+test('a loopback address is a note only if the electors of its election are on different hosts', () => {
+  const stateOf = (
+    address: string,
+    first: string,
+    second: Partial<ElectorState>,
+  ): ClusterState => ({
+    ...withElection({ address }),
+    electors: [
+      { ...a, address: first },
+      { ...b, ...second },
+    ],
+  });
+  for (const address of ['127.0.0.1:80', 'localhost:80', '[::1]:80', 'http://127.0.0.2:80/pay']) {
+    const state = stateOf(address, 'a:7400', {});
+    assert.ok(
+      notesOf(state)[0]?.startsWith(`payments=${address}: the leader publishes a loopback`),
+    );
+    assert.deepEqual(problemsOf(state, nowMs), []);
+  }
+  const local = stateOf('127.0.0.1:80', 'a:7400', {});
+  const ofSilentLeader = {
+    ...withElection({ address: '127.0.0.1:80', electorAddress: 'a:7400' }),
+    electors: [{ ...a, ...silent }, b],
+  };
+  assert.deepEqual(notesOf(ofSilentLeader), notesOf(local));
+  for (const state of [
+    stateOf('10.0.0.1:80', 'a:7400', {}),
+    stateOf('127.0.0.1:80', 'a:7400', { address: 'a:7401' }),
+    stateOf('127.0.0.1:80', '127.0.0.1:7400', { address: '127.0.0.2:7400' }),
+    stateOf('127.0.0.1:80', 'a:7400', { elections: [] }),
+    withElection({ address: '127.0.0.1:80', status: 'expired' }),
+  ]) {
+    assert.deepEqual(notesOf(state), []);
+  }
+});
+
+test('only a silent elector that still leads gets the advice to replace it', () => {
+  const remedyOf = (state: ClusterState): string => judges.silentElectors(state)[0]?.remedy ?? '';
+  const state = withElectors({ ...a, ...silent }, b);
+  assert.match(remedyOf(state), /If callers cannot reach it either, stop its process, .*etcdctl/);
+  assert.doesNotMatch(remedyOf(withElectors(a, { ...b, ...silent })), /etcdctl/);
+  const { elections } = withElection({ status: 'expired' });
+  assert.doesNotMatch(remedyOf({ ...state, elections }), /etcdctl/);
+});
+
 test('a certificate that expires within two weeks is a note, not a problem', () => {
   const dayMs = 24 * 3_600_000;
   assert.deepEqual(problemsOf(withExpiry(5 * dayMs), nowMs), []);

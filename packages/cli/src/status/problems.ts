@@ -8,9 +8,11 @@ import { ownIdRemedy } from '../own-id.ts';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
 import { describeKnown } from '../ask/known-elections.ts';
+import { unreachableLeaderAdvice } from '../ask/unreachable-leader.ts';
 import { listNames } from '../output.ts';
 import { expiredCertificates, expiringCertificates } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+import { loopbackLeaders } from './loopback-leaders.ts';
 import type { Problem } from './problem.ts';
 import { strangeLeaders } from './strange-leaders.ts';
 
@@ -53,6 +55,7 @@ export function notesOf(state: ClusterState, nowMs = new Date().getTime()): read
     ...idleLeadersOf(state),
     ...handOversOf(state),
     ...missingWillsOf(state),
+    ...loopbackLeaders(state),
     ...laxChecksOf(state),
     ...expiringCertificates(state, nowMs),
   ];
@@ -311,18 +314,22 @@ function sharedAddresses(state: ClusterState): readonly Problem[] {
     }));
 }
 
-function silentElectors({ electors, members }: ClusterState): readonly Problem[] {
+function silentElectors({ elections, electors, members }: ClusterState): readonly Problem[] {
   const shared = new Set(members.sharedAddresses.map(({ address }) => address));
   return electors.flatMap(({ address, answeredBy, electorId, silence }) => {
     if (silence === undefined || (answeredBy !== undefined && shared.has(address))) return [];
     const orOutside = members.unreachable.includes(electorId)
       ? ''
       : 'from outside its network, check --address-map. Otherwise ';
+    const leads = elections.some(
+      (each) => each.status === 'current' && each.leaderId === electorId,
+    );
+    const orReplace = leads ? `. It still leads. If ${unreachableLeaderAdvice}` : '';
     return {
       problem: `${electorId} at ${address} ${silence}`,
       remedy:
         answeredBy === undefined
-          ? `${orOutside}check whether it runs, and find the cause: herald doctor --join ${address}`
+          ? `${orOutside}check whether it runs, and find the cause: herald doctor --join ${address}${orReplace}`
           : `start ${electorId} with an --advertise at which it can be reached`,
     };
   });

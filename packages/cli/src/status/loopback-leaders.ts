@@ -1,0 +1,35 @@
+/**
+ * Notes leaders that publish a loopback address although their election spans several machines.
+ * That is no problem by itself, because callers may have a local proxy at that address.
+ */
+import { hostOf } from '@herald/core';
+import { isLoopback } from '@herald/program';
+import { listNames } from '../output.ts';
+import type { ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
+
+export function loopbackLeaders({ elections, electors }: ClusterState): readonly string[] {
+  const published = elections.flatMap((each) => {
+    const { address, election, status } = each;
+    const isLocal = status === 'current' && address !== undefined && isLoopback(address);
+    return isLocal && hostsOf(each, electors).size > 1 ? `${election}=${address}` : [];
+  });
+  if (published.length === 0) return [];
+  return [
+    `${listNames(published)}: the leader publishes a loopback address, but the electors advertise ` +
+      'different hosts, so each caller dials its own machine; unless a proxy listens there, ' +
+      'publish own-address:PORT, or no address if the leader takes no calls',
+  ];
+}
+
+/** The hosts, other than loopback, that the electors of an election advertise. */
+function hostsOf(
+  { election, electorAddress }: ElectionState,
+  electors: readonly ElectorState[],
+): ReadonlySet<string> {
+  const addresses = electors
+    .filter(({ elections }) => elections.some((each) => each.election === election))
+    .map(({ address }) => address);
+  // A leader that did not answer lists no elections, but its record has its address.
+  if (electorAddress !== undefined) addresses.push(electorAddress);
+  return new Set(addresses.filter((address) => !isLoopback(address)).map(hostOf));
+}
