@@ -21,7 +21,7 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { chooseElection, formatKnown, runningElections } from './known-elections.ts';
+import { chooseElection, formatUnheard, runningElections } from './known-elections.ts';
 
 /**
  * No real tree is deeper than this. The limit keeps false answers of a member from filling the
@@ -72,7 +72,7 @@ const askCensus = (asking: Asking, { name, description, details, format }: Censu
       print(options.json ? toLine(answer) : format(answer, asking.screen));
       if (answer.newest !== undefined) return exitCodes.ok;
       const known = await runningElections({ client, connection, signal, timeoutMs });
-      note(formatKnown(election, known));
+      note(formatUnheard(election, known));
       return exitCodes.noLeader;
     },
   });

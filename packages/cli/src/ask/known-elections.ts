@@ -81,7 +81,24 @@ export function formatKnown(election: string, known: readonly string[]): string 
   return `note: check the name ${election}. ${describeKnown(known)}\n`;
 }
 
-export function describeKnown(known: readonly string[]): string {
+/** Electors find each other only within an election, so a second service can be out of sight. */
+const unjoined =
+  'If it runs, its electors may not have joined these members: ask at one of its electors, or start them with --join';
+
+/** The remedy for an election that the members have never heard of. */
+export function adviseOnUnheard(known: readonly string[]): string {
+  return known.length === 0
+    ? `check the name, and that an elector campaigns in it. ${unjoined}`
+    : `check the name. ${unjoined}. ${describeKnown(known)}`;
+}
+
+/** Like `formatKnown`, for an answer that comes from gossip. etcd holds the elections of all groups. */
+export function formatUnheard(election: string, known: readonly string[]): string {
+  const hint = formatKnown(election, known);
+  return hint === '' ? '' : `${hint}note: ${unjoined}\n`;
+}
+
+function describeKnown(known: readonly string[]): string {
   return `The known elections are: ${listNames([...new Set(known)].sort())}`;
 }
 
@@ -98,6 +115,6 @@ export async function failWithKnown(
   if (!isNoLeader || search.client.leader !== undefined) throw error;
   const known = await runningElections(search);
   if (known.length === 0 || known.includes(election)) throw error;
-  const message = `no node that answered has heard of election ${election}: check the name. ${describeKnown(known)}`;
+  const message = `no node that answered has heard of election ${election}: ${adviseOnUnheard(known)}`;
   throw new HeraldClientError('NO_LEADER', message, { cause: error });
 }

@@ -16,7 +16,12 @@ import {
   timeout,
 } from './asking.ts';
 import type { Asking } from './asking.ts';
-import { chooseElection, failWithKnown, formatKnown, runningElections } from './known-elections.ts';
+import {
+  chooseElection,
+  failWithKnown,
+  formatUnheard,
+  runningElections,
+} from './known-elections.ts';
 
 /**
  * How often `herald watch` checks whether it has lost the connection to its node. It reports a loss
@@ -106,7 +111,7 @@ export const watchCommand = (asking: Asking) =>
       if (options.election === undefined) note(`herald watch: watching ${election}\n`);
       let hint: Promise<void> | undefined;
       const noteKnown = async (): Promise<void> => {
-        note(formatKnown(election, await runningElections({ client, connection, signal })));
+        note(formatUnheard(election, await runningElections({ client, connection, signal })));
       };
       let lastTrouble: string | undefined;
       const timer = setInterval(() => {

@@ -21,6 +21,8 @@ import type { MembersState } from '../ask/members.ts';
 import { mapped, reachElector, seedsOf } from '../ask/reach.ts';
 import { askCertificates } from './certificates.ts';
 import type { CertificatesState } from './certificates.ts';
+import { askOtherGroups } from './other-groups.ts';
+import type { OtherGroup } from './other-groups.ts';
 
 /**
  * The command counts the members that know the leader for at most this many elections, and picks
@@ -59,6 +61,8 @@ export interface ClusterState {
   readonly twins?: readonly { readonly id: string; readonly addresses: readonly string[] }[];
   /** Undefined unless more elections have a leader than a member has room for. */
   readonly overflow?: Overflow | undefined;
+  /** Given addresses whose members are not connected to this group. */
+  readonly otherGroups?: readonly OtherGroup[];
 }
 
 export interface Overflow {
@@ -147,12 +151,15 @@ export interface Look {
    * The previous result. A change that had already reached all members then is not counted again.
    */
   readonly before?: ClusterState | undefined;
+  /** Also asks each given address whether it belongs to another group. */
+  readonly withOtherGroups?: true;
 }
 
 /** @throws HeraldClientError when no member answers */
 export async function lookAtCluster(look: Look): Promise<ClusterState> {
   const { client, election, signal, timeoutMs } = look;
   const list = await client.listMembers({ signal, timeoutMs });
+  const askingOthers = look.withOtherGroups ? askOtherGroups(list, look) : [];
   const reported = withoutLongLost(list.members, look.lostForMs);
   const members = membersState(reported);
   const asked = reported.filter(
@@ -176,11 +183,25 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
       ...(newest.has(state) ? await countNews(state, members, look) : notCounted),
     })),
   );
+  const otherGroups = await askingOthers;
+  // If this group does not know an election, the client asks the other given addresses. Their
+  // leader must not be judged as a stranger in this group.
+  const isOfOtherGroup = ({ election: name, electorAddress }: ElectionState): boolean =>
+    !named.some((each) => each === name) &&
+    otherGroups.some((group) => group.elections.includes(name)) &&
+    !list.members.some(({ contact }) => contact.address === electorAddress);
   return {
     cluster: list.cluster,
     certificates,
     toldBy: list.members.find(({ self }) => self)?.contact.nodeId,
-    elections,
+    // Unless the user has named it, such an election is left over from a look at the other group.
+    elections: elections
+      .filter((each) => election !== undefined || !isOfOtherGroup(each))
+      .map((each) =>
+        isOfOtherGroup(each)
+          ? { ...nobody, ...notCounted, election: each.election, status: 'unknown' }
+          : each,
+      ),
     hidden: [...new Set(named)]
       .filter((name) => election !== undefined && name !== election)
       .sort(),
@@ -190,6 +211,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
       twinAddress === undefined ? [] : { id, addresses: [address, twinAddress].sort() },
     ),
     overflow: overflowOf(statuses, election),
+    otherGroups,
   };
 }
 

@@ -7,12 +7,13 @@ import { formatSpan } from '@herald/core/wording';
 import { ownIdRemedy } from '../own-id.ts';
 import { isOverdue } from '../ask/job-result.ts';
 import { describeWaits } from '../ask/await-hand-over.ts';
-import { describeKnown } from '../ask/known-elections.ts';
+import { adviseOnUnheard } from '../ask/known-elections.ts';
 import { unreachableLeaderAdvice } from '../ask/unreachable-leader.ts';
 import { listNames } from '../output.ts';
 import { expiredCertificates, expiringCertificates } from './certificate-problems.ts';
 import type { CandidacyState, ClusterState, ElectionState, ElectorState } from './cluster-state.ts';
 import { loopbackLeaders } from './loopback-leaders.ts';
+import { otherGroupNotes } from './other-groups.ts';
 import type { Problem } from './problem.ts';
 import { strangeLeaders } from './strange-leaders.ts';
 
@@ -51,6 +52,7 @@ export function problemsOf(state: ClusterState, nowMs = new Date().getTime()): r
 /** Facts that are worth knowing, but are not problems. */
 export function notesOf(state: ClusterState, nowMs = new Date().getTime()): readonly string[] {
   return [
+    ...otherGroupNotes(state),
     ...narrowingOf(state),
     ...idleLeadersOf(state),
     ...handOversOf(state),
@@ -150,11 +152,11 @@ function leaderless(state: ClusterState): readonly Problem[] {
     elections: [named],
     hidden = [],
   } = state;
-  if (named !== undefined && hidden.length > 0 && isUnheardOf(named, state)) {
+  if (named !== undefined && state.elections.length === 1 && isUnheardOf(named, state)) {
     return [
       {
-        problem: `nobody leads ${named.election}: no member that answered has heard of it`,
-        remedy: `check the name. ${describeKnown(hidden)}`,
+        problem: `no member that answered has heard of election ${named.election}`,
+        remedy: adviseOnUnheard(hidden),
       },
     ];
   }

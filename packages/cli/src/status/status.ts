@@ -53,7 +53,7 @@ export const statusCommand = (asking: Asking) =>
       const connection = connect(asking, options);
       await using client = await openClient(asking, options, connection);
       const look = { client, connection, election, lostForMs, signal, timeoutMs };
-      const state = await lookAtCluster(look);
+      const state = await lookAtCluster({ ...look, withOtherGroups: true });
       print(options.json ? statusLine(state) : formatStatus(state, asking.screen));
       return problemsOf(state).length === 0 ? exitCodes.ok : exitCodes.unwell;
     },
@@ -72,6 +72,7 @@ export function statusLine(state: ClusterState): string {
     ...{ cluster, certificates, toldBy, elections, electors, members, twins, overflow },
     problems,
     notes: notesOf(state),
+    otherGroups: state.otherGroups ?? [],
   });
 }
 

@@ -8,6 +8,7 @@ import { widthOf } from '../output.ts';
 import type { Screen } from '../output.ts';
 import { lookAtCluster } from './cluster-state.ts';
 import type { ClusterState } from './cluster-state.ts';
+import { otherGroupNotes } from './other-groups.ts';
 import { problemsOf } from './problems.ts';
 import { formatStatus, leaderText, statusLine, statusOptions } from './status.ts';
 
@@ -35,12 +36,14 @@ export const topCommand = (asking: Asking) =>
       while (!signal.aborted) {
         const next = sleep(everyMs, undefined, { signal }).catch(() => undefined);
         const look = { client, connection, election, lostForMs, signal, timeoutMs, before };
-        const found = await lookAtCluster(look).catch((error: unknown) => {
-          if (signal.aborted) return undefined;
-          // After a first success, keep running during an outage, so that the user sees the cluster recover.
-          if (error instanceof HeraldClientError && before !== undefined) return error;
-          throw error;
-        });
+        const found = await lookAtCluster({ ...look, withOtherGroups: true }).catch(
+          (error: unknown) => {
+            if (signal.aborted) return undefined;
+            // After a first success, keep running during an outage, so that the user sees the cluster recover.
+            if (error instanceof HeraldClientError && before !== undefined) return error;
+            throw error;
+          },
+        );
         if (found === undefined) break;
         const isLost = found instanceof HeraldClientError;
         if (!isLost) before = found;
@@ -84,7 +87,8 @@ function summaryOf(state: ClusterState): string {
     return `${each.election}: ${leaderText(each)}${changing.has(each.election) ? ' (handing over)' : ''}`;
   });
   const problems = problemsOf(state).map(({ problem }) => problem);
-  return `${leaders.join(', ')}; ${problems.length === 0 ? 'all is well' : problems.join('; ')}`;
+  const verdict = problems.length === 0 ? ['all is well'] : problems;
+  return [leaders.join(', '), ...verdict, ...otherGroupNotes(state)].join('; ');
 }
 
 const ctrlC = '\u0003';

@@ -9,6 +9,8 @@ import { z } from 'zod';
 export const electionPath = z.object({ election: parsedBy(parseElectionName) });
 
 export function sendUnknownElection(reply: HttpReply, election: ElectionName): HttpReply {
-  const detail = `this member knows no election named ${election}`;
+  const detail =
+    `this member knows no election named ${election}: check the name, that an elector campaigns ` +
+    'in it, and that its electors have joined this member or one that it knows (--join)';
   return sendProblem(reply, 404, 'unknown-election', detail);
 }
