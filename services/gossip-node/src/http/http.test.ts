@@ -148,6 +148,7 @@ describe('P9: who leads, over HTTP', () => {
     };
     const unknown = { status: 404, kind: 'unknown-election', known: undefined, retryAfter: null };
     assert.deepEqual(await ask(), unknown);
+    assert.match(JSON.stringify((await node.http.get(leaderPath)).body), /have joined .*--join/);
 
     node.member.publish(claim(17n, {}, 20));
     await eventually('the claim expires', async () => (await ask()).kind === 'expired');
