@@ -3,4 +3,4 @@
  * not show whether the member has one, so the remedy covers both cases.
  */
 export const ownIdRemedy =
-  'start one of the two with an --id of its own, or with other --keys if its certificate names the id';
+  'start one of the two with an --id of its own (id in the library), or with other --keys (keys) if its certificate names the id';

@@ -243,6 +243,12 @@ describe('problems', () => {
     ]);
   });
 
+  test('report a value for a negated switch without suggesting only its opposite', () => {
+    assert.deepEqual(refuse([...required, '--no-once=true']), [
+      '--no-once: is a switch and takes no value; write --once or --no-once',
+    ]);
+  });
+
   test('report words that no option takes, and values for switches', () => {
     assert.deepEqual(refuse([...required, 'now', '--once=true', '--', 'x y']), [
       '--once: is a switch and takes no value; write --once or --no-once',

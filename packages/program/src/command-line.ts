@@ -257,8 +257,11 @@ function describeUnknownFlag(
   field: string,
   known: ReadonlyMap<string, CommandOption>,
 ): OptionProblem {
-  if (known.has(field)) {
-    const message = `is a switch and takes no value; write ${field} or ${field.replace('--', '--no-')}`;
+  // A negated switch is no misspelling: the nearest name would be its opposite.
+  const flag = known.has(field) ? field : field.replace(/^--no-/, '--');
+  const option = known.get(flag);
+  if (option !== undefined && valueName(option) === undefined) {
+    const message = `is a switch and takes no value; write ${flag} or ${flag.replace('--', '--no-')}`;
     return { field, message };
   }
   const nearest = nearestName(`--${field.replace(/^-+/, '')}`, [...known.keys(), '--help']);

@@ -104,9 +104,24 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
     ],
   ],
   leaderless: [
-    [{ ...well, electors: [], elections: [] }, /has no elector.*start one beside each replica/],
+    [
+      { ...well, electors: [], elections: [] },
+      /has no elector.*start one beside each replica.* --join MEMBER/,
+    ],
     [{ ...well, elections: [] }, /no elector answers.*--election/],
     [withElection({ status: 'vacant' }), /^nobody leads payments -> wait/],
+    [{ ...withElection({ status: 'vacant' }), electors: [] }, /start another: .* --join MEMBER/],
+    [
+      { ...withElection({ status: 'vacant' }), electors: [elector('a', { state: 'joining' })] },
+      /on standby \(a\): none reports trouble/,
+    ],
+    [
+      {
+        ...withElection({ status: 'vacant' }),
+        electors: [elector('a', { state: 'joining', trouble: 'the health check failed' })],
+      },
+      /on standby \(a\): the reasons follow below/,
+    ],
     [withElection({ status: 'expired' }), /the last leader, a, no longer renews its lease/],
     [
       withElection({ status: 'vacant', unknownHolder: true }),
@@ -144,7 +159,10 @@ const ill: Readonly<Record<keyof typeof judges, readonly (readonly [ClusterState
     ],
   ],
   twins: [
-    [{ ...well, twins: [{ id: 'n', addresses: ['a:1', 'b:1'] }] }, /id n, at a:1 and b:1.*--id/],
+    [
+      { ...well, twins: [{ id: 'n', addresses: ['a:1', 'b:1'] }] },
+      /id n, at a:1 and b:1.*--id.*id in the library/,
+    ],
   ],
   doubles: [
     [

@@ -144,7 +144,7 @@ function leaderless(state: ClusterState): readonly Problem[] {
           : 'the cluster has no elector, so nobody can lead',
         remedy: isSilent
           ? 'ask the nodes for the last leader of an election: herald status --election NAME'
-          : 'start one beside each replica of your service: herald elector --election NAME=HOST:PORT',
+          : 'start one beside each replica of your service: herald elector --election NAME=HOST:PORT --join MEMBER',
       },
     ];
   }
@@ -203,7 +203,7 @@ function remedyOfVacancy(
     return 'stop that candidate, or start the electors with --allow-foreign (allowForeign) if it may lead';
   }
   if (standings.length === 0) {
-    return `bring back its electors, or start another: herald elector --election ${election}=HOST:PORT`;
+    return `bring back its electors, or start another: herald elector --election ${election}=HOST:PORT --join MEMBER`;
   }
   if (standings.some(({ state }) => state === 'waiting')) {
     return 'wait: a standby takes over when the lease of the last leader ends, usually within 3 s';
@@ -213,7 +213,10 @@ function remedyOfVacancy(
   if (first !== undefined && paused.length === standings.length) {
     return `let one stand for election again: herald resume ${first.elector.electorId}`;
   }
-  return `none of its electors is on standby (${idsOf(standings)}): the reasons follow below`;
+  const next = standings.some(({ state, trouble }) => trouble !== '' || state === 'refusing')
+    ? 'the reasons follow below'
+    : 'none reports trouble, so ask again in a few seconds';
+  return `none of its electors is on standby (${idsOf(standings)}): ${next}`;
 }
 
 function ledTwice(state: ClusterState): readonly Problem[] {
@@ -288,7 +291,7 @@ function doubles(state: ClusterState): readonly Problem[] {
     problem: `${elector.electorId} at ${elector.address}: ${trouble}`,
     remedy: trouble.includes('the id')
       ? ownIdRemedy
-      : 'start one of the two with an --advertise of its own',
+      : 'start one of the two with an --advertise of its own (advertise in the library)',
   }));
 }
 
@@ -312,7 +315,7 @@ function sharedAddresses(state: ClusterState): readonly Problem[] {
     .filter(({ address }) => !reported.has(address))
     .map(({ address, members: ids }) => ({
       problem: `${listNames(ids)} advertise the same address, ${address}: only one of them can be reached there`,
-      remedy: 'start each with an --advertise of its own',
+      remedy: 'start each with an --advertise of its own (advertise in the library)',
     }));
 }
 

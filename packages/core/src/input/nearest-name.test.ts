@@ -10,6 +10,11 @@ test('the nearest name is the one with the fewest edits', () => {
   assert.equal(nearestName('--nodeid', flags), '--node-id');
 });
 
+test('a name with swapped letters wins over one with another letter', () => {
+  assert.equal(nearestName('--jion', ['--json', '--join']), '--join');
+  assert.equal(nearestName('--jion', ['--join', '--json']), '--join');
+});
+
 test('names that differ too much are not suggested', () => {
   assert.equal(nearestName('--frobnicate', flags), undefined);
   assert.equal(nearestName('', flags), undefined);

@@ -2,19 +2,25 @@
 
 /**
  * The known name that needs the fewest edits to become `name`. It is returned only if it needs at
- * most one edit, or edits to at most a third of its letters.
+ * most one edit, or edits to at most a third of its letters. Of those names, one with the same letters
+ * comes first, because two swapped letters count as two edits but are only one slip.
  */
 export function nearestName(name: string, knownNames: Iterable<string>): string | undefined {
   let nearest: string | undefined;
-  let nearestEdits = Infinity;
+  let nearestRank = Infinity;
   for (const known of knownNames) {
     const edits = countEdits(name, known);
-    if (edits < nearestEdits && edits <= Math.max(1, Math.floor(known.length / 3))) {
+    const rank = edits > 0 && sortLetters(known) === sortLetters(name) ? 0.5 : edits;
+    if (rank < nearestRank && edits <= Math.max(1, Math.floor(known.length / 3))) {
       nearest = known;
-      nearestEdits = edits;
+      nearestRank = rank;
     }
   }
   return nearest;
+}
+
+function sortLetters(name: string): string {
+  return name.split('').sort().join('');
 }
 
 /** Levenshtein distance. Only one row of the table is kept. */
