@@ -165,6 +165,11 @@ const silences: readonly (readonly [RegExp, found: string, remedy: string])[] = 
     'ended the connection, as an etcd with TLS does',
     'write https:// in place of http://',
   ],
+  [
+    /SyntaxError/,
+    'answers, but not as the client port of etcd does',
+    'use the port of its --listen-client-urls (2379 by default), or check the proxy in front of it',
+  ],
   [/ECONNREFUSED/, 'connection refused', 'start it, or correct the URL'],
   [/ENOTFOUND|EAI_AGAIN/, 'its host is unknown', 'correct the name, or repair DNS on this machine'],
 ];
