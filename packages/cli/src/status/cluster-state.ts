@@ -184,8 +184,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     })),
   );
   const otherGroups = await askingOthers;
-  // If this group does not know an election, the client asks the other given addresses. Their
-  // leader must not be judged as a stranger in this group.
+  // If this group does not know an election, the client asks the other given addresses.
   const isOfOtherGroup = ({ election: name, electorAddress }: ElectionState): boolean =>
     !named.some((each) => each === name) &&
     otherGroups.some((group) => group.elections.includes(name)) &&
@@ -195,13 +194,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     certificates,
     toldBy: list.members.find(({ self }) => self)?.contact.nodeId,
     // Unless the user has named it, such an election is left over from a look at the other group.
-    elections: elections
-      .filter((each) => election !== undefined || !isOfOtherGroup(each))
-      .map((each) =>
-        isOfOtherGroup(each)
-          ? { ...nobody, ...notCounted, election: each.election, status: 'unknown' }
-          : each,
-      ),
+    elections: elections.filter((each) => election !== undefined || !isOfOtherGroup(each)),
     hidden: [...new Set(named)]
       .filter((name) => election !== undefined && name !== election)
       .sort(),

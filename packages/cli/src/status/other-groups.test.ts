@@ -62,7 +62,7 @@ test('status shows one group and notes the other, even if both use the same ids'
   assert.deepEqual(otherGroups, [{ address, cluster: 'two', elections: [name] }]);
 });
 
-test('status does not mix the leader of another group into the group that it shows', async () => {
+test('status names the leader of an election in another group, and does not advise to stop it', async () => {
   await using a = await start('mixed', 'a', 'payments');
   await using b = await start('mixed', 'b', 'orders');
   await untilStatus(at(b.address), exitCodes.unwell, /^orders +b /m);
@@ -72,7 +72,8 @@ test('status does not mix the leader of another group into the group that it sho
     exitCodes.unwell,
     /as a sees it/,
     /another group of members, with orders,/,
-    /no member that answered has heard of election orders/,
+    /^orders +b /m,
+    /b at \S+ leads orders in another group .*\n.*ask that group alone/,
   );
 });
 

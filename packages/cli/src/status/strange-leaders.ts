@@ -6,8 +6,15 @@ import { listNames } from '../output.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { Problem } from './problem.ts';
 
-export function strangeLeaders({ elections, electors }: ClusterState): readonly Problem[] {
+export function strangeLeaders({
+  elections,
+  electors,
+  otherGroups,
+}: ClusterState): readonly Problem[] {
   const members = new Set(electors.map(({ address, electorId }) => `${electorId} at ${address}`));
+  const campaigned = new Set(
+    electors.flatMap((each) => each.elections.map(({ election }) => election)),
+  );
   const led = new Map<string, string[]>();
   for (const { election, electorAddress, leaderId, status } of elections) {
     // Skip leaders without an elector address. They are `herald once` or candidates that are not
@@ -16,9 +23,18 @@ export function strangeLeaders({ elections, electors }: ClusterState): readonly 
     const leader = `${leaderId ?? 'unknown'} at ${electorAddress}`;
     if (!members.has(leader)) led.set(leader, [...(led.get(leader) ?? []), election]);
   }
-  return Array.from(led, ([leader, names]) => ({
-    problem: `${leader} leads ${listNames(names)}, but is not a member of this cluster`,
-    remedy:
-      'stop it, or give it the keys of this cluster. If it has them, look for "cannot join" in its log',
-  }));
+  return Array.from(led, ([leader, names]) => {
+    const group = otherGroups?.find((each) => names.every((name) => each.elections.includes(name)));
+    const isElsewhere = group !== undefined && !names.some((name) => campaigned.has(name));
+    return isElsewhere
+      ? {
+          problem: `${leader} leads ${listNames(names)} in another group of members, whose state is not shown here`,
+          remedy: `ask that group alone: herald status --join ${group.address}`,
+        }
+      : {
+          problem: `${leader} leads ${listNames(names)}, but is not a member of this cluster`,
+          remedy:
+            'stop it, or give it the keys of this cluster. If it has them, look for "cannot join" in its log',
+        };
+  });
 }
