@@ -12,7 +12,7 @@ export function strangeLeaders({
   otherGroups,
 }: ClusterState): readonly Problem[] {
   const members = new Set(electors.map(({ address, electorId }) => `${electorId} at ${address}`));
-  const campaigned = new Set(
+  const campaigned = new Set<string>(
     electors.flatMap((each) => each.elections.map(({ election }) => election)),
   );
   const led = new Map<string, string[]>();
