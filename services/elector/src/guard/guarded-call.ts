@@ -5,8 +5,8 @@
  *   response has been sent.
  * - If the caller disconnects first, the handler may still take effect. So the call counts until
  *   the handler answers, or for a minute (`Term.abandon`).
- * - A response stream has no end to wait for. It is ended when no new work may begin, or left alone
- *   if `endStreams` is false.
+ * - A response stream has no end to wait for. It is ended when no new work may begin
+ *   (`stream-ending.ts`), or left alone if `endStreams` is false.
  *
  * Streams end with the leadership, but unary calls may finish. A watch at the old leader would be silent for ever,
  * whereas a handler knows what it has done.
@@ -15,6 +15,8 @@ import type { Caller, NotLeader } from '@herald/wire';
 import type { Leadership } from '../term/leadership.ts';
 import type { Term } from '../term/term.ts';
 import type { Work } from '../term/work.ts';
+import { endWith } from './stream-ending.ts';
+import type { ResponseStream } from './stream-ending.ts';
 
 export interface CallGuard {
   readonly election: string;
@@ -33,6 +35,7 @@ export interface CallGuard {
 export class GuardedCall {
   readonly #guard: CallGuard;
   #leadership: Leadership | undefined;
+  #abrupt: AbortSignal | undefined;
   #awaited: { readonly term: Term; readonly work: Work } | undefined;
   #isAnswered = false;
   #isClosed = false;
@@ -46,6 +49,7 @@ export class GuardedCall {
   begin(caller: Caller | undefined): NotLeader | undefined {
     const term = this.#guard.term();
     this.#leadership = this.#guard.open();
+    this.#abrupt = term?.abrupt;
     const refusal = this.#guard.check(caller);
     if (refusal !== undefined) return refusal;
     if (term !== undefined) this.#awaited = { term, work: term.begin('call') };
@@ -54,17 +58,15 @@ export class GuardedCall {
   }
 
   /**
-   * Marks the call as a response stream, so that no hand-over waits for it. `end` is called when no
-   * new work may begin under its leadership.
+   * Marks the call as a response stream, so that no hand-over waits for it. The stream that
+   * `toEnd` returns is ended when no new work may begin under its leadership.
    */
-  stream(end: ((leadership: Leadership) => void) | undefined): void {
+  stream(toEnd: ((leadership: Leadership) => ResponseStream) | undefined): void {
     this.#awaited?.work.end();
     this.#awaited = undefined;
     const leadership = this.#leadership;
-    if (end === undefined || leadership === undefined || this.#isClosed) return;
-    this.#forgetStream = whenAborted(leadership.signal, () => {
-      end(leadership);
-    });
+    if (toEnd === undefined || leadership === undefined || this.#isClosed) return;
+    this.#forgetStream = endWith(toEnd(leadership), leadership.signal, this.#abrupt);
   }
 
   /** The handler has given its whole answer. */
@@ -88,27 +90,4 @@ export class GuardedCall {
     if (this.#isAnswered) work.end();
     else term.abandon(work);
   }
-}
-
-const streamsBySignal = new WeakMap<AbortSignal, Set<() => void>>();
-
-/**
- * All streams share one listener, because Node reports a leak if a signal has more than ten.
- *
- * @returns a function that unregisters `end`
- */
-function whenAborted(signal: AbortSignal, end: () => void): (() => void) | undefined {
-  if (signal.aborted) {
-    end();
-    return undefined;
-  }
-  const streams = streamsBySignal.get(signal) ?? new Set();
-  if (!streamsBySignal.has(signal)) {
-    streamsBySignal.set(signal, streams);
-    signal.addEventListener('abort', () => {
-      for (const endOne of streams) endOne();
-    });
-  }
-  streams.add(end);
-  return () => streams.delete(end);
 }

@@ -10,7 +10,7 @@
  * - A call that answers with one message runs to completion, and a planned change waits for it. Its
  *   handler has the leadership's signal, and what it writes is fenced.
  * - A call that answers with a stream would continue as if nothing had happened, so it is ended
- *   with ABORTED.
+ *   with ABORTED. In a planned change its handler may say goodbye first (`stream-ending.ts`).
  *
  * Rule P8.5: If the interceptor's option `guards` throws, the call is guarded.
  *
@@ -25,6 +25,7 @@ import type { Leadership } from '../term/leadership.ts';
 import { checked } from '../errors.ts';
 import { GuardedCall } from './guarded-call.ts';
 import type { CallGuard } from './guarded-call.ts';
+import type { ResponseStream } from './stream-ending.ts';
 
 export interface GuardInterceptorOptions {
   /**
@@ -55,13 +56,20 @@ export function guardInterceptor(
       if (refusal !== undefined) call.sendStatus(notLeaderStatus(refusal));
       return refusal === undefined;
     };
-    const abort = ({ epoch }: Leadership): void => {
-      const details = `the leadership of ${guard.election} at epoch ${epoch} ended while this call ran`;
-      call.sendStatus({ code: status.ABORTED, details });
-    };
+    let isMuted = false;
+    let sent = 0;
+    const toEnd = ({ epoch }: Leadership): ResponseStream => ({
+      mute: () => (isMuted = true),
+      written: () => sent,
+      cut: () => {
+        isMuted = true;
+        const details = `the leadership of ${guard.election} at epoch ${epoch} ended while this call ran`;
+        call.sendStatus({ code: status.ABORTED, details });
+      },
+    });
     const begins = (): boolean => {
       if (!passes(guarded.begin(caller))) return false;
-      if (responseStream) guarded.stream(endStreams ? abort : undefined);
+      if (responseStream) guarded.stream(endStreams ? toEnd : undefined);
       return true;
     };
     const listener = new ServerListenerBuilder()
@@ -69,7 +77,11 @@ export function guardInterceptor(
         caller = readCaller(metadata);
         if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);
       })
+      .withOnReceiveMessage((message, next) => {
+        if (!isMuted) next(message);
+      })
       .withOnReceiveHalfClose((next) => {
+        if (isMuted) return;
         if (requestStream || begins()) next();
       })
       // grpc-js calls `onCancel` whenever a call ends, even if its status has been sent.
@@ -84,6 +96,7 @@ export function guardInterceptor(
       // Count the message as the answer, because no status follows if the caller has disconnected.
       sendMessage: (message, next) => {
         if (!responseStream) guarded.answer();
+        sent++;
         next(message);
       },
       sendStatus: (ending, next) => {

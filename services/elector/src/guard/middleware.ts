@@ -19,6 +19,8 @@ import {
   onLateEnd,
   socketOf,
 } from './http-exchange.ts';
+import { eventStream, upgradedStream } from './http-stream.ts';
+import type { ResponseStream } from './stream-ending.ts';
 
 export interface GuardMiddlewareOptions {
   /**
@@ -64,11 +66,11 @@ export function guardMiddleware(
       refuse(request, response, refusal, { status, isDirect });
       return;
     }
-    // Destroy the stream instead of ending it. After `end()` the handler's next write would be an
-    // uncaught error, and the caller would assume that the stream is complete.
-    const stream = (cut: () => void): void => call.stream(endStreams ? cut : undefined);
-    if (isUpgraded(request)) stream(() => socketOf(request, response)?.destroy());
-    else onEventStream(response, () => stream(() => response.destroy()));
+    const stream = (toEnd: (() => ResponseStream) | undefined): void =>
+      call.stream(endStreams ? toEnd : undefined);
+    const socket = socketOf(request, response);
+    if (isUpgraded(request)) stream(socket === null ? undefined : () => upgradedStream(socket));
+    else onEventStream(response, () => stream(() => eventStream(request, response)));
     onClose(request, response, () => {
       if (response.writableEnded) call.answer();
       else onLateEnd(response, () => call.answer());

@@ -40,6 +40,25 @@ export const lists = [
     ],
   },
   {
+    file: 'stream-ending.ts',
+    tests: ['./stream-ending'],
+    edits: [
+      [
+        'P12.7',
+        'a stream is cut before its goodbye',
+        'this.#open.keys()) this.#dismiss(stream);',
+        'this.#open.keys()) stream.cut();',
+      ],
+      ['P12.7', 'messages reach the handler after the signal', 'stream.mute();', ''],
+      [
+        'P12.7',
+        'a lost lease leaves time for a goodbye',
+        'for (const stream of this.#takeAll()) stream.cut();',
+        '',
+      ],
+    ],
+  },
+  {
     file: 'http-exchange.ts',
     tests: ['./hand-over'],
     edits: [

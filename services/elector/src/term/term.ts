@@ -86,6 +86,8 @@ export class Term {
   readonly #options: TermOptions;
   readonly #work = new WorkInProgress();
   readonly #stopping = new AbortController();
+  readonly #abrupt = new AbortController();
+  #isHandedOver = false;
   /** The requests in progress, each with the deadline of its current wait. */
   readonly #requests = new Map<HandOverRequest, number>();
   /** The functions that cancel the timers of abandoned work. */
@@ -100,8 +102,17 @@ export class Term {
     this.open = toLeadership(ticket, this.#stopping.signal);
     ticket.signal.addEventListener('abort', () => {
       for (const cancel of this.#abandoned) cancel();
+      if (!this.#isHandedOver) this.#abrupt.abort();
       this.#stopping.abort(ticket.signal.reason);
     });
+  }
+
+  /**
+   * Aborts if the leadership ends in any other way than by a planned change, even in the middle of
+   * one. It aborts before the signal of `open`, unless that has already aborted.
+   */
+  get abrupt(): AbortSignal {
+    return this.#abrupt.signal;
   }
 
   /**
@@ -197,9 +208,11 @@ export class Term {
       if (this.#work.has(isOfJob)) await this.#letRunFinish(request, isRun);
       if (prepare !== undefined && this.held.isLeader()) await prepare();
       if (signal?.aborted === true || !this.held.isLeader()) return;
+      if (!isPlanned(request)) this.#abrupt.abort();
       this.#stopping.abort(this.ticket.endError(ending, reason));
       if (this.#work.has(isAwaited)) await this.#letWorkEnd(request, isAwaited);
       if (this.#work.has(isKillable)) await this.#kill();
+      this.#isHandedOver = true;
       this.ticket.end(ending, reason, cause);
     } finally {
       this.#requests.delete(request);

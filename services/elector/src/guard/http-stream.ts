@@ -1,0 +1,82 @@
+/** How server-sent events and upgraded connections are muted and cut. `stream-ending.ts` decides when. */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Readable, Writable } from 'node:stream';
+import { isArriving, socketOf } from './http-exchange.ts';
+import type { ResponseStream } from './stream-ending.ts';
+
+/** How long a caller has to read the goodbye, and to close its side of the connection. */
+const lingerMs = 1_000;
+
+/** The response is never ended, because the caller would assume that the stream is complete. */
+export function eventStream(request: IncomingMessage, response: ServerResponse): ResponseStream {
+  const isHttp2 = request.httpVersionMajor === 2;
+  // Without an error, HTTP/2 resets the stream with NO_ERROR, which looks like its end.
+  const cut = () => response.destroy(isHttp2 ? new Error('the leadership has ended') : undefined);
+  return {
+    mute: () => {
+      dropLateWrites(response);
+      // The end of the body is held back too, because a part of it would pass for the whole.
+      if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
+    },
+    written: () => socketOf(request, response)?.bytesWritten ?? 0,
+    cut,
+    cutGently: () => {
+      if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
+      else cut();
+    },
+  };
+}
+
+export function upgradedStream(socket: Socket): ResponseStream {
+  return {
+    mute: () => {
+      // Node has removed its own listener, so a reset by the caller would be an uncaught error.
+      socket.on('error', () => socket.destroy());
+      dropLateWrites(socket);
+      discardInput(socket, 'show-end');
+    },
+    written: () => socket.bytesWritten,
+    cut: () => socket.destroy(),
+    cutGently: () => linger(socket),
+  };
+}
+
+/**
+ * Closes only the sending side at first. Data that arrives at a closed socket provokes a reset,
+ * which discards what the caller has not read yet.
+ */
+function linger(socket: Socket): void {
+  const isStalled = socket.writableLength > 0;
+  if (isStalled || socket.destroyed) {
+    socket.destroy();
+    return;
+  }
+  const limit = setTimeout(() => socket.destroy(), lingerMs).unref();
+  socket.once('close', () => clearTimeout(limit)).end();
+}
+
+/** A write after the end would be an uncaught error, or destroy the stream before its goodbye has left. */
+function dropLateWrites(stream: Writable): void {
+  const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
+  stream.write = (...args: unknown[]) => {
+    if (!stream.writableEnded) return write(...args);
+    const done = args.at(-1);
+    if (typeof done === 'function') process.nextTick(done, new Error('the stream has ended'));
+    return false;
+  };
+  // `end` with data is a write too.
+  stream.on('error', () => undefined);
+}
+
+/** Keeps reading, but passes nothing on. A pause would not do, because the handler could resume, and unread data provokes a reset. */
+function discardInput(input: Readable, end: 'show-end' | 'hide-end'): void {
+  const push = input.push.bind(input);
+  const emit = input.emit.bind(input) as (...args: unknown[]) => boolean;
+  const showsEnd = end === 'show-end';
+  input.push = (chunk: unknown) => (chunk === null && showsEnd ? push(null) : true);
+  input.emit = (event: string | symbol, ...args: unknown[]) =>
+    event !== 'data' && (event !== 'end' || showsEnd) && emit(event, ...args);
+  while (input.read() !== null);
+  input.resume();
+}

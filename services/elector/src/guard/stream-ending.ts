@@ -1,0 +1,127 @@
+/**
+ * Decides when the response streams of a leadership are cut, in any protocol.
+ *
+ * In a planned change the handlers may say goodbye first. Nothing reports when they have done so: a
+ * handler may react through a promise, and compression writes from the thread pool, through a queue
+ * that all streams share. So the streams are cut together, after a round in which none has written.
+ * Neither the hand-over nor the cut waits for a reader.
+ *
+ * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their writes were handed to
+ * the system. From the signal on its handler receives nothing. Any other end of a leadership cuts it at once.
+ */
+
+export interface ResponseStream {
+  /** Keeps incoming messages from the handler, and makes its late writes harmless. */
+  mute(): void;
+  /** A number that changes whenever the stream writes. */
+  written(): number;
+  /** Ends the stream so that it looks broken, without waiting for its reader. */
+  cut(): void;
+  /** Like `cut`, but takes care that what was written since `mute` can still arrive. */
+  cutGently?(): void;
+}
+
+const roundMs = 50;
+
+/** Bounds the wait if many handlers ignore the signal, and take turns in writing. */
+const longestMs = 1_000;
+
+/** A stream that writes in more rounds than these is not saying goodbye, so it delays nothing. */
+const roundsPerStream = 3;
+
+interface Progress {
+  written: number;
+  rounds: number;
+}
+
+/** All streams of a leadership share one listener, because Node reports a leak if a signal has more than ten. */
+class Streams {
+  readonly #open = new Map<ResponseStream, Progress>();
+  readonly #signal: AbortSignal;
+  readonly #abrupt: AbortSignal;
+  #timer: NodeJS.Timeout | undefined;
+  #hasOneClosed = false;
+
+  constructor(signal: AbortSignal, abrupt: AbortSignal) {
+    this.#signal = signal;
+    this.#abrupt = abrupt;
+    abrupt.addEventListener('abort', () => {
+      for (const stream of this.#takeAll()) stream.cut();
+    });
+    signal.addEventListener('abort', () => {
+      for (const stream of this.#open.keys()) this.#dismiss(stream);
+    });
+  }
+
+  add(stream: ResponseStream): void {
+    if (this.#abrupt.aborted) stream.cut();
+    else if (this.#signal.aborted) this.#dismiss(stream);
+    else this.#open.set(stream, { written: 0, rounds: 0 });
+  }
+
+  delete(stream: ResponseStream): void {
+    if (!this.#open.delete(stream)) return;
+    this.#hasOneClosed = this.#signal.aborted;
+    if (this.#open.size === 0) this.#takeAll();
+  }
+
+  #dismiss(stream: ResponseStream): void {
+    stream.mute();
+    this.#open.set(stream, { written: stream.written(), rounds: 0 });
+    // The rounds begin in a later turn, so the time that the listeners take does not count.
+    this.#timer ??= setTimeout(() => this.#round(performance.now() + longestMs)).unref();
+  }
+
+  #round(untilMs: number): void {
+    if (this.#open.size === 0) return;
+    this.#countWriters();
+    this.#hasOneClosed = false;
+    this.#timer = setTimeout(() => {
+      const isActive = this.#countWriters() > 0 || this.#hasOneClosed;
+      if (isActive && performance.now() < untilMs) this.#round(untilMs);
+      else for (const stream of this.#takeAll()) cutGently(stream);
+    }, roundMs).unref();
+  }
+
+  /** Counts the streams that have written since the last count, and may still delay the cut. */
+  #countWriters(): number {
+    let count = 0;
+    for (const [stream, progress] of this.#open) {
+      const written = stream.written();
+      if (written !== progress.written && ++progress.rounds <= roundsPerStream) count++;
+      progress.written = written;
+    }
+    return count;
+  }
+
+  #takeAll(): readonly ResponseStream[] {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    const streams = [...this.#open.keys()];
+    this.#open.clear();
+    return streams;
+  }
+}
+
+function cutGently(stream: ResponseStream): void {
+  if (stream.cutGently === undefined) stream.cut();
+  else stream.cutGently();
+}
+
+const streamsBySignal = new WeakMap<AbortSignal, Streams>();
+
+/**
+ * @param signal Aborts when no new work may begin.
+ * @param abrupt Aborts if there is no time for a goodbye.
+ * @returns a function that unregisters the stream
+ */
+export function endWith(
+  stream: ResponseStream,
+  signal: AbortSignal,
+  abrupt: AbortSignal = signal,
+): () => void {
+  const streams = streamsBySignal.get(signal) ?? new Streams(signal, abrupt);
+  streamsBySignal.set(signal, streams);
+  streams.add(stream);
+  return () => streams.delete(stream);
+}
