@@ -75,8 +75,11 @@ export class FollowedElection implements Election {
   constructor(name: ElectionName, parts: ClientParts) {
     const belief = new Belief(name, parts);
     this.#parts = parts;
-    this.fetch = createFetch((work, options, limit) => this.#work(work, options, limit), parts);
     this.#followed = { name, parts, belief, monitor: new Monitor(name, parts, belief), hints: {} };
+    this.fetch = createFetch(
+      (work, options, limit) => this.#work(work, options, limit),
+      this.#followed,
+    );
     belief.onChange(changeReporter(belief, parts));
     onAbort(parts.closing, () => {
       this.#isClosed = true;
@@ -234,8 +237,12 @@ export class FollowedElection implements Election {
   }
 
   /** @param limit Replaces `timeoutMs`, for calls that share one limit. */
-  #work<T>(work: OwnWork<T>, options: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+  #work<T>(work: OwnWork<T>, given: WithLeaderOptions, limit?: TimeLimit): Promise<T> {
+    const isLasting = given.timeoutMs === Infinity;
+    // Between the runs of lasting work, the client's own limit applies.
+    const options = isLasting ? ({ ...given, timeoutMs: false } as never) : given;
     const rules = {
+      isLasting,
       idempotent: parseYesNo(options.idempotent, 'idempotent'),
       lastAnswerMs: parseLastAnswerMs(
         unlessFalse(options.lastAnswerMs) ?? this.#parts.delays.lastAnswerMs,

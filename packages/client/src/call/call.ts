@@ -5,7 +5,7 @@
  */
 import { AttemptLog } from '../base/attempts.ts';
 import type { Requirement } from '../leader/belief.ts';
-import type { Clock } from '../base/clock.ts';
+import type { CancelTimer, Clock } from '../base/clock.ts';
 import { HeraldClientError } from '../errors.ts';
 import type { ClientErrorCode } from '../errors.ts';
 import type { CallObserver, CallStart, ClientHooks } from '../hooks.ts';
@@ -58,6 +58,9 @@ export class PendingCall implements Disposable {
   };
   /** Why the call ended without a result; `undefined` while it has not. */
   endReason: EndReason | undefined;
+  /** Called when the time limit has passed. If it moves the limit, the call continues. */
+  beforeDeadline: (() => void) | undefined;
+  #cancelDeadline: CancelTimer | undefined;
   readonly #clock: Clock;
   readonly #cleanups: (() => void)[];
   readonly #listeners = new Set<() => void>();
@@ -150,16 +153,17 @@ export class PendingCall implements Disposable {
 
   /** Frees the timer and the listeners. Every call must be disposed of. */
   [Symbol.dispose](): void {
+    this.#cancelDeadline?.();
     for (const cleanUp of this.#cleanups) cleanUp();
   }
 
   #awaitDeadline(nowMs: number): void {
-    const { ms } = this.limit;
-    const cancel = this.#clock.startTimer(Math.max(1, this.limit.leftMs(nowMs)), () => {
-      if (this.limit.ms === ms) this.#end('deadline');
+    const { endsAtMs } = this.limit;
+    this.#cancelDeadline = this.#clock.startTimer(Math.max(1, this.limit.leftMs(nowMs)), () => {
+      this.beforeDeadline?.();
+      if (this.limit.endsAtMs === endsAtMs) this.#end('deadline');
       else this.#awaitDeadline(this.#clock.nowMs());
     });
-    this.#cleanups.push(cancel);
   }
 
   #end(reason: EndReason): void {

@@ -25,6 +25,8 @@ export interface Retry {
   readonly retryAfterMs: number;
   /** The server is busy. If false, `retryAfterMs` is only an estimate, and is capped at the longest back-off. */
   readonly isPushback: boolean;
+  /** Lasting work has run well for a while, so the failures before it no longer count. */
+  readonly startsAnew?: boolean;
 }
 
 export const retry: Retry = { kind: 'retry', retryAfterMs: 0, isPushback: false };
@@ -51,7 +53,11 @@ export class RetryPolicy {
   }
 
   /** @param isOvertaken Whether the client knows of a newer leader than the one that it tried. */
-  next({ isPushback, retryAfterMs }: Retry, isOvertaken: boolean): NextTry {
+  next({ isPushback, retryAfterMs, startsAnew }: Retry, isOvertaken: boolean): NextTry {
+    if (startsAnew === true) {
+      this.#backoff.reset();
+      this.#log.redirects = 0;
+    }
     const mayFollow = this.#log.redirects < clientLimits.redirectsMax;
     if (isOvertaken && mayFollow && !isPushback) {
       this.#log.redirects++;

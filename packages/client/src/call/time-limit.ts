@@ -5,7 +5,8 @@
  * Rule P5.7: A `timeoutMs` of the call or its client is exact. Without one, a call times out 5 s after its start. That
  * limit restarts whenever the leader announces a hand-over, up to 15 s in total. An operator's order has no such
  * maximum. A stub's call without a deadline has the same default limit, unless the client sets `timeoutMs`. In that
- * case it is repeated for a fixed 5 s.
+ * case it is repeated for a fixed 5 s. Work with a `timeoutMs` of `Infinity` has its client's limit, which restarts
+ * after each run that has reached the leader, and during a run unless nobody has led for that long.
  */
 import { defaults, handOverTuning } from '../base/tuning.ts';
 
@@ -25,20 +26,31 @@ export function announcesHandOver(refusal: Refusal, epoch: bigint): boolean {
 }
 
 export class TimeLimit {
-  readonly #startedAtMs: number;
+  #startedAtMs: number;
+  readonly #firstMs: number;
   readonly #maxMs: number;
   #ms: number;
 
   /** @param givenMs The `timeoutMs` of the call or of its client, if one is set. */
   constructor(startedAtMs: number, givenMs: number | undefined) {
     this.#startedAtMs = startedAtMs;
-    this.#ms = givenMs ?? defaults.timeoutMs;
+    this.#firstMs = givenMs ?? defaults.timeoutMs;
+    this.#ms = this.#firstMs;
     this.#maxMs = givenMs ?? handOverTuning.timeoutMaxMs;
   }
 
   /** The current limit, in milliseconds from the start of the call. */
   get ms(): number {
     return this.#ms;
+  }
+
+  get endsAtMs(): number {
+    return this.#startedAtMs + this.#ms;
+  }
+
+  restart(nowMs: number): void {
+    this.#startedAtMs = nowMs;
+    this.#ms = this.#firstMs;
   }
 
   leftMs(nowMs: number): number {

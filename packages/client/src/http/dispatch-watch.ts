@@ -13,6 +13,7 @@
  * error does not show how far the request came. Refused: a dependency on undici; redirects inside `fetch`.
  */
 import type { FetchDispatcher } from '../options/http-options.ts';
+import { copyOf } from './response-copy.ts';
 
 export const redirectStatuses: ReadonlySet<unknown> = new Set([301, 302, 303, 307, 308]);
 const misdirectedRequest = 421;
@@ -107,19 +108,9 @@ export class DispatchWatch {
   /** The response with the status that the server sent. */
   reveal(response: Response): Response {
     const status = this.#hiddenStatus;
-    if (status === undefined) return response;
-    const { body, headers, statusText, url } = response;
-    const revealed = new Response(body, { headers, status, statusText });
-    // The new response keeps a reference to the original, because undici cancels the body when the
-    // original is garbage-collected.
-    return Object.defineProperties(revealed, {
-      url: { value: url },
-      [original]: { value: response },
-    });
+    return status === undefined ? response : copyOf(response, { status });
   }
 }
-
-const original = Symbol('original');
 
 /** Calls `before` ahead of a method, with arguments that it may change. */
 function intercept(handler: Handler, name: string, before: (args: unknown[]) => void): void {

@@ -12,13 +12,15 @@ import { HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
 import { onAbort } from '../base/on-abort.ts';
 import type { LeaderResult } from '../leader/results.ts';
-import type { ClientParts } from '../work/followed.ts';
+import type { ClientParts, Followed } from '../work/followed.ts';
 import { TimeLimit } from '../call/time-limit.ts';
 import { NotLeaderError, readSocketFailure } from '../call/work-failure.ts';
 import type { Reader, Reading } from '../call/work-failure.ts';
 import type { OwnWork, OwnWorkContext, WorkContext } from '../work/work.ts';
 import { DispatchWatch, redirectStatuses } from './dispatch-watch.ts';
 import { progressOf, sendOnceOptions } from './other-runtimes.ts';
+import { leaderBody } from './leader-body.ts';
+import { copyOf } from './response-copy.ts';
 import { ReplayBody } from './replay-body.ts';
 import { parseRequest, redirected, urlAt } from './request.ts';
 import type { LeaderFetch, LeaderRequest } from './request.ts';
@@ -48,7 +50,8 @@ interface FetchCall {
   leader?: LeaderResult;
 }
 
-export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderFetch {
+export function createFetch(withLeader: WithLeader, followed: Followed): LeaderFetch {
+  const { parts } = followed;
   return async (input, init) => {
     const first = parseRequest(input, init ?? {}, parts);
     const limit = new TimeLimit(parts.clock.nowMs(), first.timeoutMs);
@@ -71,7 +74,9 @@ export function createFetch(withLeader: WithLeader, parts: ClientParts): LeaderF
           : sendElsewhere(parts, request, limit));
         Object.defineProperty(response, 'redirected', { value: true });
       }
-      return response;
+      const { body } = response;
+      if (!request.endWithLeader || !request.isForLeader || !body || !call.leader) return response;
+      return copyOf(response, { body: leaderBody(body, followed, call.leader.version) });
     } catch (error) {
       if (first.body instanceof ReplayBody) first.body.cancel(error);
       // After an abort, reject with the signal's reason as the standard `fetch` does, because

@@ -13,6 +13,25 @@ export const lists = [
     ],
   },
   {
+    file: 'leader-body.ts',
+    tests: ['./leader-body'],
+    edits: [
+      ['P5.12', 'a goodbye is cut', 'clock, goodbyeMs,', 'clock, 0,'],
+      [
+        'P5.12',
+        'a stream stays with a replaced leader',
+        'endOfLeadership(name, belief, version) ?? ',
+        '',
+      ],
+      [
+        'P5.12',
+        'a stream stays with a leader whose lease has run out',
+        ' ?? expiryOf(followed)',
+        '',
+      ],
+    ],
+  },
+  {
     file: 'fetch.ts',
     tests: ['./fetch'],
     edits: [

@@ -20,6 +20,11 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   readonly idempotent?: boolean | undefined;
   /** Time limit until the response headers arrive, in milliseconds. Default: that of the client. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Reading the body fails with `ABORTED` half a second after its leader has resigned or was replaced, and with
+   * `EXPIRED` if nobody has led for the client's `timeoutMs`. Set it for streams of events. Default: false.
+   */
+  readonly endWithLeader?: boolean | undefined;
   /** Default: `http.dispatcher` of the client. */
   readonly dispatcher?: FetchDispatcher | undefined;
 }
@@ -39,6 +44,7 @@ export interface LeaderRequest {
   readonly body: Body;
   readonly redirect: 'follow' | 'manual' | 'error';
   readonly idempotent: boolean;
+  readonly endWithLeader: boolean;
   /** `undefined` if neither the call nor the client sets it. */
   readonly timeoutMs: number | undefined;
   readonly signal: AbortSignal | undefined;
@@ -66,8 +72,18 @@ export function parseRequest(
   const source =
     typeof input === 'object' && 'url' in Object(input) ? (input as Request) : undefined;
   return checked(() => {
-    const { body, dispatcher, headers, idempotent, method, redirect, signal, timeoutMs, ...rest } =
-      takeObject(init, 'init');
+    const {
+      body,
+      dispatcher,
+      endWithLeader,
+      headers,
+      idempotent,
+      method,
+      redirect,
+      signal,
+      timeoutMs,
+      ...rest
+    } = takeObject(init, 'init');
     const verb = takeText(method ?? source?.method ?? 'GET', 'method');
     const ownHeaders = new Headers(headers ?? source?.headers);
     const hasOptions =
@@ -81,6 +97,7 @@ export function parseRequest(
       headers: ownHeaders,
       redirect: takeOneOf(redirect ?? source?.redirect ?? 'follow', 'redirect', redirectModes),
       idempotent: parseYesNo(idempotent ?? idempotentMethod.test(verb), 'idempotent'),
+      endWithLeader: parseYesNo(endWithLeader, 'endWithLeader'),
       ...parseCall(call as Parameters<typeof parseCall>[0], givenTimeoutMs),
       dispatcher: ifAny(dispatcher, 'dispatcher', takeDispatcher) ?? http.dispatcher,
       rest: { ...rest, ...optionsOf(source), ...(hasOptions && noReferrer), ...optionsOf(init) },

@@ -124,6 +124,11 @@ export interface GetLeaderOptions extends CallOptions {
 
 export interface WithLeaderOptions extends GetLeaderOptions {
   /**
+   * How long the call may take, in milliseconds. With `Infinity` the work has no limit, and the call fails only if
+   * nobody leads, or the leader refuses the work, for the client's `timeoutMs`. Default: the client's `timeoutMs`.
+   */
+  readonly timeoutMs?: number;
+  /**
    * Declares that the work can run twice without harm. It is then also retried if it may have run, for example after
    * the connection was lost or the leader was replaced. Default: false.
    */

@@ -13,7 +13,7 @@
  * idempotent work, until its record is renewed, replaced or expired.
  */
 import { messageOf, parseEpoch, tryRead } from '@herald/core';
-import type { Address, Version } from '@herald/core';
+import type { Address } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from '../call/retry-policy.ts';
 import type { TryEnd } from '../call/retry-policy.ts';
@@ -25,6 +25,7 @@ import { checked, HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
 import type { Followed } from './followed.ts';
 import { areAllAt } from '../call/peers.ts';
+import { endOfLeadership, isSameLeadership, leaderlessMs } from '../leader/leadership.ts';
 import type { LeaderResult } from '../leader/results.ts';
 import { causesOf } from '../base/thrown.ts';
 import type { Fields } from '../base/thrown.ts';
@@ -68,7 +69,12 @@ export interface OwnWorkContext extends WorkContext {
 export interface WorkRules {
   readonly idempotent: boolean;
   readonly lastAnswerMs: number;
+  /** Whether `timeoutMs` is `Infinity`. */
+  readonly isLasting: boolean;
 }
+
+/** A run of lasting work that fails sooner than this keeps its back-off, so that it cannot spin. */
+const steadyMs = 1_000;
 
 type WorkEnd<T> =
   | { readonly kind: 'returned'; readonly value: T }
@@ -85,7 +91,7 @@ export async function runAt<T>(
   leader: LeaderResult,
   known: KnownRecord,
 ): Promise<TryEnd<T>> {
-  const { idempotent } = rules;
+  const { idempotent, isLasting } = rules;
   const { clock, counters } = followed.parts;
   const unlisted = unlistedElector(followed, leader);
   if (unlisted !== undefined) return awaitListing(followed, call, unlisted, leader);
@@ -105,7 +111,8 @@ export async function runAt<T>(
   }
   if (end.kind === 'left') {
     call.work.trace.noteRun();
-    log('pending');
+    // Lasting work reaches the deadline only because nobody leads, and the error has to name that.
+    log(isLasting && call.endReason === 'deadline' ? 'overtaken' : 'pending');
     return retry;
   }
   const { error } = end;
@@ -126,8 +133,10 @@ export async function runAt<T>(
   // If the call has ended meanwhile, its error reports why it ended, and not this failure.
   if (mayHaveRun && !idempotent && call.endReason === undefined)
     throw notRepeated(followed, call, leader, failure, error);
+  const startsAnew = isLasting && durationMs >= steadyMs;
+  if (startsAnew || (isLasting && mayHaveRun)) call.limit.restart(clock.nowMs());
   if (failure.kind !== 'not-leader')
-    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0 };
+    return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0, startsAnew };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
   if (epoch > call.work.hintedEpoch) call.work.hintedEpoch = epoch;
   if (epoch > leader.epoch && !mayHaveRun) followed.hints.disowned = known;
@@ -139,7 +148,7 @@ export async function runAt<T>(
   // The refusal may date from any moment of the run, so the whole run is added to the record's age.
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
-  return { kind: 'retry', retryAfterMs, isPushback: false };
+  return { kind: 'retry', retryAfterMs, isPushback: false, startsAnew };
 }
 
 /**
@@ -173,7 +182,7 @@ function run<T>(
   // The async wrapper turns a synchronous throw of the work into a rejection.
   const start = async (): Promise<T> => work(leader, context);
   return new Promise((resolve) => {
-    call.onEnd(() => {
+    const stopListening = call.onEnd(() => {
       resolve({ kind: 'left' });
     });
     const running = call.observer?.aroundWork?.(leader, start) ?? start();
@@ -182,6 +191,7 @@ function run<T>(
         resolve({ kind: 'returned', value });
       },
       (error: unknown) => {
+        stopListening();
         resolve({ kind: 'threw', error });
       },
     );
@@ -247,15 +257,6 @@ function isLeaving(
   const detail = 'not sent, because this leader has named a later epoch';
   call.log.add({ endpoint, what: 'work', durationMs: 0, outcome: 'not-leading', detail });
   return true;
-}
-
-function isSameLeadership(known: KnownRecord | undefined, { epoch, lineage }: Version): boolean {
-  const record = known?.sealed.record;
-  return (
-    record?.kind === 'leader' &&
-    record.version.epoch === epoch &&
-    record.version.lineage === lineage
-  );
 }
 
 /** Classifies an error of the work. Returns `undefined` if the error is the work's own. */
@@ -346,16 +347,10 @@ class Term implements OwnWorkContext, Disposable {
       monitor.keepFreshForWork(parts.clock.nowMs()),
       belief.onChange(() => {
         if (belief.known === undefined || this.isOver) return;
-        // If only the leader's address has changed, work at the old address continues.
-        if (isSameLeadership(belief.known, version)) {
-          ({ signs } = belief);
-          if (signs.hasFailedCheck !== true) return;
-        }
+        if (isSameLeadership(belief.known, version)) ({ signs } = belief);
+        const reason = endOfLeadership(name, belief, version);
+        if (reason === undefined) return;
         this.isOver = true;
-        const { epoch, lineage } = belief.known.sealed.record.version;
-        const hasResigned = epoch === version.epoch && lineage === version.lineage;
-        const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
-        const reason = new HeraldClientError('ABORTED', `the leader of ${name} ${what}`);
         const replacement = {
           signs,
           atMs: parts.clock.nowMs(),
@@ -372,6 +367,12 @@ class Term implements OwnWorkContext, Disposable {
         this.#abort(isAborted ? callerSignal?.reason : new HeraldClientError(code, message));
       }),
     ];
+    if (!rules.isLasting) return;
+    call.beforeDeadline = () => {
+      const isLed = call.requirement.allowExpired || leaderlessMs(belief) < call.limit.ms;
+      if (isLed) call.limit.restart(parts.clock.nowMs());
+    };
+    this.#cleanups.push(() => (call.beforeDeadline = undefined));
   }
 
   /** Created on demand, because creating a signal takes longer than the rest of a call. */

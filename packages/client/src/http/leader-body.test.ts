@@ -1,0 +1,112 @@
+/** Responses that end with their leadership. The sockets are real, and the client's time is virtual. */
+import assert from 'node:assert/strict';
+import type { ServerResponse } from 'node:http';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { eventually } from '@herald/testbed';
+import type { HeraldClientError } from '../errors.ts';
+import { claim, fixture } from '../test-support/fixture.ts';
+import { serve } from '../test-support/http-service.ts';
+import type { LeaderRequestInit } from './request.ts';
+
+async function subscribe(
+  t: TestContext,
+  init: LeaderRequestInit = { endWithLeader: true },
+  validityMs = 600_000,
+) {
+  let sending: ServerResponse | undefined;
+  const { address, kill } = await serve((request, each) => {
+    if (request.url === '/') each.writeHead(307, { location: '/events' }).end();
+    else (sending = each).writeHead(202, 'Fine', { 'x-own': 'kept' }).write('first');
+  });
+  const { client, clock, network } = fixture({ seeds: ['a:1'] });
+  t.after(kill);
+  t.after(() => client.close());
+  const node = network.at('a:1');
+  const record = claim(7, { validityMs });
+  node.hold({ ...record, leader: { ...record.leader, address } });
+  const response = await client.fetch('/', init);
+  assert.ok(sending && response.body);
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  const read = (): Promise<string> =>
+    reader.read().then(
+      ({ value }) => value ?? 'the end',
+      (error: unknown) => `${(error as HeraldClientError).code}: ${(error as Error).message}`,
+    );
+  assert.equal(await read(), 'first');
+  return { address, client, clock, node, read, reader, response, sending };
+}
+
+test('P5.12: a silent body fails after its leader was replaced, and its connection closes', async (t) => {
+  const { clock, node, read, sending } = await subscribe(t);
+  const next = read();
+  // A client that makes no call stops watching after a minute at most.
+  await clock.advance(120_000);
+  node.hold(claim(8));
+  await clock.advance(600);
+  assert.equal(
+    await Promise.race([next, Promise.resolve('silent')]),
+    'ABORTED: the leader of payments was overtaken by epoch 8',
+  );
+  await eventually('the connection closes', () => sending.destroyed);
+});
+
+test('P5.12: a goodbye that comes after the news still arrives', async (t) => {
+  const { clock, node, read, sending } = await subscribe(t);
+  const next = read();
+  node.hold(claim(8));
+  await clock.advance(400);
+  sending.end('goodbye');
+  assert.deepEqual([await next, await read()], ['goodbye', 'the end']);
+});
+
+test('P5.12: a body fails if its frozen leader has no successor', async (t) => {
+  const { clock, read } = await subscribe(t, undefined, 3_000);
+  const next = read();
+  await clock.advance(7_900);
+  assert.equal(await Promise.race([next, Promise.resolve('silent')]), 'silent');
+  await clock.advance(4_000);
+  assert.match(await Promise.race([next, Promise.resolve('silent')]), /^EXPIRED/);
+});
+
+test('P5.12: a body outlives an outage of the members', async (t) => {
+  const { clock, node, read, sending } = await subscribe(t, undefined, 3_000);
+  const next = read();
+  node.behaviour = 'hangs';
+  await clock.advance(60_000);
+  sending.write('second');
+  assert.equal(await next, 'second');
+});
+
+test('without the option, a download outlives its leader', async (t) => {
+  const { clock, node, read, sending } = await subscribe(t, {});
+  const next = read();
+  node.hold(claim(8));
+  await clock.advance(60_000);
+  sending.write('second');
+  assert.equal(await next, 'second');
+});
+
+test('the response keeps its status, headers and URL', async (t) => {
+  const { address, response } = await subscribe(t);
+  const { headers, ok, redirected, status, statusText, url } = response;
+  assert.deepEqual(
+    [status, statusText, ok, redirected, headers.get('x-own'), url],
+    [202, 'Fine', true, true, 'kept', `http://${address}/events`],
+  );
+});
+
+test("the caller's signal, a cancel and a closed client each end the body", async (t) => {
+  const stop = new AbortController();
+  const aborted = await subscribe(t, { endWithLeader: true, signal: stop.signal });
+  stop.abort(Object.assign(new Error('enough'), { code: 'OWN' }));
+  assert.equal(await aborted.read(), 'OWN: enough');
+
+  const cancelled = await subscribe(t);
+  await cancelled.reader.cancel();
+  await eventually('the connection closes', () => cancelled.sending.destroyed);
+
+  const closed = await subscribe(t);
+  await closed.client.close();
+  assert.match(await closed.read(), /^CLOSED/);
+});

@@ -1,0 +1,90 @@
+/**
+ * The body of a response that ends with its leadership, for the option `endWithLeader`. A lost
+ * machine closes no connection, so its stream would otherwise just fall silent.
+ *
+ * The leader is followed only while a read is waiting. So a body that nobody reads keeps neither the
+ * client's watch nor itself alive.
+ *
+ * Rule P5.12: With `endWithLeader`, a response's body fails 500 ms after a read finds that its leader has resigned or
+ * was replaced, or that nobody has led for the client's time limit.
+ */
+import type { Version } from '@herald/core';
+import { startPatientTimer } from '../base/clock.ts';
+import type { CancelTimer } from '../base/clock.ts';
+import { onAbort } from '../base/on-abort.ts';
+import { defaults } from '../base/tuning.ts';
+import { HeraldClientError } from '../errors.ts';
+import { endOfLeadership, leaderlessMs } from '../leader/leadership.ts';
+import type { Followed } from '../work/followed.ts';
+
+/** The news of a successor can overtake the former leader's last event. */
+const goodbyeMs = defaults.lastAnswerMs;
+/** No news marks the expiry of a record, so a waiting read looks this often. */
+const lookMs = 1_000;
+
+export function leaderBody(
+  source: ReadableStream<Uint8Array>,
+  followed: Followed,
+  version: Version,
+): ReadableStream<Uint8Array> {
+  const { belief, monitor, name, parts } = followed;
+  const { clock, closing } = parts;
+  // Taken at the first read, because `fetch` frees the connection of an abandoned body only if it is not locked.
+  let reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  let cancelEnding: CancelTimer | undefined;
+  let isOver = false;
+
+  const end = (reason?: unknown): void => {
+    isOver = true;
+    cancelEnding?.();
+    // `cancel` rejects if the connection has failed, and then there is nothing left to free.
+    (reader ?? source).cancel(reason).catch(() => undefined);
+  };
+
+  const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
+    const fail = (error: unknown): void => {
+      controller.error(error);
+      end(error);
+    };
+    const look = (): void => {
+      if (cancelEnding !== undefined) return;
+      const reason = endOfLeadership(name, belief, version) ?? expiryOf(followed);
+      if (reason) cancelEnding = startPatientTimer(clock, goodbyeMs, () => fail(reason));
+    };
+    let cancelLook: CancelTimer = () => undefined;
+    const keepLooking = (): void => {
+      look();
+      cancelLook = clock.startTimer(lookMs, keepLooking);
+    };
+    reader ??= source.getReader();
+    keepLooking();
+    const cleanups = [
+      monitor.keepFreshForWork(clock.nowMs()),
+      belief.onChange(look),
+      onAbort(closing, () =>
+        fail(new HeraldClientError('CLOSED', `the client of ${name} was closed`)),
+      ),
+    ];
+    try {
+      const { done, value } = await reader.read();
+      if (isOver) return;
+      if (done) {
+        controller.close();
+        end();
+      } else controller.enqueue(value);
+    } catch (error) {
+      fail(error);
+    } finally {
+      cancelLook();
+      for (const cleanUp of cleanups) cleanUp();
+    }
+  };
+  return new ReadableStream({ pull, cancel: end }, { highWaterMark: 0 });
+}
+
+function expiryOf({ belief, name, parts }: Followed): HeraldClientError | undefined {
+  const { timeoutMs } = parts.delays;
+  if (leaderlessMs(belief) < timeoutMs) return undefined;
+  const message = `the lease of the leader of ${name} has run out, and no new leader became known within ${String(timeoutMs)} ms`;
+  return new HeraldClientError('EXPIRED', message);
+}

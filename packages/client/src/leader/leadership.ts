@@ -1,0 +1,41 @@
+/** What the known record shows of a leadership that some work or response depends on. Pure. */
+import { ageMs } from '@herald/core';
+import type { ElectionName, Version } from '@herald/core';
+import { HeraldClientError } from '../errors.ts';
+import type { Belief, KnownRecord } from './belief.ts';
+
+export function isSameLeadership(known: KnownRecord, { epoch, lineage }: Version): boolean {
+  const { record } = known.sealed;
+  return (
+    record.kind === 'leader' && record.version.epoch === epoch && record.version.lineage === lineage
+  );
+}
+
+/** @returns the `ABORTED` error if the leader of `version` has resigned, was replaced, or hangs */
+export function endOfLeadership(
+  election: ElectionName,
+  { known, signs }: Pick<Belief, 'known' | 'signs'>,
+  version: Version,
+): HeraldClientError | undefined {
+  if (known === undefined) return undefined;
+  // If only the leader's address has changed, work at the old address continues.
+  if (isSameLeadership(known, version) && signs.hasFailedCheck !== true) return undefined;
+  const { epoch, lineage } = known.sealed.record.version;
+  const hasResigned = epoch === version.epoch && lineage === version.lineage;
+  const what = hasResigned ? 'has resigned' : `was overtaken by epoch ${String(epoch)}`;
+  return new HeraldClientError('ABORTED', `the leader of ${election} ${what}`);
+}
+
+/**
+ * For how long nobody had led when a member last answered. Later time does not count, because the
+ * client's copy of a record also expires while the client is paused or reaches no member.
+ */
+export function leaderlessMs({
+  confirmedAtMs,
+  known,
+}: Pick<Belief, 'confirmedAtMs' | 'known'>): number {
+  if (known === undefined) return 0;
+  const { record } = known.sealed;
+  const validityMs = record.kind === 'leader' ? record.validityMs : 0;
+  return Math.max(0, ageMs(known, confirmedAtMs) - validityMs);
+}
