@@ -20,6 +20,7 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
       if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     },
     written: () => socketOf(request, response)?.bytesWritten ?? 0,
+    isCompressed: () => response.hasHeader('content-encoding'),
     cut,
     cutGently: () => {
       if (!isHttp2 && isArriving(request) && response.socket !== null) linger(response.socket);
@@ -29,6 +30,13 @@ export function eventStream(request: IncomingMessage, response: ServerResponse):
 }
 
 export function upgradedStream(socket: Socket): ResponseStream {
+  // Browsers always offer compression, so only the server's answer, its first write, shows whether it is used.
+  let isCompressed: boolean | undefined;
+  const write = socket.write.bind(socket) as (...args: unknown[]) => boolean;
+  socket.write = (...args: unknown[]) => {
+    isCompressed ??= String(args[0]).includes('permessage-deflate');
+    return write(...args);
+  };
   return {
     mute: () => {
       // Node has removed its own listener, so a reset by the caller would be an uncaught error.
@@ -37,6 +45,7 @@ export function upgradedStream(socket: Socket): ResponseStream {
       discardInput(socket, 'show-end');
     },
     written: () => socket.bytesWritten,
+    isCompressed: () => isCompressed === true,
     cut: () => socket.destroy(),
     cutGently: () => linger(socket),
   };

@@ -1,9 +1,9 @@
 /**
  * Decides when the response streams of a leadership are cut, in any protocol.
  *
- * In a planned change the handlers may say goodbye first. Nothing reports when they have done so: a
- * handler may react through a promise, and compression writes from the thread pool, through a queue
- * that all streams share. So the streams are cut together, after a round in which none has written.
+ * In a planned change the handlers may say goodbye first. Nothing reports when they have done so,
+ * because a handler may react through a promise. So a stream is cut after a round in which it has not
+ * written. Compressed streams queue for the thread pool, so they wait until none of them has written.
  * Neither the hand-over nor the cut waits for a reader.
  *
  * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their writes were handed to
@@ -15,6 +15,8 @@ export interface ResponseStream {
   mute(): void;
   /** A number that changes whenever the stream writes. */
   written(): number;
+  /** Whether its writes may be waiting for the thread pool. */
+  isCompressed?(): boolean;
   /** Ends the stream so that it looks broken, without waiting for its reader. */
   cut(): void;
   /** Like `cut`, but takes care that what was written since `mute` can still arrive. */
@@ -23,8 +25,11 @@ export interface ResponseStream {
 
 const roundMs = 50;
 
-/** Bounds the wait if many handlers ignore the signal, and take turns in writing. */
-const longestMs = 1_000;
+/** Bounds the wait if the handlers of many compressed streams ignore the signal, and take turns in writing. */
+const longestMs = 5_000;
+
+/** The thread pool may take in a goodbye of every compressed stream before it puts out the first. */
+const poolMsPerStream = 1;
 
 /** A stream that writes in more rounds than these is not saying goodbye, so it delays nothing. */
 const roundsPerStream = 3;
@@ -40,7 +45,8 @@ class Streams {
   readonly #signal: AbortSignal;
   readonly #abrupt: AbortSignal;
   #timer: NodeJS.Timeout | undefined;
-  #hasOneClosed = false;
+  /** When a compressed stream last wrote or closed. */
+  #poolActiveAtMs = 0;
 
   constructor(signal: AbortSignal, abrupt: AbortSignal) {
     this.#signal = signal;
@@ -61,7 +67,7 @@ class Streams {
 
   delete(stream: ResponseStream): void {
     if (!this.#open.delete(stream)) return;
-    this.#hasOneClosed = this.#signal.aborted;
+    if (isCompressed(stream)) this.#poolActiveAtMs = performance.now();
     if (this.#open.size === 0) this.#takeAll();
   }
 
@@ -69,29 +75,36 @@ class Streams {
     stream.mute();
     this.#open.set(stream, { written: stream.written(), rounds: 0 });
     // The rounds begin in a later turn, so the time that the listeners take does not count.
-    this.#timer ??= setTimeout(() => this.#round(performance.now() + longestMs)).unref();
+    this.#timer ??= setTimeout(() => {
+      this.#poolActiveAtMs = performance.now();
+      this.#round(performance.now() + longestMs);
+    }).unref();
   }
 
   #round(untilMs: number): void {
-    if (this.#open.size === 0) return;
-    this.#countWriters();
-    this.#hasOneClosed = false;
     this.#timer = setTimeout(() => {
-      const isActive = this.#countWriters() > 0 || this.#hasOneClosed;
-      if (isActive && performance.now() < untilMs) this.#round(untilMs);
-      else for (const stream of this.#takeAll()) cutGently(stream);
+      const nowMs = performance.now();
+      const writers = new Set(nowMs < untilMs ? this.#writers() : []);
+      if ([...writers].some(isCompressed)) this.#poolActiveAtMs = nowMs;
+      const queueMs = [...this.#open.keys()].filter(isCompressed).length * poolMsPerStream;
+      const waitsForPool = nowMs < Math.min(untilMs, this.#poolActiveAtMs + roundMs + queueMs);
+      this.#timer = undefined;
+      for (const stream of this.#open.keys()) {
+        if (writers.has(stream) || (waitsForPool && isCompressed(stream))) continue;
+        this.#open.delete(stream);
+        cutGently(stream);
+      }
+      if (this.#open.size > 0) this.#round(untilMs);
     }, roundMs).unref();
   }
 
-  /** Counts the streams that have written since the last count, and may still delay the cut. */
-  #countWriters(): number {
-    let count = 0;
+  /** The streams that have written since the last round, and may still delay the cut. */
+  *#writers(): Iterable<ResponseStream> {
     for (const [stream, progress] of this.#open) {
       const written = stream.written();
-      if (written !== progress.written && ++progress.rounds <= roundsPerStream) count++;
+      if (written !== progress.written && ++progress.rounds <= roundsPerStream) yield stream;
       progress.written = written;
     }
-    return count;
   }
 
   #takeAll(): readonly ResponseStream[] {
@@ -101,6 +114,10 @@ class Streams {
     this.#open.clear();
     return streams;
   }
+}
+
+function isCompressed(stream: ResponseStream): boolean {
+  return stream.isCompressed?.() === true;
 }
 
 function cutGently(stream: ResponseStream): void {

@@ -1,0 +1,237 @@
+/** The goodbye of a stream, with a real elector and real sockets. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, ServerResponse } from 'node:http';
+import type { IncomingMessage } from 'node:http';
+import { connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import { createServer as createTlsServer } from 'node:https';
+import type { Server as NetServer, Socket } from 'node:net';
+import { after, afterEach, before, describe, it as test } from 'node:test';
+import { Client, credentials, Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { ServerDuplexStream, ServiceError } from '@grpc/grpc-js';
+import { CertificateAuthority } from '@herald/certs';
+import { parseNodeId } from '@herald/core';
+import { eventually, listenOnLoopback, patienceMs, portOf, startEtcd } from '@herald/testbed';
+import type { EtcdServer } from '@herald/testbed';
+import { WebSocket, WebSocketServer } from 'ws';
+import { election, newContestant } from '../test-support/contest.ts';
+import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { leaderGuard } from './leader-guard.ts';
+
+let etcd: EtcdServer;
+let prefixCount = 0;
+const disposals: (() => unknown)[] = [];
+
+before(async () => {
+  etcd = await startEtcd();
+});
+afterEach(async () => {
+  for (const dispose of disposals.splice(0).reverse()) await dispose();
+});
+after(() => etcd[Symbol.asyncDispose]());
+
+function it(title: string, body: () => Promise<void>): void {
+  void test(title, { timeout: patienceMs }, body);
+}
+
+async function newLeader() {
+  const id = parseNodeId('a');
+  const member = new MemoryGossip(id);
+  const prefix = `streams-${++prefixCount}`;
+  const given = { name: id, gossip: member, prefix, endpoint: etcd.endpoint, waitMs: 600_000 };
+  const { candidacy, runtime } = await newContestant({ ...given, stopTimeoutMs: 600_000 });
+  const term = await eventually('it leads', () => candidacy.term);
+  disposals.push(() => {
+    runtime.hurry();
+    return runtime.close();
+  });
+  const guard = leaderGuard({ id, member, election: () => candidacy }, election);
+  const handOver = (graceful = true) => candidacy.stepDown('test', { graceful });
+  return { guard, term, handOver, signal: term.open.signal };
+}
+
+async function listen(server: NetServer): Promise<string> {
+  server.on('connection', (socket: Socket) => disposals.push(() => socket.destroy()));
+  await listenOnLoopback(server);
+  disposals.push(() => server.close());
+  return `127.0.0.1:${portOf(server)}`;
+}
+
+async function newEventStream(protocol: 'HTTP/1' | 'HTTP/2' = 'HTTP/1') {
+  const leader = await newLeader();
+  const server = protocol === 'HTTP/1' ? createServer() : createHttp2Server();
+  const url = `http://${await listen(server)}`;
+  const begun = once(server, 'request');
+  const answer = protocol === 'HTTP/1' ? fetch(url).then(({ body }) => body) : getHttp2(url);
+  const [request, response] = (await begun) as [IncomingMessage, ServerResponse];
+  leader.guard.middleware()(request, response, () => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('hello ');
+  });
+  const body = (await answer) as AsyncIterable<Uint8Array>;
+  const read = async (): Promise<string> => {
+    let all = '';
+    try {
+      for await (const chunk of body) all += Buffer.from(chunk).toString();
+      return `${all}(complete)`;
+    } catch {
+      return `${all}(broken)`;
+    }
+  };
+  return { ...leader, response, read };
+}
+
+function getHttp2(url: string) {
+  const session = connectHttp2(url).on('error', () => undefined);
+  disposals.push(() => session.destroy());
+  return session.request();
+}
+
+describe('P12.7: server-sent events', () => {
+  for (const protocol of ['HTTP/1', 'HTTP/2'] as const) {
+    for (const view of ['open', 'held'] as const) {
+      it(`over ${protocol} end in order at the signal of the ${view} leadership, despite a late write`, async () => {
+        const { handOver, read, response, term } = await newEventStream(protocol);
+        term[view].signal.addEventListener('abort', () => response.end('bye ').write('late '));
+        const all = read();
+        await handOver();
+        assert.equal(await all, 'hello bye (complete)');
+      });
+    }
+
+    it(`over ${protocol} look broken after the goodbye, if the handler does not end them`, async () => {
+      const { handOver, read, response, signal } = await newEventStream(protocol);
+      void once(signal, 'abort').then(() => response.write('bye '));
+      const all = read();
+      await handOver();
+      assert.equal(await all, 'hello bye (broken)');
+      response.write('late');
+    });
+  }
+
+  it('are cut although the reader stalls and the handler keeps writing', async () => {
+    const { handOver, response } = await newEventStream();
+    response.write(Buffer.alloc(32 << 20));
+    const writer = setInterval(() => response.write('more'), 1);
+    disposals.push(() => clearInterval(writer));
+    await Promise.all([once(response, 'close'), handOver()]);
+  });
+
+  it('are cut at once by a lost lease, even during a planned change', async () => {
+    for (const isHandingOver of [false, true]) {
+      const { handOver, response, signal, term } = await newEventStream();
+      term.begin('loop');
+      if (isHandingOver) void handOver();
+      assert.deepEqual([signal.aborted, response.destroyed], [isHandingOver, false]);
+      term.ticket.end('lease-lost');
+      assert.ok(response.destroyed);
+    }
+  });
+
+  it('are cut at once by a step-down that is not graceful', async () => {
+    const { handOver, response, signal } = await newEventStream();
+    const isCut = once(signal, 'abort').then(() => response.destroyed);
+    await handOver(false);
+    assert.ok(await isCut);
+  });
+});
+
+async function newWebSocketLeader({ tls = false, perMessageDeflate = false } = {}) {
+  const leader = await newLeader();
+  const authority = await CertificateAuthority.create();
+  const { cert, key } = await authority.issue({ hosts: ['127.0.0.1'] });
+  const server = tls ? createTlsServer({ cert, key }) : createServer();
+  const sockets = new WebSocketServer({ noServer: true, perMessageDeflate });
+  const guarded = leader.guard.middleware();
+  server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
+    const response = new ServerResponse(request);
+    response.assignSocket(socket);
+    guarded(request, response, () => sockets.handleUpgrade(request, socket, head, () => undefined));
+  });
+  const url = `${tls ? 'wss' : 'ws'}://${await listen(server)}`;
+  const open = async () => {
+    const caller = new WebSocket(url, { ca: authority.ca });
+    disposals.push(() => caller.terminate());
+    const said: string[] = [];
+    caller.on('message', (data: Buffer) => said.push(data.toString()));
+    await once(caller, 'open');
+    const end = once(caller, 'close').then(([code]) => [...said, code as number]);
+    return { caller, end };
+  };
+  const sayGoodbye = (goodbye: string) =>
+    once(leader.signal, 'abort').then(() => {
+      for (const socket of sockets.clients) {
+        socket.send(goodbye);
+        socket.close(1012);
+      }
+    });
+  return { ...leader, open, sayGoodbye, sockets: sockets.clients };
+}
+
+describe('P12.7: a WebSocket', () => {
+  for (const tls of [false, true]) {
+    it(`${tls ? 'with' : 'without'} TLS gets its goodbye although it keeps sending, and its handler gets nothing more`, async () => {
+      const { handOver, open, sayGoodbye, signal, sockets } = await newWebSocketLeader({ tls });
+      const { caller, end } = await open();
+      let lateCount = 0;
+      for (const socket of sockets) socket.on('message', () => (lateCount += +signal.aborted));
+      const sender = setInterval(() => caller.send('more'), 1);
+      disposals.push(() => clearInterval(sender));
+      void sayGoodbye('bye');
+      caller.send('on its way');
+      await handOver();
+      assert.deepEqual(await end, ['bye', 1012]);
+      await eventually('the handler knows', () => sockets.size === 0);
+      assert.equal(lateCount, 0);
+    });
+  }
+
+  it('gets a compressed goodbye, among many others', async () => {
+    const leader = await newWebSocketLeader({ perMessageDeflate: true });
+    const callers = await Promise.all(Array.from({ length: 30 }, leader.open));
+    const goodbye = 'bye '.repeat(1_000);
+    void leader.sayGoodbye(goodbye);
+    await leader.handOver();
+    for (const { end } of callers) assert.deepEqual(await end, [goodbye, 1012]);
+  });
+
+  it('looks broken without a goodbye, and is closed although its caller does not read', async () => {
+    const { handOver, open, sockets } = await newWebSocketLeader();
+    const { caller, end } = await open();
+    caller.pause();
+    await handOver();
+    await eventually('the handler knows', () => sockets.size === 0);
+    caller.resume();
+    assert.deepEqual(await end, [1006]);
+  });
+});
+
+it('P12.7: a gRPC stream gets its goodbye before ABORTED, and its handler gets nothing more', async () => {
+  const { guard, handOver, signal } = await newLeader();
+  const server = new Server({ interceptors: [guard.interceptor()] });
+  const same = (value: Buffer): Buffer => value;
+  const heard: string[] = [];
+  const chat = (call: ServerDuplexStream<Buffer, Buffer>): void => {
+    call.on('data', (data: Buffer) => heard.push(data.toString()));
+    void once(signal, 'abort').then(() => {
+      for (const word of ['good', 'bye']) call.write(Buffer.from(word));
+    });
+  };
+  server.register('/shop/Chat', chat, same, same, 'bidi');
+  const port = await new Promise<number>((resolve) => {
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, at) => resolve(at));
+  });
+  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+  disposals.push(() => {
+    client.close();
+    server.forceShutdown();
+  });
+  const call = client.makeBidiStreamRequest('/shop/Chat', same, same);
+  const said: string[] = [];
+  call.on('data', (data: Buffer) => said.push(data.toString())).write(Buffer.from('early'));
+  const ended = once(call, 'error');
+  await eventually('the handler listens', () => heard.length > 0);
+  call.write(Buffer.from('late'));
+  await handOver();
+  assert.equal(((await ended)[0] as ServiceError).code, status.ABORTED);
+  assert.deepEqual([said, heard], [['good', 'bye'], ['early']]);
+});
