@@ -56,17 +56,16 @@ export function guardInterceptor(
       if (refusal !== undefined) call.sendStatus(notLeaderStatus(refusal));
       return refusal === undefined;
     };
-    let isMuted = false;
+    /** Set when the stream's leadership has ended. From then on the handler receives nothing. */
+    let aborted: { readonly code: status; readonly details: string } | undefined;
     let sent = 0;
-    const toEnd = ({ epoch }: Leadership): ResponseStream => ({
-      mute: () => (isMuted = true),
-      written: () => sent,
-      cut: () => {
-        isMuted = true;
+    const toEnd = ({ epoch }: Leadership): ResponseStream => {
+      const mute = (): NonNullable<typeof aborted> => {
         const details = `the leadership of ${guard.election} at epoch ${epoch} ended while this call ran`;
-        call.sendStatus({ code: status.ABORTED, details });
-      },
-    });
+        return (aborted = { code: status.ABORTED, details });
+      };
+      return { mute, written: () => sent, cut: () => call.sendStatus(mute()) };
+    };
     const begins = (): boolean => {
       if (!passes(guarded.begin(caller))) return false;
       if (responseStream) guarded.stream(endStreams ? toEnd : undefined);
@@ -78,10 +77,10 @@ export function guardInterceptor(
         if (requestStream ? begins() : passes(guard.check(caller))) next(metadata);
       })
       .withOnReceiveMessage((message, next) => {
-        if (!isMuted) next(message);
+        if (aborted === undefined) next(message);
       })
       .withOnReceiveHalfClose((next) => {
-        if (isMuted) return;
+        if (aborted !== undefined) return;
         if (requestStream || begins()) next();
       })
       // grpc-js calls `onCancel` whenever a call ends, even if its status has been sent.
@@ -101,7 +100,8 @@ export function guardInterceptor(
       },
       sendStatus: (ending, next) => {
         guarded.answer();
-        next(ending);
+        // A handler may end its stream at the signal only to clean up, and callers go on after ABORTED.
+        next(aborted ?? ending);
       },
     });
   };

@@ -205,33 +205,35 @@ describe('P12.7: a WebSocket', () => {
   });
 });
 
-it('P12.7: a gRPC stream gets its goodbye before ABORTED, and its handler gets nothing more', async () => {
-  const { guard, handOver, signal } = await newLeader();
-  const server = new Server({ interceptors: [guard.interceptor()] });
-  const same = (value: Buffer): Buffer => value;
-  const heard: string[] = [];
-  const chat = (call: ServerDuplexStream<Buffer, Buffer>): void => {
-    call.on('data', (data: Buffer) => heard.push(data.toString()));
-    void once(signal, 'abort').then(() => {
-      for (const word of ['good', 'bye']) call.write(Buffer.from(word));
+for (const ends of [false, true])
+  it(`P12.7: a gRPC stream that its handler ${ends ? 'ends' : 'leaves open'} gets its goodbye before ABORTED, and its handler gets nothing more`, async () => {
+    const { guard, handOver, signal } = await newLeader();
+    const server = new Server({ interceptors: [guard.interceptor()] });
+    const same = (value: Buffer): Buffer => value;
+    const heard: string[] = [];
+    const chat = (call: ServerDuplexStream<Buffer, Buffer>): void => {
+      call.on('data', (data: Buffer) => heard.push(data.toString()));
+      void once(signal, 'abort').then(() => {
+        for (const word of ['good', 'bye']) call.write(Buffer.from(word));
+        if (ends) call.end();
+      });
+    };
+    server.register('/shop/Chat', chat, same, same, 'bidi');
+    const port = await new Promise<number>((resolve) => {
+      server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, at) => resolve(at));
     });
-  };
-  server.register('/shop/Chat', chat, same, same, 'bidi');
-  const port = await new Promise<number>((resolve) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (_, at) => resolve(at));
+    const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
+    disposals.push(() => {
+      client.close();
+      server.forceShutdown();
+    });
+    const call = client.makeBidiStreamRequest('/shop/Chat', same, same);
+    const said: string[] = [];
+    call.on('data', (data: Buffer) => said.push(data.toString())).write(Buffer.from('early'));
+    const ended = once(call, 'error');
+    await eventually('the handler listens', () => heard.length > 0);
+    call.write(Buffer.from('late'));
+    await handOver();
+    assert.equal(((await ended)[0] as ServiceError).code, status.ABORTED);
+    assert.deepEqual([said, heard], [['good', 'bye'], ['early']]);
   });
-  const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
-  disposals.push(() => {
-    client.close();
-    server.forceShutdown();
-  });
-  const call = client.makeBidiStreamRequest('/shop/Chat', same, same);
-  const said: string[] = [];
-  call.on('data', (data: Buffer) => said.push(data.toString())).write(Buffer.from('early'));
-  const ended = once(call, 'error');
-  await eventually('the handler listens', () => heard.length > 0);
-  call.write(Buffer.from('late'));
-  await handOver();
-  assert.equal(((await ended)[0] as ServiceError).code, status.ABORTED);
-  assert.deepEqual([said, heard], [['good', 'bye'], ['early']]);
-});
