@@ -21,6 +21,7 @@ export const sections = {
     'Any program': 'docs/RUN.md',
     Client: 'packages/client/README.md',
     'gRPC stubs': 'docs/GRPC.md',
+    Streams: 'docs/STREAMS.md',
     'Other languages': 'docs/FOLLOW.md',
     Jobs: 'docs/JOBS.md',
     Fencing: 'docs/FENCING.md',

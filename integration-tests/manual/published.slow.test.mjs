@@ -85,7 +85,7 @@ describe('what the documents show, with only the package `herald` installed', ()
   before(async () => {
     const { devDependencies } = readJson('package.json');
     const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`);
-    const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8'];
+    const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8', 'ws@8', '@types/ws@8'];
     home = await project('documents', tarballs.program, ...others, ...tools);
     // A CommonJS file imports every entry, so that the compiler reads all declarations.
     const { exports } = readJson(join(home, 'node_modules/herald/package.json'));
