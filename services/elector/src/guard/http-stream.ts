@@ -1,6 +1,6 @@
 /** How server-sent events and upgraded connections are muted and cut. `stream-ending.ts` decides when. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import type { Readable, Writable } from 'node:stream';
 import { isArriving, socketOf } from './http-exchange.ts';
 import type { ResponseStream } from './stream-ending.ts';
@@ -11,11 +11,12 @@ const lingerMs = 1_000;
 /** The response is never ended, because the caller would assume that the stream is complete. */
 export function eventStream(request: IncomingMessage, response: ServerResponse): ResponseStream {
   const isHttp2 = request.httpVersionMajor === 2;
-  // Without an error, HTTP/2 resets the stream with NO_ERROR, which looks like its end.
-  const cut = () => response.destroy(isHttp2 ? new Error('the leadership has ended') : undefined);
+  // HTTP/2 resets the stream with NO_ERROR. An error would crash callers that only listen for its end.
+  const cut = () => response.destroy();
   return {
     mute: () => {
       dropLateWrites(response);
+      if (!isHttp2) closeWithServer(response);
       // The end of the body is held back too, because a part of it would pass for the whole.
       if (isArriving(request) || request.readableLength > 0) discardInput(request, 'hide-end');
     },
@@ -49,6 +50,14 @@ export function upgradedStream(socket: Socket): ResponseStream {
     cut: () => socket.destroy(),
     cutGently: () => linger(socket),
   };
+}
+
+/** `server.close()` closes only the connections that are idle at that moment, and waits for the others. */
+function closeWithServer(response: ServerResponse): void {
+  const socket: (Socket & { readonly server?: Server }) | null = response.socket;
+  response.once('finish', () => {
+    if (socket?.server?.listening === false) linger(socket);
+  });
 }
 
 /**

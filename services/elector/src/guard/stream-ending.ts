@@ -3,12 +3,15 @@
  *
  * In a planned change the handlers may say goodbye first. Nothing reports when they have done so,
  * because a handler may react through a promise. So a stream is cut after a round in which it has not
- * written. Compressed streams queue for the thread pool, so they wait until none of them has written.
+ * written. Compressed streams queue for the thread pool, so they wait until none of them has written
+ * and the pool has worked off its queue.
  * Neither the hand-over nor the cut waits for a reader.
  *
  * Rule P12.7: In a planned change a stream is cut after the signal's listeners have run and their writes were handed to
  * the system. From the signal on its handler receives nothing. Any other end of a leadership cuts it at once.
  */
+import { promisify } from 'node:util';
+import { deflate } from 'node:zlib';
 
 export interface ResponseStream {
   /** Keeps incoming messages from the handler, and makes its late writes harmless. */
@@ -28,8 +31,8 @@ const roundMs = 50;
 /** Bounds the wait if the handlers of many compressed streams ignore the signal, and take turns in writing. */
 const longestMs = 5_000;
 
-/** The thread pool may take in a goodbye of every compressed stream before it puts out the first. */
-const poolMsPerStream = 1;
+/** A compressed goodbye queues for the thread pool this often: to be written, flushed and ended. */
+const poolPasses = 3;
 
 /** A stream that writes in more rounds than these is not saying goodbye, so it delays nothing. */
 const roundsPerStream = 3;
@@ -45,8 +48,10 @@ class Streams {
   readonly #signal: AbortSignal;
   readonly #abrupt: AbortSignal;
   #timer: NodeJS.Timeout | undefined;
-  /** When a compressed stream last wrote or closed. */
-  #poolActiveAtMs = 0;
+  /** Whether a compressed stream has been dismissed, or has closed, since the last round. */
+  #hasUsedPool = false;
+  /** Jobs of our own in the pool's queue, which serves its jobs in order. */
+  #probes = 0;
 
   constructor(signal: AbortSignal, abrupt: AbortSignal) {
     this.#signal = signal;
@@ -67,27 +72,25 @@ class Streams {
 
   delete(stream: ResponseStream): void {
     if (!this.#open.delete(stream)) return;
-    if (isCompressed(stream)) this.#poolActiveAtMs = performance.now();
+    this.#hasUsedPool ||= this.#signal.aborted && isCompressed(stream);
     if (this.#open.size === 0) this.#takeAll();
   }
 
   #dismiss(stream: ResponseStream): void {
     stream.mute();
+    this.#hasUsedPool ||= isCompressed(stream);
     this.#open.set(stream, { written: stream.written(), rounds: 0 });
     // The rounds begin in a later turn, so the time that the listeners take does not count.
-    this.#timer ??= setTimeout(() => {
-      this.#poolActiveAtMs = performance.now();
-      this.#round(performance.now() + longestMs);
-    }).unref();
+    this.#timer ??= setTimeout(() => this.#round(performance.now() + longestMs)).unref();
   }
 
   #round(untilMs: number): void {
     this.#timer = setTimeout(() => {
       const nowMs = performance.now();
       const writers = new Set(nowMs < untilMs ? this.#writers() : []);
-      if ([...writers].some(isCompressed)) this.#poolActiveAtMs = nowMs;
-      const queueMs = [...this.#open.keys()].filter(isCompressed).length * poolMsPerStream;
-      const waitsForPool = nowMs < Math.min(untilMs, this.#poolActiveAtMs + roundMs + queueMs);
+      if (this.#hasUsedPool || [...writers].some(isCompressed)) void this.#probePool();
+      this.#hasUsedPool = false;
+      const waitsForPool = nowMs < untilMs && this.#probes > 0;
       this.#timer = undefined;
       for (const stream of this.#open.keys()) {
         if (writers.has(stream) || (waitsForPool && isCompressed(stream))) continue;
@@ -96,6 +99,14 @@ class Streams {
       }
       if (this.#open.size > 0) this.#round(untilMs);
     }, roundMs).unref();
+  }
+
+  async #probePool(): Promise<void> {
+    this.#probes++;
+    // A probe that fails has passed through the queue too.
+    for (let pass = 0; pass < poolPasses; pass++)
+      await promisify(deflate)('').catch(() => undefined);
+    this.#probes--;
   }
 
   /** The streams that have written since the last round, and may still delay the cut. */
