@@ -6,7 +6,8 @@
  * limit restarts whenever the leader announces a hand-over, up to 15 s in total. An operator's order has no such
  * maximum. A stub's call without a deadline has the same default limit, unless the client sets `timeoutMs`. In that
  * case it is repeated for a fixed 5 s. Work with a `timeoutMs` of `Infinity` has its client's limit, which restarts
- * after each run that has reached the leader, and during a run unless nobody has led for that long.
+ * at the end of the lease after a run that has reached the leader, and during a run unless members report that
+ * nobody has led for that long.
  */
 import { defaults, handOverTuning } from '../base/tuning.ts';
 
@@ -48,8 +49,9 @@ export class TimeLimit {
     return this.#startedAtMs + this.#ms;
   }
 
-  restart(nowMs: number): void {
-    this.#startedAtMs = nowMs;
+  /** @param atMs May lie in the future. */
+  restart(atMs: number): void {
+    this.#startedAtMs = atMs;
     this.#ms = this.#firstMs;
   }
 

@@ -22,7 +22,8 @@ export interface LeaderRequestInit extends Omit<RequestInit, 'dispatcher'> {
   readonly timeoutMs?: number | undefined;
   /**
    * Reading the body fails with `ABORTED` half a second after its leader has resigned or was replaced, and with
-   * `EXPIRED` if nobody has led for the client's `timeoutMs`. Set it for streams of events. Default: false.
+   * `EXPIRED` if members report that nobody has led for the client's `timeoutMs`. Set it for streams of events.
+   * Default: false.
    */
   readonly endWithLeader?: boolean | undefined;
   /** Default: `http.dispatcher` of the client. */

@@ -125,7 +125,8 @@ export interface GetLeaderOptions extends CallOptions {
 export interface WithLeaderOptions extends GetLeaderOptions {
   /**
    * How long the call may take, in milliseconds. With `Infinity` the work has no limit, and the call fails only if
-   * nobody leads, or the leader refuses the work, for the client's `timeoutMs`. Default: the client's `timeoutMs`.
+   * nobody leads, or the leader refuses the work, for the client's `timeoutMs`. Running work continues while no member
+   * answers. Default: the client's `timeoutMs`.
    */
   readonly timeoutMs?: number;
   /**

@@ -79,16 +79,20 @@ test('P5.7: lasting work that keeps losing its connection backs off', async () =
   assert.ok(f.seen.starts.length < 400, `${f.seen.starts.length} runs`);
 });
 
-test('P5.7: the limit for refusals counts from the end of a long run', async () => {
-  await using f: ReturnType<typeof follow> = follow(async (_leader, { attempt, signal }) => {
-    if (attempt === 1) await sleep(f.clock, 9_900, signal);
-    throw new NotLeaderError('no');
-  }, dayMs);
-  await f.clock.advance(14_800);
-  assert.equal(f.seen.outcome, 'runs');
-  await f.clock.advance(300);
-  assert.equal(f.seen.outcome, 'NOT_LEADER');
-});
+for (const hasSuccessor of [true, false]) {
+  test(`P5.7: lasting work waits out the long lease of a crashed leader, and ${hasSuccessor ? 'goes on' : 'then fails'}`, async () => {
+    await using f: ReturnType<typeof follow> = follow(async (leader, context) => {
+      if (leader.epoch > 7n) return untilAborted(leader, context);
+      if (context.attempt === 1) await sleep(f.clock, 9_900, context.signal);
+      throw new NotLeaderError('no');
+    }, 60_000);
+    await f.clock.advance(64_000);
+    assert.equal(f.seen.outcome, 'runs');
+    if (hasSuccessor) f.node.hold(claim(8, { validityMs: dayMs }));
+    await f.clock.advance(2_000);
+    assert.equal(f.seen.outcome, hasSuccessor ? 'runs' : 'EXPIRED');
+  });
+}
 
 test('only withLeader takes a timeoutMs of Infinity', async () => {
   await using f = fixture({ seeds: ['a:1'] });

@@ -12,7 +12,7 @@
  * Rule P5.9: If a leader has refused work and named a later epoch, a client without a working watch sends it only
  * idempotent work, until its record is renewed, replaced or expired.
  */
-import { messageOf, parseEpoch, tryRead } from '@herald/core';
+import { messageOf, parseEpoch, tryRead, validForMs } from '@herald/core';
 import type { Address } from '@herald/core';
 import type { CarriedRecord } from '@herald/wire';
 import { retry } from '../call/retry-policy.ts';
@@ -134,7 +134,7 @@ export async function runAt<T>(
   if (mayHaveRun && !idempotent && call.endReason === undefined)
     throw notRepeated(followed, call, leader, failure, error);
   const startsAnew = isLasting && durationMs >= steadyMs;
-  if (startsAnew || (isLasting && mayHaveRun)) call.limit.restart(clock.nowMs());
+  if (startsAnew || (isLasting && mayHaveRun)) call.limit.restart(leaseEndMs(followed));
   if (failure.kind !== 'not-leader')
     return { kind: 'retry', retryAfterMs, isPushback: retryAfterMs > 0, startsAnew };
   const epoch = checked(() => parseEpoch(failure.epoch ?? 0n));
@@ -149,6 +149,12 @@ export async function runAt<T>(
   if (carried !== undefined)
     observeRefusal(followed, { carried, endpoint: leader.address }, durationMs);
   return { kind: 'retry', retryAfterMs, isPushback: false, startsAnew };
+}
+
+/** A leader that has crashed has no successor before its lease ends, however long that is. */
+function leaseEndMs({ belief: { known }, parts }: Followed): number {
+  const nowMs = parts.clock.nowMs();
+  return nowMs + (known === undefined ? 0 : validForMs(known, nowMs));
 }
 
 /**
