@@ -321,7 +321,7 @@ const upgrade = (protocol: string, method = 'GET'): string =>
   `${method} / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: ${protocol}\r\n` +
   'sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n';
 
-/** Guards upgrades as docs/HANDOVER.md shows it. */
+/** Guards upgrades as docs/STREAMS.md shows it. */
 async function newUpgradingLeader(options?: GuardMiddlewareOptions) {
   const leader = await newHttpLeader(options);
   const guarded = leader.guard.middleware(options);

@@ -16,6 +16,7 @@ import type { EtcdServer } from '@herald/testbed';
 import { WebSocket, WebSocketServer } from 'ws';
 import { election, newContestant } from '../test-support/contest.ts';
 import { MemoryGossip } from '../test-support/memory-gossip.ts';
+import { planned } from '../term/hand-over-mode.ts';
 import { leaderGuard } from './leader-guard.ts';
 
 let etcd: EtcdServer;
@@ -47,7 +48,7 @@ async function newLeader() {
   });
   const guard = leaderGuard({ id, member, election: () => candidacy }, election);
   const handOver = (graceful = true) => candidacy.stepDown('test', { graceful });
-  return { guard, term, handOver, signal: term.open.signal };
+  return { guard, term, handOver, runtime, signal: term.open.signal };
 }
 
 async function listen(server: NetServer): Promise<string> {
@@ -108,6 +109,14 @@ describe('P12.7: server-sent events', () => {
       response.write('late');
     });
   }
+
+  it('get their goodbye in a shutdown that has no work to wait for', async () => {
+    const { read, response, runtime, signal } = await newEventStream();
+    signal.addEventListener('abort', () => response.end('bye '));
+    const all = read();
+    await runtime.close(undefined, planned);
+    assert.equal(await all, 'hello bye (complete)');
+  });
 
   it('that their handler ends do not hold up a server that is closing', async () => {
     const { handOver, read, response, server, signal } = await newEventStream();

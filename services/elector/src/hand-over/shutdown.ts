@@ -52,7 +52,7 @@ export async function shutDown(
     const hasStandby = (): boolean =>
       hadStandby ||
       campaign.candidates.some(({ createRevision }) => createRevision !== token.epoch);
-    return { election, token, calledAtMs: () => term.calledAtMs, hasStandby };
+    return { election, term, token, calledAtMs: () => term.calledAtMs, hasStandby };
   });
 
   // 1. Health checks fail from now on.
@@ -64,6 +64,8 @@ export async function shutDown(
     const startMs = clock.nowMs();
     await Promise.all(campaigns.map((each) => leave(each, { ...mode, resultMs: timeoutMs })));
     if (plannedTerms.length === 0) leftMs -= clock.nowMs() - startMs;
+  } else {
+    for (const { term } of plannedTerms) term.expectPlannedEnd();
   }
 
   // 3. The keys are released in etcd, so successors lead. A late call ends at its own deadline, and

@@ -219,6 +219,11 @@ export class Term {
     }
   }
 
+  /** The ticket is about to end together with others, in a planned change that has no work to wait for. */
+  expectPlannedEnd(): void {
+    this.#isHandedOver = true;
+  }
+
   async #letRunFinish(request: HandOverRequest, isRun: WorkFilter): Promise<void> {
     const { clock, stopTimeoutMs } = this.#options;
     // Yield once even if there is nothing to wait for, because the program may have seen a run
