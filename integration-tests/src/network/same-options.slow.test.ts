@@ -24,6 +24,8 @@ const network = ownNetwork();
 const copyProgram = fileURLToPath(
   new URL('../test-support/programs/same-copy.js', import.meta.url),
 );
+/** This etcd has no certificate, of which an elector with keys rightly warns. */
+const otherWarning = /Warning(?!: etcd: the connection to \S+ is plain text)/;
 const secure = { HERALD_INSECURE: 'false' };
 
 let etcd: EtcdServer;
@@ -96,7 +98,7 @@ test('three identical workers of node:cluster take a port each, and replace thei
     [7400, 7401, 7402].map((port) => `alone-${port} ${machine.address}:${port}`),
   );
   await failOver(copies);
-  assert.doesNotMatch(workers.stderr, /Warning/);
+  assert.doesNotMatch(workers.stderr, otherWarning);
 });
 
 test('three identical copies on three machines replace their leader', async () => {
@@ -105,7 +107,7 @@ test('three identical copies on three machines replace their leader', async () =
   await using b = startCopies(1, options, await network.machine('b'));
   await using c = startCopies(1, options, await network.machine('c'));
   await failOver(await threeCopiesIn(a, b, c));
-  assert.doesNotMatch(a.stderr + b.stderr + c.stderr, /Warning/);
+  assert.doesNotMatch(a.stderr + b.stderr + c.stderr, otherWarning);
 });
 
 test('copies that share the folder of a named elector get a warning', async () => {

@@ -36,7 +36,7 @@ test('the remedy for a copied key folder makes the cluster well', async () => {
   await using original = start('one', first);
   await original.logged('leadership started');
   await using copy = start('one', second);
-  await untilStatus(/the id one.*\n.*other --keys if its certificate names the id/);
+  await untilStatus(/the id one.*\n.*other --keys \(keys\) if its certificate names the id/);
 
   const [, remedy = ''] = /copied twice.*?`herald (.*?)`/s.exec(page) ?? [];
   await certs(...remedy.replace('NAME', 'two').split(' '));
