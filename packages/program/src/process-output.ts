@@ -79,7 +79,7 @@ export class ProcessOutput {
   }
 }
 
-/** How many reads and writes of files are running. */
+/** How many reads and writes of files are running. On Node 26 that takes a file handle: a plain `readFile` is not listed. */
 function fileRequests(): number {
   return process.getActiveResourcesInfo().filter((kind) => kind.startsWith('FSReq')).length;
 }

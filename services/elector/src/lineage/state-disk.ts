@@ -1,5 +1,5 @@
 /** Access to the files of a state folder. The simulator replaces it with files in memory. */
-import { mkdir, open, readdir, readFile, rename } from 'node:fs/promises';
+import { mkdir, open, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface StateDisk {
@@ -12,9 +12,15 @@ export interface StateDisk {
 
 export const realDisk: StateDisk = {
   list: (folder) => readdir(folder),
-  read: (path) => readFile(path, 'utf8'),
+  read: readText,
   replace: replaceFile,
 };
+
+/** Node 26 does not list a plain `readFile` among its requests, so an exit would wait for a hanging disk unawares. */
+async function readText(path: string): Promise<string> {
+  await using file = await open(path);
+  return await file.readFile('utf8');
+}
 
 async function replaceFile(folder: string, name: string, text: string): Promise<void> {
   await mkdir(folder, { recursive: true });
