@@ -39,6 +39,7 @@ test('settings that protect as much as they suggest cause no warning', () => {
     { etcd: { endpoints: local, tls: {} } },
     { etcd: { endpoints: local, tls: unread } },
     { etcd: { endpoints: secure, tls: { ca: 'PEM' } } },
+    { etcd: { endpoints: secure, tls: true as never } },
     { etcd: { endpoints: secure, tls: () => ({ cert: 'PEM', key: 'PEM' }) } },
   ]) {
     assert.equal(warningsOf(options), '');

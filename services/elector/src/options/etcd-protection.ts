@@ -5,6 +5,7 @@
 import { hostKind, hostOf, takeText, takeYesNo } from '@herald/core';
 import type { Warn } from '@herald/core';
 import { keyPathsIn } from '@herald/wire';
+import type { EtcdTls } from '../etcd/channel.ts';
 import type { EtcdOptions } from './options.ts';
 import { takeEtcd } from './settings.ts';
 import type { GivenOptions } from './settings.ts';
@@ -55,9 +56,10 @@ export function warnOfWeakEtcd(options: GivenOptions, warn: Warn): void {
     );
   }
   if (!usesTls) return;
-  if (given)
-    warnOfHalfPair('etcd.tls', 'cert' in given && given.cert, 'key' in given && given.key, warn);
-  else if (options.keys) {
+  if (given) {
+    const { cert, key } = given as EtcdTls;
+    warnOfHalfPair('etcd.tls', cert, key, warn);
+  } else if (options.keys) {
     const { etcdCert, etcdKey } = keyPathsIn(takeText(options.keys, 'keys'));
     warnOfHalfPair('keys', etcdCert, etcdKey, warn);
   }
