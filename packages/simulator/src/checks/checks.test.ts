@@ -123,4 +123,21 @@ describe('the check of member states', () => {
     spreadLie(cluster.simulation, liar, lies['that it is suspected'], [victim]);
     cluster.wait(5000);
   });
+
+  it('passes a member that ignores the suspicion of another one, whose state has the same hash', () => {
+    const cluster = new TestStage(small).start();
+    const { simulation } = cluster;
+    const [dying, living] = ['a-85519', 'b-19649'].map((name, index) => {
+      simulation.kill(5 + index);
+      simulation.restart(5 + index, parseNodeId(name));
+      return simulation.host(5 + index);
+    });
+    cluster.wait(5000);
+    assert.ok(dying !== undefined && living !== undefined);
+    const seen = ({ contact }: SimulatedMember) => living.engine.member(contact.nodeId);
+    assert.equal(seen(dying)?.state.hash, seen(living)?.state.hash);
+    simulation.kill(dying.index);
+    cluster.wait(5000);
+    assert.deepEqual([seen(dying)?.suspected, seen(living)?.incarnation], [true, 0]);
+  });
 });

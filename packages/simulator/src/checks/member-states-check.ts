@@ -95,9 +95,13 @@ export class MemberStatesCheck implements SimulationObserver {
     const own = engine.member(contact.nodeId);
     if (own === undefined || this.#claims.has(index)) return;
     const { state } = own;
-    const claims: MemberRecord[] = states.filter((one) => one.state.idHash === state.idHash);
-    for (const { incarnation, stateHash, suspected } of liveness) {
-      if (stateHash === state.hash) claims.push({ state, incarnation, suspected });
+    const claims: MemberRecord[] = states.filter(
+      (one) => one.state.contact.nodeId === contact.nodeId,
+    );
+    for (const { idHash, incarnation, stateHash, suspected } of liveness) {
+      // Among thousands of members, two states may have the same hash.
+      const isAboutIt = idHash === state.idHash && stateHash === state.hash;
+      if (isAboutIt) claims.push({ state, incarnation, suspected });
     }
     const record = claims.find((claim) => compareRecords(claim, own) > 0);
     // A member does not read the frames that were still queued when it closed their link.
