@@ -39,7 +39,7 @@ import {
 import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { signalGroup } from '@herald/testbed';
+import { eventually, signalGroup } from '@herald/testbed';
 
 export const execute = promisify(execFile);
 const PATIENCE_MS = 30_000;
@@ -155,11 +155,8 @@ export async function runPage(t, home, document) {
     env: { ...environmentOf(home), XDG_CONFIG_HOME: cwd, CLONE: process.cwd() },
   };
   const started = [];
-  // What the programs print is shown if something fails.
-  const log = `${options.cwd}.log`;
-  const output = openSync(log, 'a');
   t.after(async () => {
-    for (const program of started.reverse()) await stop(program);
+    for (const { child } of started.reverse()) await stop(child);
   });
   for (const { file, language, needs, text, use } of document.blocks) {
     const missing = needs.find((program) => spawnSync('which', [program]).status !== 0);
@@ -173,21 +170,40 @@ export async function runPage(t, home, document) {
     }
     const program = programOf(language, file, text);
     if (use === 'run' || use === 'doctor') {
+      await untilEtcdServes(started);
       const attempt = use === 'run' ? runScript : runDoctor;
       await succeed(() => attempt(program, options)).catch((error) => {
-        throw new Error(`${error.message}\n${readFileSync(log, 'utf8').slice(-8_000)}`);
+        throw new Error([error.message, ...started.map(describeProgram)].join('\n'));
       });
     }
     if (use !== 'start') continue;
     for (const line of program.replaceAll('\\\n', '').split('\n')) {
       if (!/^[^#]/.test(line)) continue;
+      if (!startsEtcd(line)) await untilEtcdServes(started);
+      const log = `${cwd}-${started.length}.log`;
+      const output = openSync(log, 'a');
       const spawned = { ...options, detached: true, stdio: ['ignore', output, output] };
-      started.push(spawn('bash', ['-c', line], spawned));
+      started.push({ line, log, child: spawn('bash', ['-c', line], spawned) });
     }
   }
-  for (const { exitCode, spawnargs } of started) {
-    assert.equal(exitCode, null, `still runs: ${spawnargs.at(-1)}`);
+  for (const each of started) assert.equal(each.child.exitCode, null, describeProgram(each));
+}
+
+const startsEtcd = (line) => /^(sh )?etcd\b|--etcd-only/.test(line);
+
+/** A reader sees etcd come up before going on. An elector waits for it only ten seconds, and then ends. */
+async function untilEtcdServes(started) {
+  for (const etcd of started.filter(({ line }) => startsEtcd(line))) {
+    const isReady = () => /ready +(to serve client|at http)/.test(readFileSync(etcd.log, 'utf8'));
+    const isSettled = () => isReady() || etcd.child.exitCode !== null;
+    await eventually(`"${etcd.line}" to serve`, isSettled, { timeoutMs: BLOCK_MS });
+    assert.ok(isReady(), describeProgram(etcd));
   }
+}
+
+function describeProgram({ line, log, child }) {
+  const state = child.exitCode === null ? 'runs' : `has ended with ${child.exitCode}`;
+  return `--- "${line}" ${state}, and last printed:\n${readFileSync(log, 'utf8').slice(-1_000)}`;
 }
 
 function programOf(language, file, text) {
