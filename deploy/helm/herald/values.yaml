@@ -45,7 +45,9 @@ electors:
   # one with --cascade=orphan first.
   state: { size: '', storageClass: '' }
   # More options, such as {name: HERALD_CHECK, value: 'http://127.0.0.1:8080/healthz'}. Without that one only the port
-  # of your service is checked, so a service that hangs keeps leading.
+  # of your service is checked, so a service that hangs keeps leading. For production, also add
+  # {name: HERALD_TTL, value: 5s}: the default lease of 3 s has little to spare while etcd elects a leader of its own.
+  # With `run` the default is 10 s.
   env: []
   # Mounts the Secret NAME-operator at /operator, for `herald step-down` and `herald pause` in the elector's container.
   operatorKeys: false
@@ -85,7 +87,7 @@ leaderService:
   # fits the memory below.
   maxConnections: null
   # An image that is stopped with SIGUSR1, as the official ones are.
-  image: haproxy:3.2-alpine
+  image: docker.io/library/haproxy:3.2-alpine
   clusterDomain: cluster.local
   resources:
     requests: { cpu: 50m, memory: 64Mi }
