@@ -4,7 +4,7 @@
  *
  *   ```ts check        is compiled
  *   ```ts run          is compiled and run; it has to end by itself, with exit code 0
- *   ```sh run          is run by bash, likewise
+ *   ```sh run          is run by bash, likewise, or pasted into an interactive zsh if HERALD_TEST_SHELL is `zsh`
  *   ```sh start        each line is a program that goes on running until the end of the page; so is a block of `ts` or `js`
  *   ```js run x.mjs    is run as it stands; its types are checked as far as they follow from ours
  *   ```sh doctor       one `herald doctor`, which may find nothing wrong but the version of the etcd on the PATH
@@ -19,7 +19,8 @@
  * A `run` that fails is tried again for half a minute, since what was started needs a moment. What a test needs and a
  * reader does not, such as an etcd, stands in such a block inside an HTML comment, or in `scripts/pages/` if it is long.
  * A comment that begins with `before` or `after`, directly beside a block, adds lines to that block only.
- * `<!-- include PAGE.md -->` stands for the blocks of a page that the reader is told to follow at that point.
+ * `<!-- include PAGE.md -->` stands for the blocks of a page that the reader is told to follow at that point, and
+ * `PAGE.md#a-heading` for those from that heading on.
  *
  * The machines of examples, 10.0.0.N, are all this one: what runs gets the address 127.0.0.N, and listens where it says that
  * others reach it.
@@ -66,9 +67,12 @@ export const documents = pages
 export const isRun = ({ blocks }) => blocks.some(({ use }) => use === 'run' || use === 'start');
 
 function withIncludes(path) {
-  return readFileSync(path, 'utf8').replaceAll(/^<!-- include (\S+) -->$/gm, (_, other) =>
-    readFileSync(join(dirname(path), other), 'utf8'),
-  );
+  const include = /^<!-- include ([^\s#]+)(?:#(\S+))? -->$/gm;
+  return readFileSync(path, 'utf8').replaceAll(include, (_, other, heading) => {
+    const page = readFileSync(join(dirname(path), other), 'utf8');
+    if (heading === undefined) return page;
+    return page.slice(new RegExp(`^#+ ${heading.replaceAll('-', ' ')}$`, 'im').exec(page).index);
+  });
 }
 
 function blocksOf(page) {
@@ -216,7 +220,18 @@ function programOf(language, file, text) {
 }
 
 function runScript(program, options) {
-  return execute('bash', ['-ec', program], { ...options, timeout: BLOCK_MS });
+  const limited = { ...options, timeout: BLOCK_MS };
+  if (process.env.HERALD_TEST_SHELL !== 'zsh') return execute('bash', ['-ec', program], limited);
+  return paste('zsh', `set -e\n${program}`, limited);
+}
+
+/** Gives a block to an interactive shell without settings, which reads all of it before it runs any, as in a terminal. */
+export function paste(shell, text, options) {
+  const flags = { bash: ['--norc', '--noediting', '-i'], zsh: ['--no-rcs', '--no-zle', '-i'] };
+  // In a session of its own, the shell cannot take over the terminal of the tests.
+  const running = execute('setsid', ['--wait', shell, ...flags[shell]], options);
+  running.child.stdin.end(`{\n${text}\n} </dev/null\nexit $?\n`);
+  return running;
 }
 
 async function runDoctor(command, options) {

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { before, describe, it } from 'node:test';
+import { startEtcd } from '@herald/testbed';
 import { compile, documents, execute, isRun, runPage } from '../../scripts/documents.mjs';
 import { project, runsJob, scratch } from '../packaging/installing.mjs';
 import { assemblePackage } from '../../scripts/pack.mjs';
@@ -86,7 +87,8 @@ describe('what the documents show, with only the package `herald` installed', ()
     const { devDependencies } = readJson('package.json');
     const tools = ['typescript', '@types/node'].map((name) => `${name}@${devDependencies[name]}`);
     const others = ['@opentelemetry/api', '@aws-sdk/client-s3@3', 'pg@8', 'ws@8', '@types/ws@8'];
-    home = await project('documents', tarballs.program, ...others, ...tools);
+    const recommended = '@prometheus-io/client@0.16';
+    home = await project('documents', tarballs.program, recommended, ...others, ...tools);
     // A CommonJS file imports every entry, so that the compiler reads all declarations.
     const { exports } = readJson(join(home, 'node_modules/herald/package.json'));
     const entries = Object.keys(exports)
@@ -97,6 +99,22 @@ describe('what the documents show, with only the package `herald` installed', ()
   });
 
   it('compiles with what `tsc --init` writes', () => compile(home, '--skipLibCheck', 'false'));
+
+  it('has its metrics in the registry that the manual recommends', async (t) => {
+    const etcd = await startEtcd();
+    t.after(() => etcd[Symbol.asyncDispose]());
+    const program = `
+      import { register } from '@prometheus-io/client';
+      import { createElector } from 'herald';
+      const place = { etcd: '${etcd.endpoint}', listen: '127.0.0.1:0', insecure: true };
+      const elector = await createElector({ elections: ['a'], ...place, metrics: register });
+      await elector.election('a').leadership().next();
+      console.log(await register.metrics());
+      await elector.close();`;
+    const words = ['--input-type=module', '-e', program];
+    const { stdout } = await execute(process.execPath, words, { cwd: home });
+    assert.match(stdout, /^herald_elector_leading\{election="a".*\} 1$/m);
+  });
 
   for (const document of documents.filter(isRun)) {
     it(`works: ${document.path}`, (t) => runPage(t, home, document));

@@ -127,8 +127,8 @@ export interface ElectorOptions extends ProtectionOptions {
   /** A pino logger. Default: none. */
   readonly logger?: Logger;
   /**
-   * A prom-client registry (version 14 or 15). Until `close`, it exposes the same metrics as
-   * `herald elector`, with this elector's id in the label `elector`. Default: none.
+   * A registry of `@prometheus-io/client` or `prom-client`. Until `close`, it exposes the same
+   * metrics as `herald elector`, with this elector's id in the label `elector`. Default: none.
    */
   readonly metrics?: MetricsRegistry;
   /** Called when records and members change. It must return quickly and must not throw. */
