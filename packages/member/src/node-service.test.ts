@@ -11,7 +11,7 @@ import { eventually, listenOnLoopback } from '@herald/testbed';
 import { addNodeService, channelOptions, NodeClient } from '@herald/wire';
 import type { GetLeaderRequest, LeaderAnswer, ListMembersRequest, MemberList } from '@herald/wire';
 import type { Member } from './member.ts';
-import { nodeServiceHandlers, watchSilenceMs } from './node-service.ts';
+import { nodeServiceHandlers, nodeWatchesMax, watchSilenceMs } from './node-service.ts';
 import type { NodeServiceOptions } from './node-service.ts';
 import type { MemberOptions } from './create-member.ts';
 import {
@@ -274,6 +274,14 @@ test('watches are bounded, and one that ends makes room', async () => {
   const again = collect(asked.client.watchLeader(watchRequest));
   await eventually('the third watch', () => again.answers.length === 1);
   open[1]?.cancel();
+});
+
+test('a connection that carries all watches of a node has room for other requests', async () => {
+  await using asked = await startAsked('node-a');
+  const request = { ...watchRequest, includeRenewals: false };
+  for (let count = 0; count < nodeWatchesMax; count++) collect(asked.client.watchLeader(request));
+  await eventually('all watches', () => asked.member.stats().watchers === nodeWatchesMax);
+  assert.equal((await getLeader(asked.client, {})).status, 'unknown');
 });
 
 test('the watch of a client that vanishes silently ends', async () => {

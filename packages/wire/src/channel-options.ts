@@ -55,9 +55,9 @@ export const channelOptions = {
     // tryShutdown and forceShutdown leave every connection open.
     'grpc.max_receive_message_length': limits.frameBytesMax,
     'grpc.max_send_message_length': wireBounds.answerBytesMax,
-    // Node's default is four billion. A client opens one watch per election, and further streams
-    // are queued at the client.
-    'grpc.max_concurrent_streams': 1_024,
+    // Node's default is four billion. Further streams are queued at the client, so the 4,096
+    // watches of a node must leave room for other requests, even if all share one connection.
+    'grpc.max_concurrent_streams': 4_096 + 1_024,
     // Megabytes per connection, enough for four of the largest answers. grpc-js sets no limit by
     // default. Above the limit, the connection accepts no new streams.
     'grpc-node.max_session_memory': 64,

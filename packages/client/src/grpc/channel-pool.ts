@@ -2,16 +2,28 @@
  * Keeps channels open, so that a request costs one round trip. If there are too many, it closes the least recently used
  * one that has no open request. A channel whose credentials were replaced gets no new requests, and is closed when its
  * last request ends.
+ *
+ * An address has one channel, and further ones only for the watches that do not fit into it.
  */
 import type { ChannelCredentials, Client } from '@grpc/grpc-js';
 import type { Address } from '@herald/core';
 import { HeraldClientError } from '../errors.ts';
 import { clientLimits } from '../base/tuning.ts';
 
+/**
+ * Members before 0.6.0 allow 1,024 streams on a connection, and further requests wait until one
+ * ends. Watches do not end, so they must leave some streams free.
+ */
+export const watchesPerChannelMax = 1_000;
+
 interface Channel<Stub> {
+  readonly address: Address;
+  /** The address, and the number of this channel among those to that address. */
+  readonly key: string;
   readonly stub: Stub;
   readonly credentials: ChannelCredentials;
   inUse: number;
+  watches: number;
   /** The channel is closed when its last request ends. */
   isRetired: boolean;
 }
@@ -20,7 +32,7 @@ export class ChannelPool<Stub extends Client> {
   readonly #credentials: () => ChannelCredentials;
   readonly #open: (address: Address, credentials: ChannelCredentials) => Stub;
   /** Least recently used first. */
-  readonly #channels = new Map<Address, Channel<Stub>>();
+  readonly #channels = new Map<string, Channel<Stub>>();
   #isClosed = false;
 
   /** @param credentials Returns the current credentials, as a new object after each replacement. */
@@ -33,17 +45,23 @@ export class ChannelPool<Stub extends Client> {
   }
 
   /** Lends the channel to `address`. The caller must call `giveBack` exactly once. */
-  borrow(address: Address): { readonly stub: Stub; readonly giveBack: () => void } {
+  borrow(
+    address: Address,
+    use: 'request' | 'watch' = 'request',
+  ): { readonly stub: Stub; readonly giveBack: () => void } {
     if (this.#isClosed) throw new HeraldClientError('CLOSED', 'the transport was disposed');
-    const channel = this.#present(address);
-    this.#channels.delete(address);
-    this.#channels.set(address, channel);
+    const watches = use === 'watch' ? 1 : 0;
+    const channel = this.#withRoomFor(watches, address);
+    this.#channels.delete(channel.key);
+    this.#channels.set(channel.key, channel);
     channel.inUse++;
+    channel.watches += watches;
     channel.isRetired = false;
     this.#shrink();
     const giveBack = (): void => {
       channel.inUse--;
-      if (channel.isRetired) this.#retire(address, channel);
+      channel.watches -= watches;
+      if (channel.isRetired) this.#retire(channel);
     };
     return { stub: channel.stub, giveBack };
   }
@@ -53,8 +71,8 @@ export class ChannelPool<Stub extends Client> {
    * that is borrowed again before then stays open.
    */
   keepOnly(addresses: readonly Address[]): void {
-    for (const [address, channel] of this.#channels) {
-      if (!addresses.includes(address)) this.#retire(address, channel);
+    for (const channel of this.#channels.values()) {
+      if (!addresses.includes(channel.address)) this.#retire(channel);
     }
   }
 
@@ -64,27 +82,34 @@ export class ChannelPool<Stub extends Client> {
     this.#channels.clear();
   }
 
-  #present(address: Address): Channel<Stub> {
-    const credentials = this.#credentials();
-    const known = this.#channels.get(address);
-    if (known?.credentials === credentials) return known;
-    if (known !== undefined) this.#retire(address, known);
-    const stub = this.#open(address, credentials);
-    return { stub, credentials, inUse: 0, isRetired: false };
+  #withRoomFor(watches: number, address: Address): Channel<Stub> {
+    for (let number = 0; ; number++) {
+      const channel = this.#present(address, `${address} ${number}`);
+      if (channel.watches + watches <= watchesPerChannelMax) return channel;
+    }
   }
 
-  #retire(address: Address, channel: Channel<Stub>): void {
+  #present(address: Address, key: string): Channel<Stub> {
+    const credentials = this.#credentials();
+    const known = this.#channels.get(key);
+    if (known?.credentials === credentials) return known;
+    if (known !== undefined) this.#retire(known);
+    const stub = this.#open(address, credentials);
+    return { address, key, stub, credentials, inUse: 0, watches: 0, isRetired: false };
+  }
+
+  #retire(channel: Channel<Stub>): void {
     channel.isRetired = true;
     if (channel.inUse > 0) return;
     channel.stub.close();
-    if (this.#channels.get(address) === channel) this.#channels.delete(address);
+    if (this.#channels.get(channel.key) === channel) this.#channels.delete(channel.key);
   }
 
   #shrink(): void {
-    for (const [address, { inUse, stub }] of this.#channels) {
+    for (const [key, { inUse, stub }] of this.#channels) {
       if (this.#channels.size <= clientLimits.channelsMax) return;
       if (inUse > 0) continue;
-      this.#channels.delete(address);
+      this.#channels.delete(key);
       stub.close();
     }
   }

@@ -220,6 +220,18 @@ test('a node that dies under a watch, and returns at its port, is watched again'
   await second[Symbol.asyncDispose]();
 });
 
+test('1,024 watches leave room for other requests at a node that allows only as many streams', async () => {
+  const streams = 1_024;
+  await using node = await startNode({}, undefined, { 'grpc.max_concurrent_streams': streams });
+  await using transport = createGrpcTransport({ insecure: true });
+  const call = { signal: AbortSignal.timeout(patienceMs) };
+  const request = { election, includeRenewals: true };
+  const watch = () => transport.watch(node.address, request, call)[Symbol.asyncIterator]().next();
+  await Promise.all(Array.from({ length: streams }, watch));
+  assert.equal((await transport.members(node.address, call)).members.length, 1);
+  assert.equal(node.watching(), streams);
+});
+
 test('an operator asks an elector', async () => {
   const server = new Server(channelOptions.server);
   const reasons: string[] = [];

@@ -173,7 +173,7 @@ async function* watch(
   { signal }: TransportCall,
 ): AsyncGenerator<LeaderAnswer, void, undefined> {
   signal.throwIfAborted();
-  const { stub, giveBack } = pool.borrow(address);
+  const { stub, giveBack } = pool.borrow(address, 'watch');
   const stream = stub.watchLeader(request);
   // Cancelling a stream emits an error. If nothing reads the stream any longer, Node would throw it as uncaught.
   stream.on('error', () => undefined);

@@ -1,5 +1,6 @@
 /** A node on loopback whose answers a test decides, for the tests of the gRPC transport. */
 import { Server, ServerCredentials } from '@grpc/grpc-js';
+import type { ServerOptions } from '@grpc/grpc-js';
 import { parseAddress, parseClusterName, parseNodeId, timestamp } from '@herald/core';
 import type { Address, LeaderRecord } from '@herald/core';
 import { addNodeService, channelOptions, encodeRecord } from '@herald/wire';
@@ -34,8 +35,9 @@ export async function startNode(
     ...handlers
   }: Partial<NodeHandlers> & { readonly answer?: () => LeaderAnswer } = {},
   at?: Address,
+  options: ServerOptions = {},
 ): Promise<TestNode> {
-  const server = new Server(channelOptions.server);
+  const server = new Server({ ...channelOptions.server, ...options });
   let watching = 0;
   const own = parseAddress('127.0.0.1:1');
   const contact = { nodeId, generation: 1, address: own, role: 'node' } as const;
