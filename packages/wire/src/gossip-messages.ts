@@ -34,6 +34,7 @@ import {
   nodeId,
   uint32,
 } from './fields.ts';
+import { ownedCopy } from './owned-copy.ts';
 import { codecOf, rawCodec } from './proto.ts';
 import type { Malformed } from './proto.ts';
 import { RecentlyDecoded } from './recently-decoded.ts';
@@ -90,16 +91,16 @@ const bytesOf = new WeakMap<MemberState, Buffer>();
 const recentStates = new RecentlyDecoded<MemberState>(wireBounds.recentStatesMax);
 
 /** Only a member itself encodes its state. Other members forward those exact bytes. */
-const encodedState: Field<MemberState, Uint8Array> = {
+export const encodedState: Field<MemberState, Uint8Array> = {
   write: (state) => {
-    const bytes = bytesOf.get(state) ?? stateCodec.encode(state);
+    const bytes = bytesOf.get(state) ?? ownedCopy(stateCodec.encode(state));
     bytesOf.set(state, bytes);
     return bytes;
   },
   read: (bytes: Buffer) =>
     recentStates.get(bytes, () => {
       const state = stateCodec.decode(bytes);
-      bytesOf.set(state, Buffer.from(bytes)); // a slice would keep the whole network buffer
+      bytesOf.set(state, ownedCopy(bytes));
       return state;
     }),
 };

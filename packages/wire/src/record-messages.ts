@@ -19,6 +19,7 @@ import {
   revision,
   uint32,
 } from './fields.ts';
+import { ownedCopy } from './owned-copy.ts';
 import { codecOf } from './proto.ts';
 import { RecentlyDecoded } from './recently-decoded.ts';
 import { converted, message, missing, optional, required } from './schema.ts';
@@ -120,7 +121,7 @@ export function encodeRecord(
   }
   const version = { ...held.version, renewal: record.version.renewal };
   const renewed = { ...held, version, validityMs: Math.floor(record.validityMs) };
-  return { record: renewed, bytes, keyId, signature };
+  return { record: renewed, bytes: ownedCopy(bytes), keyId, signature };
 }
 
 /** Whether the records differ only in the number of the renewal and in their validity. */
@@ -156,7 +157,7 @@ export function decodeRecord(
 ): SealedRecord {
   const decode = (): SealedRecord => ({
     record: within('record', () => recordCodec.decode(bytes)),
-    bytes: Buffer.from(bytes),
+    bytes: ownedCopy(bytes),
     keyId: within('keyId', () => checkLine(keyId, limits.nameBytesMax)),
     signature: signatureOf(signature),
   });
@@ -177,7 +178,7 @@ export function signatureOf(bytes: Uint8Array): Uint8Array {
     const rule = `must be at most ${signatureBytesMax} bytes long, got ${bytes.byteLength}`;
     throw new WireError('LIMIT_EXCEEDED', 'signature', rule);
   }
-  return bytes.byteLength === 0 ? noSignature : Buffer.from(bytes);
+  return bytes.byteLength === 0 ? noSignature : ownedCopy(bytes);
 }
 
 /** A sealed record with the fields that change at every hop. */

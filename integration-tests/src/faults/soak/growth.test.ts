@@ -17,6 +17,7 @@ function lifeOf(
     atMs: index * 10_000,
     usage: {
       liveBytes: liveMiB(index) * mib,
+      bufferBytes: 2 * mib,
       rssBytes: 80 * mib,
       resources: 20,
       descriptors: 30,
@@ -37,6 +38,15 @@ describe('growth', () => {
     assert.deepEqual(growing(lifeOf(60, (index) => 20 + index / 4 + random())), [
       'live memory, MiB',
     ]);
+  });
+
+  it('is found outside the heap, although the noise of the heap hides it in the sum', () => {
+    const random = seededRandom(3);
+    const life = lifeOf(60, (index) => 20 + index / 16 + 6 * random()).map((reading, index) => ({
+      ...reading,
+      usage: { ...reading.usage, bufferBytes: (index / 16) * mib },
+    }));
+    assert.deepEqual(growing(life), ['outside the heap, MiB']);
   });
 
   it('is not reported for noise, a warm-up or a peak', () => {

@@ -21,6 +21,11 @@ export interface Reading {
 /** The measures, each with its reader and the smallest growth that is reported. */
 export const measures = {
   'live memory, MiB': { floor: 4, read: ({ usage }: Reading) => usage.liveBytes / bytesPerMiB },
+  // This varies far less than the heap, whose noise would hide its growth.
+  'outside the heap, MiB': {
+    floor: 1,
+    read: ({ usage }: Reading) => usage.bufferBytes / bytesPerMiB,
+  },
   // Sockets and timers of the calls that happen to be under way are among them.
   handles: { floor: 8, read: ({ usage }: Reading) => usage.resources },
   descriptors: { floor: 8, read: ({ usage }: Reading) => usage.descriptors ?? 0 },

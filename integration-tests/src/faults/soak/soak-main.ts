@@ -5,8 +5,9 @@
  *
  *   npm run soak -- --minutes 5 --seed 42
  *
- * A process leaks if the trend line of its readings rises by more than 4 MiB, 8 handles, 8 descriptors or 100 ms of
- * event loop delay, and by more than the noise explains.
+ * A process leaks if the trend line of its readings rises by more than 4 MiB, 1 MiB outside the heap, 8 handles,
+ * 8 descriptors or 100 ms of event loop delay, and by more than the noise explains. Memory outside the heap depends on
+ * the version of Node, so `.ci/release` runs this on the image's.
  */
 import { randomInt } from 'node:crypto';
 import { pickOne, seededRandom } from '@herald/core';
@@ -36,7 +37,7 @@ const ownUsage = new UsageMeter();
 const broken: string[] = [];
 
 await using cluster = await Cluster.start({ nodes: Number(values.nodes) });
-console.log(`faults for ${values.minutes} minutes, seed ${values.seed}`);
+console.log(`faults for ${values.minutes} minutes, seed ${values.seed}, Node ${process.version}`);
 await readAll();
 const endMs = monotonicNowMs() + Number(values.minutes) * 60_000;
 while (monotonicNowMs() < endMs) {

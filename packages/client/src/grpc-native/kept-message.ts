@@ -12,6 +12,7 @@
 import { status } from '@grpc/grpc-js';
 import type { InterceptorOptions } from '@grpc/grpc-js';
 import { messageOf } from '@herald/core';
+import { ownedCopy } from '@herald/wire';
 import type { LowerCall, MessageContext } from './replay-buffer.ts';
 
 type Method = InterceptorOptions['method_definition'];
@@ -78,7 +79,7 @@ export class KeptMessage {
 
   #serialize(message: unknown): Buffer | Error {
     try {
-      return Buffer.from(this.#method.requestSerialize(message));
+      return ownedCopy(this.#method.requestSerialize(message));
     } catch (error) {
       return new Error(messageOf(error));
     }
@@ -97,7 +98,7 @@ function asItIs(bytes: Buffer): Buffer {
 function copyOf(value: unknown, copies = new Map<object, object>()): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (copies.has(value)) return copies.get(value);
-  if (Buffer.isBuffer(value)) return Buffer.from(value);
+  if (Buffer.isBuffer(value)) return ownedCopy(value);
   if (ArrayBuffer.isView(value) || value instanceof Date) return structuredClone(value);
   if (value instanceof Map) {
     const map = new Map<unknown, unknown>();

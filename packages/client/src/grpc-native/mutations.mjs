@@ -19,7 +19,7 @@ export const lists = [
       [
         'P5.6',
         "a stub keeps the serializer's buffer",
-        'Buffer.from(this.#method.requestSerialize(message))',
+        'ownedCopy(this.#method.requestSerialize(message))',
         'this.#method.requestSerialize(message)',
       ],
       ['P5.6', 'a later interceptor gets a message that was changed', 'this.#isLate = true;', ''],

@@ -3,6 +3,7 @@
  * it or an error, never a part that looks complete.
  */
 import { messageOf } from '@herald/core';
+import { ownedCopy } from '@herald/wire';
 import { clientLimits } from '../base/tuning.ts';
 
 type Chunk = Uint8Array | undefined;
@@ -71,7 +72,7 @@ export class ReplayBody {
       const { done, value } = await this.#reader.read();
       if (done) return undefined;
       // A copy, because a source may fill the same buffer again.
-      const chunk = Buffer.from(value);
+      const chunk = ownedCopy(value);
       this.#keptBytes += chunk.byteLength;
       return chunk;
     } catch (error) {

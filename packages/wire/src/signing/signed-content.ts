@@ -6,6 +6,7 @@
  * The age of a record is not signed. It changes at each hop. `verify`, guard and fence do not depend on it.
  */
 import type { ClusterName, SealedRecord } from '@herald/core';
+import { ownedCopy } from '../owned-copy.ts';
 
 export class SignedContent {
   readonly #recordPrefix: Buffer;
@@ -16,8 +17,8 @@ export class SignedContent {
    * never the start of another's.
    */
   constructor(cluster: ClusterName) {
-    this.#recordPrefix = Buffer.from(`herald.v1.record\0${cluster}\0`);
-    this.#batchPrefix = Buffer.from(`herald.v1.batch\0${cluster}\0`);
+    this.#recordPrefix = ownedCopy(Buffer.from(`herald.v1.record\0${cluster}\0`));
+    this.#batchPrefix = ownedCopy(Buffer.from(`herald.v1.batch\0${cluster}\0`));
   }
 
   ofRecord(bytes: Uint8Array): Buffer {
