@@ -98,3 +98,6 @@ export class AttemptLog {
     if (this.attempts.length > clientLimits.attemptsKeptMax) this.attempts.shift();
   }
 }
+
+/** The detail of a `not-listed` attempt if no member has denied the address either. */
+export const unansweredListing = 'nobody answered when asked whether the elector is a member';

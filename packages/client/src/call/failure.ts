@@ -10,6 +10,7 @@ import { shortfall } from '../leader/belief.ts';
 import type { KnownRecord } from '../leader/belief.ts';
 import { explainLeaderless, withRefusal } from '../leader/refusal.ts';
 import type { Refusal } from '../leader/refusal.ts';
+import { unansweredListing } from '../base/attempts.ts';
 import type { Attempt } from '../base/attempts.ts';
 import type { PendingCall } from './call.ts';
 import type { ClientErrorCode, HeraldClientError } from '../errors.ts';
@@ -116,6 +117,9 @@ function judgeLed({ call, election }: FailureContext): Judgement {
       ];
     }
     if (outcome === 'not-listed') {
+      if (last.detail === unansweredListing) {
+        return ['REJECTED', `${leader} got no work${detailOf(last)}`];
+      }
       const advice = 'check who named it, or allow it with allowTargets';
       return ['REJECTED', `${leader} is not an allowed target${detailOf(last)}; ${advice}`];
     }

@@ -44,6 +44,9 @@ export interface ListParts {
  */
 const witnessesMax = 2;
 
+/** Only a `listed` address may be contacted. */
+export type Listing = 'listed' | 'denied' | 'unanswered';
+
 export class MemberLists {
   readonly #parts: ListParts;
   #sampling: Promise<void> | undefined;
@@ -51,7 +54,11 @@ export class MemberLists {
   #checking: Promise<void> | undefined;
   /** The last request of the running check, which may stay open for long. */
   #lastResort: { readonly endpoint: Address; readonly controller: AbortController } | undefined;
-  #checkAllowedAtMs = -Infinity;
+  /** How the last check failed. That result stands for all addresses until the next check may begin. */
+  #refusal: { readonly listing: Listing; readonly untilMs: number } = {
+    listing: 'unanswered',
+    untilMs: -Infinity,
+  };
   /** The last members that did not list an address. They may be cut off, so others are asked first. */
   #deniedBy: readonly Address[] = [];
   /** The last request of each check since one was answered. Its time-outs give the next one more time. */
@@ -90,16 +97,16 @@ export class MemberLists {
    * Whether the client may contact `address`, which it got from `namedBy`. If the address is not in
    * the sample, a member must confirm it. All calls share that check, so it can outlast any of them.
    */
-  async mayAsk(address: Address, namedBy: string): Promise<boolean> {
+  async listingOf(address: Address, namedBy: string): Promise<Listing> {
     const { clock, closing, targets } = this.#parts;
     while (!targets.mayAsk(address)) {
-      if (closing.aborted || clock.nowMs() < this.#checkAllowedAtMs) return false;
+      if (closing.aborted || clock.nowMs() < this.#refusal.untilMs) return this.#refusal.listing;
       this.#checking ??= this.#check(address, namedBy).finally(() => {
         this.#checking = undefined;
       });
       await this.#checking;
     }
-    return true;
+    return 'listed';
   }
 
   /** Waits for open requests to end after the closing signal has aborted them. */
@@ -135,15 +142,20 @@ export class MemberLists {
     const isMember = await this.#isMember(address, namedBy);
     const isAbandoned = this.#lastResort?.controller.signal.aborted === true;
     this.#lastResort = undefined;
-    if (isMember) targets.addMember(address);
-    else if (!isAbandoned) this.#checkAllowedAtMs = clock.nowMs() + tuning.checkAgainMs;
+    if (isMember === true) targets.addMember(address);
+    else if (!isAbandoned) {
+      const listing = isMember === undefined ? 'unanswered' : 'denied';
+      this.#refusal = { listing, untilMs: clock.nowMs() + tuning.checkAgainMs };
+    }
   }
 
   /**
    * P13.4: the first answer decides. A seed may confirm an address that it named, because the user
    * chose it. Any other member may do so only if no witness answers.
+   *
+   * @returns `undefined` if nobody answered.
    */
-  async #isMember(address: Address, namedBy: string): Promise<boolean> {
+  async #isMember(address: Address, namedBy: string): Promise<boolean | undefined> {
     const { clock, closing, delays, endpoints, hooks, pace } = this.#parts;
     // The home stays ejected for a while after its watch has resumed.
     const namer = endpoints
@@ -163,7 +175,7 @@ export class MemberLists {
       (each) => namer?.isSeed !== true && endpoints.isConnected(each),
     );
     const last = denier ?? namer?.address ?? endpoints.pick(clock.nowMs());
-    if (last === undefined) return false;
+    if (last === undefined) return undefined;
     const log = this.#unanswered;
     const controller = new AbortController();
     const stopListening = onAbort(closing, () => abort(controller));
@@ -176,7 +188,7 @@ export class MemberLists {
       controller.signal,
     );
     stopListening();
-    return isListed === true;
+    return isListed;
   }
 
   /** Whether `endpoint` lists `address` as a member, or `undefined` if it did not answer. */

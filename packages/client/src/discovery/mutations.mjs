@@ -45,8 +45,8 @@ export const lists = [
       [
         'P13.4',
         'a check that nobody answered confirms an address',
-        'isListed === true',
-        'isListed !== false',
+        'isMember === true',
+        'isMember !== false',
       ],
     ],
   },

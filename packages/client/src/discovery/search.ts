@@ -268,7 +268,7 @@ export class Search {
       hints[0];
     if (hint !== undefined && !targets.mayAsk(hint)) {
       this.#isCheckingHint = true;
-      await lists.mayAsk(hint, adviser);
+      await lists.listingOf(hint, adviser);
       this.#isCheckingHint = false;
       if (this.#resolve === undefined) return;
     }

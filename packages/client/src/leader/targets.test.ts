@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseAddress } from '@herald/core';
+import { HeraldClientError } from '../errors.ts';
+import { MemoryNetwork } from '../memory/memory-network.ts';
+import { VirtualClock } from '../memory/virtual-clock.ts';
 import { claim, electorOf, failureOf, fixture } from '../test-support/fixture.ts';
 import type { Fixture } from '../test-support/fixture.ts';
 import { Targets, parseAllowTargets } from './targets.ts';
@@ -161,6 +164,33 @@ test('an elector that is not a member is not asked, and no work is sent to its l
   assert.equal((await work).code, 'REJECTED');
   assert.match((await work).message, /leader-9:80.*its elector evil:70 is not among the members/);
   assert.ok(f.network.questions.every(({ endpoint }) => endpoint !== 'evil:70'));
+});
+
+test('P13.4: if nobody answers whether an elector is a member, the refusal says so', async () => {
+  const clock = new VirtualClock();
+  const network = new MemoryNetwork(clock);
+  const transport = network.transport();
+  const members: typeof transport.members = (endpoint, call, sample) =>
+    sample?.addresses === undefined
+      ? transport.members(endpoint, call, sample)
+      : Promise.reject(new HeraldClientError('UNREACHABLE', 'no answer'));
+  await using f = fixture({ seeds: ['a:1'], clock, transport: { ...transport, members } });
+  network.at('a:1').hold(claim(7, { validityMs: 60_000 }));
+  await f.client.getLeader();
+  await clock.advance(1);
+  network.at('a:1').hold(claim(9, { validityMs: 60_000 }));
+  await clock.advance(1);
+  const failures = [
+    failureOf(f.client.getLeader({ verify: true, timeoutMs: 1_000 })),
+    failureOf(
+      f.client.withLeader(() => assert.fail('the work must not run'), { timeoutMs: 1_000 }),
+    ),
+  ];
+  await clock.advance(1_000);
+  for (const { code, message } of await Promise.all(failures)) {
+    assert.equal(code, 'REJECTED');
+    assert.match(message, /nobody answered when asked whether the elector is a member$/);
+  }
 });
 
 test('the list of members is read again for an elector that has just joined', async () => {

@@ -3,6 +3,7 @@
  * answers that it leads. If the elector does not lead and sends a newer record, the call follows
  * that record. In other cases the call asks again later.
  */
+import { unansweredListing } from '../base/attempts.ts';
 import { isSameChange, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import type { LeaderAnswer, RecordCheck } from '@herald/wire';
@@ -38,10 +39,11 @@ export async function confirm(
   const detour = hints.unreachedElector === elector ? detourTo(known) : undefined;
   const endpoint = detour ?? parts.targets.mapped(elector);
   const facts = { endpoint, what: 'confirm' } as const;
-  const isListed = await call.waitFor(lists.mayAsk(elector, known.source.endpoint));
-  if (isListed === undefined) return retry;
-  if (!isListed) {
-    call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed' });
+  const listing = await call.waitFor(lists.listingOf(elector, known.source.endpoint));
+  if (listing === undefined) return retry;
+  if (listing !== 'listed') {
+    const why = listing === 'unanswered' && { detail: unansweredListing };
+    call.log.add({ ...facts, durationMs: 0, outcome: 'not-listed', ...why });
     return retry;
   }
   counters.confirms++;

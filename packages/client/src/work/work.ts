@@ -18,6 +18,7 @@ import type { CarriedRecord } from '@herald/wire';
 import { retry } from '../call/retry-policy.ts';
 import type { TryEnd } from '../call/retry-policy.ts';
 import type { KnownRecord } from '../leader/belief.ts';
+import { unansweredListing } from '../base/attempts.ts';
 import type { AttemptOutcome } from '../base/attempts.ts';
 import type { PendingCall } from '../call/call.ts';
 import { startPatientTimer } from '../base/clock.ts';
@@ -242,9 +243,10 @@ async function awaitListing(
   elector: Address,
   { address, source }: LeaderResult,
 ): Promise<TryEnd<never>> {
-  const isMember = await call.waitFor(parts.lists.mayAsk(elector, source.endpoint));
-  if (isMember !== false) return { kind: 'waited' };
-  const detail = `its elector ${elector} is not among the members`;
+  const listing = await call.waitFor(parts.lists.listingOf(elector, source.endpoint));
+  if (listing === undefined || listing === 'listed') return { kind: 'waited' };
+  const detail =
+    listing === 'denied' ? `its elector ${elector} is not among the members` : unansweredListing;
   call.log.add({ endpoint: address, what: 'work', durationMs: 0, outcome: 'not-listed', detail });
   return retry;
 }
