@@ -88,6 +88,6 @@ export class GuardedCall {
     if (!this.#isClosed || this.#awaited === undefined) return;
     const { term, work } = this.#awaited;
     if (this.#isAnswered) work.end();
-    else term.abandon(work);
+    else this.#awaited = { term, work: term.abandon(work) };
   }
 }

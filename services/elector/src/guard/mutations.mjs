@@ -33,7 +33,7 @@ export const lists = [
       [
         'P12.3',
         'a call ends when its caller is gone',
-        'else term.abandon(work);',
+        'else this.#awaited = { term, work: term.abandon(work) };',
         'else work.end();',
       ],
       ['P12.2', 'a hand-over waits for streams', 'this.#awaited?.work.end();', ''],

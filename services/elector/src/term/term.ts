@@ -179,18 +179,23 @@ export class Term {
    * Sets a time limit for work whose end may never be reported, such as a call whose caller is
    * gone. The work counts as ended after `abandonedMs`, or after the stop timeout if that is
    * longer. Until then it may still take effect.
+   *
+   * @returns the same work, whose `end` also cancels that timer
    */
-  abandon({ end }: Work): void {
+  abandon(work: Work): Work {
     const { clock, stopTimeoutMs } = this.#options;
     if (!this.held.isLeader()) {
-      end();
-      return;
+      work.end();
+      return work;
     }
-    const cancel = clock.after(Math.max(abandonedMs, stopTimeoutMs), () => {
+    const end = (): void => {
+      cancel();
       this.#abandoned.delete(cancel);
-      end();
-    });
+      work.end();
+    };
+    const cancel = clock.after(Math.max(abandonedMs, stopTimeoutMs), end);
     this.#abandoned.add(cancel);
+    return { ...work, end };
   }
 
   /**

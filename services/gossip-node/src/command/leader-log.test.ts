@@ -3,7 +3,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { parseClusterName, parseElectionName, parseNodeId, splitAddress } from '@herald/core';
+import {
+  limits,
+  parseClusterName,
+  parseElectionName,
+  parseNodeId,
+  splitAddress,
+} from '@herald/core';
 import type { LeaderRecord } from '@herald/core';
 import { createLogger } from '@herald/program/log';
 import { eventually } from '@herald/testbed';
@@ -41,6 +47,25 @@ test('each change of leader is logged once, and renewals and new addresses are n
   lead('b', 10n, 10n, 0);
   await nextTurn();
   assert.deepEqual(lines, ['new leader a 7', 'nobody leads  7', 'new leader b 10']);
+});
+
+test('no more elections are remembered than a member can hold', async () => {
+  let lines = 0;
+  const destination = { write: () => void lines++ };
+  const log = createLeaderLog(createLogger({ name: 'test', level: 'info', destination }));
+  const vacate = (number: number): void => {
+    const election = parseElectionName(`shard-${String(number)}`);
+    const version = { lineage: 0, epoch: 7n, sequence: 8n, renewal: 0 };
+    const sealed = encodeRecord({ kind: 'vacancy', election, version, issuer: parseNodeId('a') });
+    log({ sealed, appliedAtMs: 0, ageAtApplyMs: 0, hops: 1 }, true);
+  };
+  for (let number = 0; number <= limits.electionsMax; number++) vacate(number);
+  await nextTurn();
+  lines = 0;
+  vacate(1);
+  vacate(0);
+  await nextTurn();
+  assert.equal(lines, 1);
 });
 
 function startNode(name: string, options: Partial<GossipNodeOptions> = {}): Promise<GossipNode> {

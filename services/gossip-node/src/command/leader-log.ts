@@ -1,5 +1,7 @@
 /** Logs each change of leader, after the node has passed it on. Renewals are not logged. */
+import { limits } from '@herald/core';
 import type { ElectionName, HeldRecord, LeaderRecord } from '@herald/core';
+import { dropOldest } from '@herald/member';
 import type { Logger } from '@herald/program/log';
 
 /** Returns a function that has to be called with each record that the node applies. */
@@ -12,7 +14,9 @@ export function createLeaderLog(logger: Logger): (held: HeldRecord, isChange: bo
     const text = whatIsNew(record);
     const event = `${text} ${lineage}.${epoch}`;
     if (logged.get(election) === event) return;
+    logged.delete(election);
     logged.set(election, event);
+    dropOldest(logged, limits.electionsMax);
     const leader = record.kind === 'leader' ? record.leader.id : undefined;
     // P3.1: all members behind this one would wait while the line is formatted. A microtask is too
     // early, because node:http2 writes in a native immediate, which runs just before this one.

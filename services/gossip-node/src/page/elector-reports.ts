@@ -85,6 +85,7 @@ export class ElectorReports {
    * @param reachable The addresses of all electors that can be reached.
    */
   refresh(nowMs: number, reachable: readonly Address[], isLeaderless: boolean): void {
+    this.#forgetRetired();
     const leaders = this.#member.elections().flatMap((election) => {
       const record = this.#member.answer(election).carried?.sealed.record;
       return record?.kind === 'leader' ? (record.leader.electorAddress ?? []) : [];
@@ -111,6 +112,13 @@ export class ElectorReports {
         // unreachable.
         () => this.#electors.delete(address),
       );
+    }
+  }
+
+  #forgetRetired(): void {
+    const held = new Set<string>(this.#member.elections());
+    for (const facts of [this.#jobs, this.#handOvers, this.#starts]) {
+      for (const election of facts.keys()) if (!held.has(election)) facts.delete(election);
     }
   }
 

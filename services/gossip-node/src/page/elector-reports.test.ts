@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { parseAddress, parseElectionName, parseNodeId } from '@herald/core';
+import type { LeaderAnswer, StatusResponse } from '@herald/wire';
+import { ElectorReports } from './elector-reports.ts';
+
+test('the facts of an election are forgotten with the election', async () => {
+  const election = parseElectionName('payments');
+  const nodeId = parseNodeId('a');
+  const best: LeaderAnswer = {
+    status: 'unknown',
+    validForMs: 0,
+    behind: false,
+    ask: [],
+    nodeId,
+    sentAtMs: 0,
+  };
+  const times = { leadingForMs: 100, ledForMs: 500 };
+  const status: StatusResponse = {
+    electorId: nodeId,
+    elections: [{ election, state: 'leading', epoch: 7n, best, trouble: '', place: 1, ...times }],
+  };
+  let held = [election];
+  const reports = new ElectorReports(
+    { answer: () => best, elections: () => held },
+    { status: () => Promise.resolve(status), history: () => assert.fail('nobody asks for it') },
+  );
+  reports.refresh(0, [parseAddress('127.0.0.1:70')], false);
+  await nextTurn();
+  reports.refresh(1, [], false);
+  assert.notEqual(reports.ledForMs(election, 7n), undefined);
+  held = [];
+  reports.refresh(2, [], false);
+  assert.equal(reports.ledForMs(election, 7n), undefined);
+});
