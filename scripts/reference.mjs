@@ -147,6 +147,7 @@ const limitRows = {
   'key, and value, of one entry': `${bytes(limits.metadataKeyBytesMax)}, and ${bytes(limits.metadataValueBytesMax)}`,
   'metadata of a node, in all': bytes(limits.memberMetadataBytesMax),
   'metadata of an election, in all, with id and addresses': `${bytes(electorLimits.candidateValueBytesMax)} of JSON`,
+  'members of a cluster': count(limits.membersMax),
   'elections of a cluster, and of one elector': `${count(limits.electionsMax)}, and ${count(electorLimits.electionsPerElectorMax)}`,
   'bytes of a stream that `client.fetch` can send again': count(clientLimits.fetchBodyBytesMax),
   'elections that one client follows': count(clientLimits.electionsMax),

@@ -30,6 +30,8 @@ import type {
 export interface TransportCall {
   /** Aborts the request. Time-outs use this signal too. */
   readonly signal: AbortSignal;
+  /** @internal Called after each page of an answer. The largest fleet has 40, which take longer than one request may. */
+  readonly onPage?: () => void;
 }
 
 /** Asks for a sample: a few reachable nodes and electors, the member that answers, and the members at `addresses`. */

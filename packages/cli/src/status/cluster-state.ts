@@ -47,6 +47,12 @@ const recountMs = 1_050;
  */
 const lostForMsDefault = 24 * 3_600_000;
 
+/**
+ * The most unreachable electors that are dialled, in case only the members are cut off from them.
+ * A large fleet can lose thousands in a day, and dialling 20,000 takes minutes.
+ */
+const lostAskedMax = 1_024;
+
 export interface ClusterState {
   readonly cluster: string;
   readonly certificates?: CertificatesState | undefined;
@@ -166,7 +172,7 @@ export async function lookAtCluster(look: Look): Promise<ClusterState> {
     (member) => member.contact.role === 'elector' && standingOf(member) !== 'left',
   );
   const [answers, certificates] = await Promise.all([
-    Promise.all(asked.map((elector) => askElector(elector, list.cluster, look))),
+    askElectors(asked, (elector) => askElector(elector, list.cluster, look)),
     askCertificates(reported, look),
   ]);
   const statuses = answers.flatMap(({ status }) => status ?? []);
@@ -229,6 +235,24 @@ function withoutLongLost(members: readonly MemberInfo[], forMs = lostForMsDefaul
 interface ElectorAnswer {
   readonly status: StatusResponse | undefined;
   readonly state: ElectorState;
+}
+
+/** Of the unreachable electors, asks only those that were lost last. */
+export function askElectors(
+  electors: readonly MemberInfo[],
+  ask: (elector: MemberInfo) => Promise<ElectorAnswer>,
+): Promise<ElectorAnswer[]> {
+  const lostMs = ({ facts }: MemberInfo): number => facts?.unreachableForMs ?? 0;
+  const lost = electors.filter((each) => standingOf(each) === 'unreachable');
+  const skipped = new Set(lost.sort((a, b) => lostMs(a) - lostMs(b)).slice(lostAskedMax));
+  const silence = 'was not asked, because too many electors are unreachable';
+  return Promise.all(
+    electors.map(async (elector) => {
+      if (!skipped.has(elector)) return ask(elector);
+      const { address, nodeId: electorId } = elector.contact;
+      return silent({ electorId, address, silence, answeredBy: undefined });
+    }),
+  );
 }
 
 async function askElector(

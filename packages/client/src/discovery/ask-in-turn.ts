@@ -32,7 +32,7 @@ export async function askInTurn<Answer extends object>(
       signal: call.signal,
       log: call.log,
       timeoutMs: isLast ? call.limit.ms : (attemptTimeoutMs ?? pace.attemptTimeoutMs(call.log)),
-      ask: (sent) => send(endpoint, sent),
+      ask: (sent, restart) => send(endpoint, { ...sent, onPage: restart }),
     });
     if (end.kind === 'answered') return end.answer;
     endpoints.failed(endpoint, clock.nowMs());

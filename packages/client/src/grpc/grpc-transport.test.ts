@@ -14,7 +14,8 @@ import { addElectorService, channelOptions } from '@herald/wire';
 import type { LeaderAnswer, MemberInfo, NodeHandlers, WatchLeaderRequest } from '@herald/wire';
 import { createClient, createOperator } from '../create-client.ts';
 import { HeraldClientError } from '../errors.ts';
-import { claim, election, failureOf } from '../test-support/fixture.ts';
+import { VirtualClock } from '../memory/virtual-clock.ts';
+import { claim, election, failureOf, fixture } from '../test-support/fixture.ts';
 import { answerOf, nodeId, serve, startNode } from '../test-support/test-node.ts';
 import { createGrpcTransport } from './grpc-transport.ts';
 
@@ -102,6 +103,23 @@ test('a list of members that comes in pages is read to its end', async () => {
   const ids = members.map(({ contact }) => contact.nodeId);
   assert.equal(new Set(ids).size, 25);
   assert.deepEqual([ids.length, ids.at(-1)], [25, 'm-0024']);
+});
+
+test('each page of a long list of members has the time limit of one request', async () => {
+  const clock = new VirtualClock();
+  const { listMembers } = pagesOf(50, 10);
+  let pages = 0;
+  const slowly: NodeHandlers['listMembers'] = (call, callback) => {
+    pages++;
+    void clock.advance(600).then(() => listMembers?.(call, callback));
+  };
+  await using a = await startNode({ listMembers: slowly });
+  await using b = await startNode({ listMembers: slowly });
+  await using transport = createGrpcTransport({ insecure: true });
+  const seeds = [a.address, b.address];
+  await using f = fixture({ seeds, clock, transport, attemptTimeoutMs: 1_000, timeoutMs: 60_000 });
+  const { members } = await f.client.listMembers();
+  assert.deepEqual([members.length, pages], [50, 5]);
 });
 
 test('a list of members that never ends is abandoned', async () => {

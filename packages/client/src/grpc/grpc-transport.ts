@@ -162,6 +162,7 @@ async function listMembers(
       throw new HeraldClientError('UNREACHABLE', 'the list of members from this node does not end');
     }
     pageToken = nextPageToken;
+    call.onPage?.();
   }
 }
 
