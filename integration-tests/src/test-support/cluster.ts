@@ -60,8 +60,8 @@ export interface ClusterOptions {
  * - `usual`: members have IPv4 addresses, and etcd has no authentication.
  * - `etcd-users`: etcd requires authentication.
  * - `ipv6`: there are only IPv6 addresses.
- * - `one-name`: members join by one name that resolves to all nodes. This needs Linux, where one machine has many
- *   addresses.
+ * - `one-name`: members join by one name that resolves to all nodes, and electors know etcd by name. This needs
+ *   Linux, where one machine has many addresses.
  * - `small-etcd`: etcd can be filled. No member may be added to it later, because that member would replay the ballast
  *   and raise the alarm again.
  */
@@ -70,6 +70,7 @@ export type ClusterKind = (typeof clusterKinds)[number];
 
 /** The host name that resolves to all nodes. */
 const commonName = 'nodes.herald.test';
+const etcdName = 'etcd.herald.test';
 
 export interface Recovery {
   /** Since when time is counted, on CLOCK_MONOTONIC; default: now. */
@@ -216,6 +217,7 @@ export class Cluster implements AsyncDisposable {
       ...known(this.#electorPlaces, id),
       elections: [election, otherElection],
       etcdEndpoints: this.#etcdEndpoints,
+      ...(this.#kind === 'one-name' && { etcdName }),
       ...(this.#etcdUser !== undefined && { etcdUser: this.#etcdUser }),
       ...this.#joining,
     };
@@ -450,7 +452,10 @@ export class Cluster implements AsyncDisposable {
     const [{ port = 0 } = {}] = this.#nodePlaces.values();
     const hosts = [...this.#nodePlaces.values()].map(({ host }) => host);
     if (this.#kind !== 'one-name') return { join: this.seeds };
-    return { join: [`${commonName}:${port}`], names: { [commonName]: hosts } };
+    return {
+      join: [`${commonName}:${port}`],
+      names: { [commonName]: hosts, [etcdName]: [this.#host] },
+    };
   }
 
   async #askToStepDown(

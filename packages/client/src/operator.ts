@@ -3,6 +3,7 @@
  * address that the operator chose. None is retried, because a repeated step-down would end two leaderships.
  */
 import {
+  hostOf,
   ifGiven,
   parseLineage,
   parseNodeId,
@@ -23,6 +24,7 @@ import type {
   StatusResponse,
   StepDownResponse,
 } from '@herald/wire';
+import { withSlowName } from '@herald/wire/look-up-host';
 import { AttemptLog } from './base/attempts.ts';
 import { ask } from './call/question.ts';
 import type { Question } from './call/question.ts';
@@ -287,7 +289,9 @@ async function askOnce<Answer>(
   switch (outcome) {
     case 'timeout': {
       const message = `${who} did not answer within ${String(timeoutMs)} ms`;
-      throw new HeraldClientError('DEADLINE_EXCEEDED', message, { attempts });
+      throw new HeraldClientError('DEADLINE_EXCEEDED', withSlowName(message, [hostOf(elector)]), {
+        attempts,
+      });
     }
     case 'pending': {
       const message = `the request to ${who} was aborted by its signal`;

@@ -13,6 +13,7 @@ import { silentLogger } from './options.ts';
 import type { MemberSettings } from './options.ts';
 import { QuestionQueue } from './question-queue.ts';
 import { isName, SeedNames } from './seed-names.ts';
+import { warnOfSlowLookUps } from './slow-look-ups.ts';
 import { checkOwnIdentity, Gatekeeper, secured } from './tls/index.ts';
 
 export interface MemberOptions extends MemberSettings {
@@ -53,6 +54,7 @@ export async function createMember(options: MemberOptions): Promise<Member> {
   const seeds = options.seeds.filter((seed) => !isName(seed));
   const parts = { server, listener, admission, gatekeeper };
   const member = new Member({ ...options, logger, seeds }, parts, address);
+  warnOfSlowLookUps(logger, member.closing);
   const names = new SeedNames(member, listening, seeds);
   for (const seed of options.seeds) if (isName(seed)) void names.follow(seed);
   if (options.observer) member.observers.add(options.observer);

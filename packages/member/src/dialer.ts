@@ -16,6 +16,7 @@ import {
   memberFactsIn,
 } from '@herald/wire';
 import type { ReceivedMessage, SentMessage } from '@herald/wire';
+import { socketLookup } from '@herald/wire/look-up-host';
 import { dialedStream } from './grpc-streams.ts';
 import type { FrameStream } from './link-stream.ts';
 import type { FrameCounter } from './frame-counter.ts';
@@ -74,7 +75,7 @@ export class Dialer {
   }
 
   #connect(link: LinkId, address: Address, accepted: () => void): void {
-    const socket = connect(splitAddress(address));
+    const socket = connect({ ...splitAddress(address), lookup: socketLookup() });
     this.#pending.set(link, () => socket.destroy());
     socket.once('connect', () => {
       socket.destroy();

@@ -7,8 +7,6 @@
  * Rule K8: If a host name in `--join` has several addresses, all of them are tried. A host is dialled as it is written,
  * even if its name, such as `dns` or `unix`, has a special meaning in gRPC. With keys, members listen on IPv4 and IPv6.
  */
-import { ADDRCONFIG } from 'node:dns';
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -23,6 +21,7 @@ import {
   splitAddress,
 } from '@herald/core';
 import type { Address } from '@herald/core';
+import { lookUpPatiently, ofOwnFamilies } from '@herald/wire/look-up-host';
 import type { Member } from './member.ts';
 
 /** Pause between two look-ups while the member has no link. */
@@ -79,13 +78,13 @@ export class SeedNames {
     const host = hostOf(name);
     const { port } = splitAddress(name);
     try {
-      const all = await lookup(host, { all: true, hints: ADDRCONFIG });
-      const four = all.filter(({ family }) => family === 4);
-      const six = all.filter(({ family }) => family === 6);
+      const all = ofOwnFamilies(await lookUpPatiently(host));
+      const four = all.filter((ip) => isIP(ip) === 4);
+      const six = all.filter((ip) => isIP(ip) === 6);
       // A member has at most one address in each IP family, so the longer of the two lists names
       // the most members.
       const members = six.length > four.length ? six : four;
-      const hosts = members.map(({ address }) => address).toSorted();
+      const hosts = members.toSorted();
       const others = hosts.filter((ip) => !this.#isOwn(ip, port));
       const isOne = hosts.length === 1 && others.length === 1;
       const seeds = others.map((ip) => parseAddress(joinAddress({ host: ip, port })));

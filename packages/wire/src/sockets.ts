@@ -10,12 +10,18 @@
  * Channels use a load-balancing policy that gives each dial an abort signal. grpc-js never ends a dial or a handshake,
  * even after `close()`. Refused: patching grpc-js or `node:net`.
  */
+import type { LookupFunction } from 'node:net';
 import { Channel, connectivityState, experimental } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import { withSharedLookUps } from './host-resolver.ts';
+import { lookUpHost, ofOwnFamilies, socketLookup } from './look-up-host.ts';
 
 type Helper = experimental.ChannelControlHelper;
 type Subchannel = experimental.SubchannelInterface;
-type DialAddress = experimental.SubchannelAddress & { signal?: AbortSignal };
+type DialAddress = experimental.SubchannelAddress & {
+  signal?: AbortSignal;
+  lookup?: LookupFunction;
+};
 
 /**
  * The time limit from the dial to the first HTTP/2 frame. gRPC has the same limit in other
@@ -31,12 +37,25 @@ class Connection {
   readonly signal = this.#ending.signal;
   #wasReady = false;
   #isDraining = false;
+  #hasMoved = false;
   #calls = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor() {
     this.#endIn(connectTimeoutMs);
   }
+
+  /**
+   * Used only if the address has a host name, as a leader's may. If a late answer shows that the
+   * name has moved, the connection ends as soon as it has no call.
+   */
+  readonly lookup = socketLookup(async (host) => {
+    const dialled: readonly string[] = await lookUpHost(host, (now) => {
+      this.#hasMoved = !now.some((address) => dialled.includes(address));
+      this.#endIfMoved();
+    });
+    return ofOwnFamilies(dialled);
+  });
 
   ready(): void {
     this.#wasReady = true;
@@ -60,6 +79,11 @@ class Connection {
   callEnded(): void {
     this.#calls--;
     if (this.#isDraining) this.drain();
+    this.#endIfMoved();
+  }
+
+  #endIfMoved(): void {
+    if (this.#hasMoved && this.#calls === 0) this.#ending.abort();
   }
 
   #endIn(delayMs: number): void {
@@ -80,6 +104,7 @@ class Connections {
       if (state === connectivityState.CONNECTING) {
         this.current = new Connection();
         address.signal = this.current.signal;
+        address.lookup = this.current.lookup;
         this.#cancelIfUnused(this.current);
       } else if (state === connectivityState.READY) {
         this.current?.ready();
@@ -248,7 +273,7 @@ export function openOwnedChannel(
     experimental.registerLoadBalancerType(policyName, Policy, PolicyConfig);
   }
   const serviceConfig = JSON.stringify({ loadBalancingConfig: [{ [policyName]: {} }] });
-  return new OwnedChannel(target, credentials, {
+  return new OwnedChannel(withSharedLookUps(target), credentials, {
     ...options,
     'grpc.service_config': serviceConfig,
   });

@@ -63,6 +63,20 @@ export const surroundingRows: readonly FaultRow[] = [
       return cluster.recovered();
     },
   },
+  /** The system waits 5 s for a name server that is down, which is longer than a lease here. */
+  {
+    id: 'slow-name-server',
+    fault: 'a slow name server (5 s), broken connections to etcd, and the leader is killed',
+    on: 'one-name',
+    run: async (cluster) => {
+      await Promise.all(cluster.processes.map((each) => each.call('delayLookUps', 5_000)));
+      return recoveryFrom(cluster, (leader) => {
+        cluster.network.set((_, dialed) => ({ kind: cluster.isEtcd(dialed) ? 'cut' : 'clear' }));
+        cluster.network.clear();
+        return leader.kill();
+      });
+    },
+  },
   /** TCP alone would detect this only after a quarter of an hour. */
   {
     id: 'flows-forgotten',

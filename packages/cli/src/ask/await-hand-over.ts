@@ -5,8 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { HeraldClientError } from '@herald/client';
 import type { Operator } from '@herald/client';
+import { hostOf } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import type { ElectionStatus, HandOver } from '@herald/wire';
+import { withSlowName } from '@herald/wire/look-up-host';
 import { listNames } from '../output.ts';
 
 const askEveryMs = 250;
@@ -63,7 +65,8 @@ export async function awaitHandOver<Answer>(
       report('the order is not withdrawn: "herald status" shows whether it was carried out');
     }
     if (!over.signal.aborted) throw error;
-    const message = `the elector at ${elector} did not answer within ${silenceMs} ms`;
+    const silence = `the elector at ${elector} did not answer within ${silenceMs} ms`;
+    const message = withSlowName(silence, [hostOf(elector)]);
     throw new HeraldClientError('DEADLINE_EXCEEDED', message, { cause: error });
   } finally {
     over.abort();

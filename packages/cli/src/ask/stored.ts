@@ -3,7 +3,7 @@
  * If no elector runs, as with `herald once`, a command asks etcd directly.
  */
 import { HeraldClientError } from '@herald/client';
-import { assert, messageOf, parseAddress, parseClusterName } from '@herald/core';
+import { assert, hostOf, messageOf, parseAddress, parseClusterName } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { askEtcdDirectly } from '@herald/elector/ask-etcd';
 import type { StoredInEtcd } from '@herald/elector/ask-etcd';
@@ -12,6 +12,7 @@ import { httpEndpoint, listOf, parsedBy, ProcessError } from '@herald/program';
 import type { CommandContext } from '@herald/program';
 import { timeLimit } from '@herald/program/clock';
 import type { History } from '@herald/wire';
+import { withSlowName } from '@herald/wire/look-up-host';
 import {
   connect,
   describeClientError,
@@ -179,7 +180,7 @@ async function historyAt(
     const { code, message } = HeraldClientError.from(error);
     if (limit.signal.aborted) {
       const text = `the elector at ${address} did not answer within ${timeoutMs} ms`;
-      throw new HeraldClientError('DEADLINE_EXCEEDED', text);
+      throw new HeraldClientError('DEADLINE_EXCEEDED', withSlowName(text, [hostOf(address)]));
     }
     const remedy = message.includes('UNIMPLEMENTED')
       ? '. It runs an earlier version, which keeps no history: upgrade it, or name etcd with --etcd'

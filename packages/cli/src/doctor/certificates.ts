@@ -7,6 +7,7 @@ import { formatSpan } from '@herald/core/wording';
 import { describeError } from '@herald/program';
 import { certificatesIn, readText, WireError } from '@herald/wire';
 import type { KeyPaths, TlsMaterial } from '@herald/wire';
+import { socketLookup } from '@herald/wire/look-up-host';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
 
@@ -61,6 +62,7 @@ export async function checkPeerCertificate(
 ): Promise<Finding[]> {
   const socket = connect({
     ...splitAddress(address),
+    lookup: socketLookup(),
     ca,
     cert,
     key,

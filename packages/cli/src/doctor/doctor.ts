@@ -1,6 +1,6 @@
 /** `herald doctor` looks for problems that keep members from working, as seen from the machine that it runs on. */
 import { HeraldClientError } from '@herald/client';
-import { counted, parseAddress } from '@herald/core';
+import { counted, hostOf, parseAddress } from '@herald/core';
 import type { Address } from '@herald/core';
 import {
   describeError,
@@ -36,6 +36,7 @@ import { checkEtcd, checkLocalEtcd } from './etcd.ts';
 import { finding, skipped } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkMember } from './members.ts';
+import { checkNames } from './names.ts';
 import { checkLimits, checkPort } from './system.ts';
 
 /** The default etcd of electors. Nodes need no etcd, so most machines have none. */
@@ -102,7 +103,13 @@ export const doctorCommand = (asking: Asking) =>
       const opened = open(asking, options);
       const connection = opened.kind === 'open' ? opened.connection : undefined;
       const context = { asking, options, connection, signal };
-      const found = (await Promise.all(checks.map((check) => check(context)))).flat();
+      const hosts = [
+        ...options.join.map(hostOf),
+        ...options.etcd.map((url) => new URL(url).hostname),
+      ];
+      // Names come first, so that a slow name server does not use up the time of the other checks.
+      const ofNames = await checkNames(hosts, options.timeoutMs, signal);
+      const found = [ofNames, ...(await Promise.all(checks.map((check) => check(context))))].flat();
       const findings = opened.kind === 'open' ? found : [opened.finding, ...found];
       const isWell = findings.every(({ state }) => state !== 'wrong');
       print(options.json ? toLine({ isWell, findings }) : formatFindings(findings, asking.screen));

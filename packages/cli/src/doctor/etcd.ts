@@ -5,6 +5,7 @@ import type { IncomingMessage } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { describeError } from '@herald/program';
+import { slowLookUpAdvice, socketLookup, whyNoAddress } from '@herald/wire/look-up-host';
 import { checkMembersNamed } from './etcd-members.ts';
 import type { EtcdMember, MemberView } from './etcd-members.ts';
 import { isStatusForRootOnly, judgeVersion } from './etcd-versions.ts';
@@ -117,6 +118,8 @@ export async function checkEtcd(
         return judgeEtcd(url, facts);
       } catch (error) {
         if (!signal.aborted) return explain(url, error);
+        const cause = whyNoAddress(new URL(url).hostname);
+        if (cause !== undefined) return [finding('etcd', url, cause, slowLookUpAdvice)];
         const remedy = 'check whether it hangs, or a firewall drops packets to it';
         return [finding('etcd', url, 'did not answer in time', remedy)];
       }
@@ -279,7 +282,13 @@ async function askHttp(
 ): Promise<string> {
   const request = url.startsWith('https:') ? requestHttps : requestHttp;
   const method = body === undefined ? 'GET' : 'POST';
-  const asked = request(new URL(path, url), { ...tls, method, signal, agent: false });
+  const asked = request(new URL(path, url), {
+    ...tls,
+    method,
+    signal,
+    agent: false,
+    lookup: socketLookup(),
+  });
   asked.end(body === undefined ? undefined : JSON.stringify(body));
   const [response] = (await once(asked, 'response')) as [IncomingMessage];
   return await text(response);

@@ -3,7 +3,7 @@ import { visibleText } from '@herald/program';
 
 export interface Finding {
   readonly check:
-    'keys' | 'certificate' | 'member' | 'clock' | 'cluster' | 'etcd' | 'port' | 'system';
+    'keys' | 'name' | 'certificate' | 'member' | 'clock' | 'cluster' | 'etcd' | 'port' | 'system';
   /** The address, file or limit that was checked. */
   readonly subject: string;
   readonly state: 'ok' | 'wrong' | 'skipped';

@@ -1,9 +1,10 @@
 /** Checks that members can be reached, and that their clocks run at the same rate as this machine's. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { counted, messageOf, parseElectionName } from '@herald/core';
+import { counted, hostOf, messageOf, parseElectionName } from '@herald/core';
 import type { Address } from '@herald/core';
 import { formatSpan } from '@herald/core/wording';
 import { monotonicNowMs, timeLimit } from '@herald/program/clock';
+import { slowLookUpAdvice, whyNoAddress } from '@herald/wire/look-up-host';
 import type { Connection } from '../ask/asking.ts';
 import { finding } from './finding.ts';
 import type { Finding } from './finding.ts';
@@ -45,6 +46,8 @@ export async function checkMember(address: Address, questions: Questions): Promi
     return [finding('member', address, found), await checkClock(address, questions)];
   } catch (error) {
     signal.throwIfAborted();
+    const cause = whyNoAddress(hostOf(address));
+    if (cause !== undefined) return [finding('member', address, cause, slowLookUpAdvice)];
     const reason = messageOf(error);
     const found = limit.signal.aborted ? `did not answer within ${formatSpan(timeoutMs)}` : reason;
     const remedy = remedies.find(([pattern]) => pattern.test(found))?.[1];

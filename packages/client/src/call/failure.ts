@@ -3,9 +3,10 @@
  * the code. Otherwise the code depends on how the requests failed. The message tells the user what
  * to do.
  */
-import { ageMs } from '@herald/core';
+import { ageMs, hostOf } from '@herald/core';
 import type { ElectionName } from '@herald/core';
 import { namesLocalFailure } from '@herald/wire';
+import { withSlowName } from '@herald/wire/look-up-host';
 import { shortfall } from '../leader/belief.ts';
 import type { KnownRecord } from '../leader/belief.ts';
 import { explainLeaderless, withRefusal } from '../leader/refusal.ts';
@@ -28,7 +29,14 @@ export interface FailureContext {
 type Judgement = readonly [code: ClientErrorCode, message: string, cause?: unknown];
 
 export function failureOf(context: FailureContext): HeraldClientError {
-  return context.call.error(...judge(context));
+  const { call } = context;
+  const [code, message, cause] = judge(context);
+  // Work makes its own connections.
+  const hosts = call.log.attempts
+    .filter(({ what }) => what !== 'work')
+    .map(({ endpoint }) => hostOf(endpoint));
+  const isEnded = code === 'CLOSED' || code === 'ABORTED';
+  return call.error(code, isEnded ? message : withSlowName(message, hosts), cause);
 }
 
 function judge(context: FailureContext): Judgement {

@@ -2,8 +2,8 @@
  * Decides whether the peers that an error names are the leader. Sockets report IP addresses, so a leader's
  * host name is resolved to compare them. The port alone proves nothing: many services share 80 or 8080.
  */
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
+import { lookUpHost, lookUpPatiently } from '@herald/wire/look-up-host';
 
 export interface Peer {
   /** A name in lower case, or an IP address in canonical form, without brackets. */
@@ -58,6 +58,10 @@ export async function areAllAt(peers: readonly Peer[], address: string): Promise
   const others = peers.map((peer) => peer.host).filter((other) => other !== host);
   if (others.length === 0) return true;
   if (isIP(host) !== 0 || others.some((other) => isIP(other) === 0)) return false;
-  const resolved = await lookup(host, { all: true }).catch(() => []);
-  return others.every((other) => resolved.some((one) => peerOf(one.address).host === other));
+  const areAmong = (addresses: readonly string[]): boolean =>
+    others.every((other) => addresses.some((address) => peerOf(address).host === other));
+  const known = await lookUpHost(host).catch(() => []);
+  if (areAmong(known)) return true;
+  // The peers may be newer than the last addresses.
+  return known.length > 0 && areAmong(await lookUpPatiently(host).catch(() => []));
 }

@@ -17,8 +17,10 @@ import type {
   NextCall,
   StatusObject,
 } from '@grpc/grpc-js';
+import { hostOf } from '@herald/core';
 import type { Version } from '@herald/core';
 import { callerMetadata, readNotLeader } from '@herald/wire';
+import { withSlowName } from '@herald/wire/look-up-host';
 import { systemClock } from '../base/clock.ts';
 import type { Election } from '../election.ts';
 import { setsTimeout } from '../followed-election.ts';
@@ -293,13 +295,18 @@ export class StubCall implements LowerCall {
   }
 
   /**
-   * Adds the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come from
+   * Adds a slow name server and the last refusal to the details of a DEADLINE_EXCEEDED status. The status may come from
    * gRPC or from the search for the leader, whichever noticed the deadline first.
    */
   #explained(ended: StatusObject): StatusObject {
-    if (this.#refused === undefined || ended.code !== status.DEADLINE_EXCEEDED) return ended;
+    if (ended.code !== status.DEADLINE_EXCEEDED) return ended;
+    const leader = this.#settings.source.peek()?.leader;
+    const hosts =
+      leader === undefined || leader.status === 'vacant' ? [] : [hostOf(leader.address)];
+    const details = withSlowName(ended.details, hosts);
+    if (this.#refused === undefined) return { ...ended, details };
     const history = `${this.#sent()}, refused last with: ${this.#refused.details}`;
-    return { ...ended, details: `${ended.details} (${history})` };
+    return { ...ended, details: `${details} (${history})` };
   }
 
   #sent(): string {

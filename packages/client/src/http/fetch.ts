@@ -5,8 +5,9 @@
  * Rule P5.5: `client.fetch` repeats a request that is not idempotent only if it was refused or never had a connection.
  * A redirect never causes such a repeat. A body is sent in full, or the request fails.
  */
-import { messageOf } from '@herald/core';
+import { hostOf, messageOf } from '@herald/core';
 import { dialledHeader } from '@herald/wire';
+import { lateLookUpOf, lookUpHost, slowLookUpMs } from '@herald/wire/look-up-host';
 import type { WithLeaderOptions } from '../options/client-options.ts';
 import { HeraldClientError } from '../errors.ts';
 import { afterWorkRan } from '../call/may-have-run.ts';
@@ -88,6 +89,8 @@ export function createFetch(withLeader: WithLeader, followed: Followed): LeaderF
         const fix = "give the election its service's address, as in payments=HOST:PORT";
         addTo(error, `the leader publishes no address, so the request went to its elector: ${fix}`);
       }
+      const slowName = leader && lateLookUpOf(hostOf(leader.address));
+      if (slowName !== undefined) addTo(error, slowName);
       if (response === undefined) throw error;
       addTo(error, 'the request before the redirect ran');
       throw afterWorkRan(error);
@@ -150,6 +153,11 @@ async function tryAt(
   const watch = watchOf(request);
   context.awaitsAnswer = () => watch.progress === 'sent' || watch.progress === 'unknown';
   const headers = { ...context.headers, ...dialledHeader(address) };
+  // The global `fetch` looks the name up by itself, and does not show what it waits for. So if the
+  // connection is late, a look-up of our own lets the error name the name server.
+  const askNameServer = setTimeout(() => {
+    if (watch.progress === 'connecting') lookUpHost(hostOf(address)).catch(() => undefined);
+  }, slowLookUpMs).unref();
   let response: Response;
   try {
     response = await send(request, url, { headers, signal: context.signal }, watch);
@@ -161,6 +169,8 @@ async function tryAt(
     // was aborted after it was sent.
     const reason = context.signal.aborted ? 'no connection was made in time' : error;
     throw new RequestFailure(notSent, reason);
+  } finally {
+    clearTimeout(askNameServer);
   }
   try {
     NotLeaderError.throwIfRefused(response);

@@ -1,13 +1,12 @@
 /** `--check`: checks the health of the service beside an elector, over TCP, HTTP or gRPC. */
 import { get } from 'node:http';
-import { connect, isIP } from 'node:net';
-import type { LookupFunction } from 'node:net';
+import { connect } from 'node:net';
 import { credentials, status } from '@grpc/grpc-js';
 import type { Client, ClientUnaryCall, ServiceError } from '@grpc/grpc-js';
-import { lookUpHost } from '@herald/gossip-node';
 import { channelOptions, clientOf, readableReason } from '@herald/wire';
 import { service as healthService } from 'grpc-health-check';
 import { bareHost, joinAddress } from '@herald/core';
+import { lookUpIPv4First, socketLookup } from '@herald/wire/look-up-host';
 import { NoAnswer } from '../campaign/health.ts';
 import type { HealthCheck } from '../campaign/health.ts';
 import type { ElectionOptions } from '../options/options.ts';
@@ -49,21 +48,7 @@ export function createHealthCheck(
  * If a lookup fails, the last known addresses are used, because the check tests the service and not
  * the name server.
  */
-const addressing = {
-  autoSelectFamily: true,
-  lookup: ((host, { all }, found) => {
-    lookUpHost(host).then(
-      (addresses) => {
-        const every = addresses.map((address) => ({ address, family: isIP(address) }));
-        if (all === true) found(null, every);
-        else found(null, every[0]?.address ?? '', every[0]?.family);
-      },
-      (error: unknown) => {
-        found(error as Error, []);
-      },
-    );
-  }) satisfies LookupFunction,
-};
+const addressing = { autoSelectFamily: true, lookup: socketLookup(lookUpIPv4First) };
 
 /** @returns the IP address that accepted the connection */
 function connectTo({ hostname, port }: URL, signal: AbortSignal): Promise<string> {

@@ -11,8 +11,9 @@
  * goes to both at once. The first answer counts. A single endpoint gets a second connection instead. A `callTimeoutMs`
  * that the program sets limits every call.
  */
-import { assert } from '@herald/core';
+import { assert, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';
+import { whyNoAddress } from '@herald/wire/look-up-host';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
@@ -267,7 +268,13 @@ export class EtcdSession implements Disposable {
     this.#hasTimedOut ||= isTimeout;
     if (isTimeout ? connection.isSilentSince(sentAtMs) : isToBlame)
       this.#connections.drop(connection);
-    return error;
+    const cause = isTimeout ? whyNoAddress(hostOf(connection.endpoint)) : undefined;
+    if (cause === undefined) return error;
+    // The request has not left this process, so etcd is not to blame.
+    const message = `etcd at ${connection.endpoint}: ${what}: ${cause}`;
+    return new ElectorError('ETCD_TIMEOUT', message, {
+      cause: new Error(cause, { cause: thrown }),
+    });
   }
 
   /**

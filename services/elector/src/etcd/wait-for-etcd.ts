@@ -1,7 +1,8 @@
 /** Waits, when an elector starts, until etcd has answered a linearizable read of its history. */
-import { Backoff } from '@herald/core';
+import { Backoff, hostOf } from '@herald/core';
 import type { Random } from '@herald/core';
 import type { Logger } from '@herald/program/log';
+import { whyNoAddress } from '@herald/wire/look-up-host';
 import { processClock } from '../time/clock.ts';
 import type { Clock } from '../time/clock.ts';
 import { defaults, pace } from '../config.ts';
@@ -35,8 +36,12 @@ export async function waitForEtcd(
   const either = late.signal;
   const where = endpoints.join(', ');
   let last: { readonly error: unknown; readonly reason: string } | undefined;
+  const slowName = (): string | undefined => endpoints.map(hostOf).map(whyNoAddress).find(Boolean);
   const cancelWarning = clock.after(warnAfterMs, () => {
-    logger.warn({ endpoints, reason: last?.reason ?? 'no answer yet' }, 'waiting for etcd');
+    logger.warn(
+      { endpoints, reason: last?.reason ?? slowName() ?? 'no answer yet' },
+      'waiting for etcd',
+    );
   });
   try {
     while (!either.aborted) {
@@ -59,7 +64,7 @@ export async function waitForEtcd(
   signal.throwIfAborted();
   throw new ElectorError(
     'ETCD_UNREACHABLE',
-    `no etcd at ${where} within ${waitMs / 1_000} s (${last?.reason ?? 'no answer'})`,
+    `no etcd at ${where} within ${waitMs / 1_000} s (${last?.reason ?? slowName() ?? 'no answer'})`,
     { cause: last?.error },
   );
 }

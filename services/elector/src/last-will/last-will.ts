@@ -17,6 +17,7 @@ import { systemClock } from '@herald/member';
 import { monotonicNowMs } from '@herald/program/clock';
 import type { Logger } from '@herald/program/log';
 import type { Lapses } from '@herald/wire';
+import { lastAddressesOf } from '@herald/wire/look-up-host';
 import { pace } from '../config.ts';
 import { describeTrouble } from '../errors.ts';
 import type { EtcdTls } from '../etcd/channel.ts';
@@ -32,6 +33,8 @@ import type { KillMode, SessionIdentity } from './process-session.ts';
 interface Access {
   /** In the order in which they are tried. */
   readonly endpoints: readonly string[];
+  /** The last addresses of the endpoints' host names, in case the name server is slow. */
+  readonly addresses?: Readonly<Record<string, readonly string[] | undefined>>;
   readonly tls: EtcdTls;
   /** Empty if etcd needs no user. */
   readonly token: string;
@@ -135,7 +138,10 @@ export class LastWill implements AsyncDisposable {
     this.#deadline = { since: systemClock.leads, untilMs: untilMs - systemClock.suspendedMs };
     const others = this.#options.endpoints.filter((each) => each !== endpoint);
     const tls = this.#options.tls?.() ?? {};
-    const access: Access = { endpoints: [endpoint, ...others], tls, token, user: this.#user() };
+    const endpoints = [endpoint, ...others];
+    const hosts = endpoints.map((each) => new URL(each).hostname);
+    const addresses = Object.fromEntries(hosts.map((host) => [host, lastAddressesOf(host)]));
+    const access: Access = { endpoints, addresses, tls, token, user: this.#user() };
     const isKnown = this.#leaseIds.has(leaseId) && isDeepStrictEqual(access, this.#access);
     if (isKnown && this.#group === undefined) return;
     this.#leaseIds.add(leaseId);

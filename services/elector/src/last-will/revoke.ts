@@ -1,6 +1,6 @@
 /**
  * Revokes the leases of a will. The guardian loads this file, so it imports only Node's own
- * modules, and the two gRPC calls that it needs are written by hand.
+ * modules and the look-up of names, and the two gRPC calls that it needs are written by hand.
  *
  * The elector's token is tried first, because a sign-in costs 50 to 100 ms. But the token may be
  * invalid: it expires, and etcd forgets it at a restart or when the password changes. In that case
@@ -15,6 +15,7 @@
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
+import { rememberAddresses, socketLookup } from '@herald/wire/look-up-host';
 import type { EtcdUser } from '../etcd/sign-in.ts';
 import type { Will } from './last-will.ts';
 
@@ -38,6 +39,9 @@ interface Answer {
 export async function revokeLeases(will: Will): Promise<void> {
   const { endpoints, leaseIds, tls, ttlMs, user } = will;
   if (leaseIds.length === 0) return;
+  for (const [host, addresses] of Object.entries(will.addresses ?? {})) {
+    if (addresses !== undefined) rememberAddresses(host, addresses);
+  }
   let { token } = will;
   let signInCount = 0;
 
@@ -55,7 +59,7 @@ export async function revokeLeases(will: Will): Promise<void> {
   const untilMs = performance.now() + ttlMs;
   while (performance.now() < untilMs) {
     for (const endpoint of endpoints) {
-      const session = connect(endpoint, tls);
+      const session = connect(endpoint, { ...tls, lookup: socketLookup() });
       session.on('error', () => undefined); // each call fails with it
       // After a failure another etcd member may succeed, or this one a moment later.
       const isDone = await revokeAt(session).catch(() => false);

@@ -9,7 +9,7 @@ import type { LeaseClock } from '@herald/member';
 import { listenError, ProcessError } from '@herald/program';
 import type { ListenAddress } from '@herald/program';
 import type { Logger } from '@herald/program/log';
-import { lookUpHost } from '../look-up-host.ts';
+import { lookUpIPv4First } from '@herald/wire/look-up-host';
 import { answerQuestion, zoneOf } from './answer.ts';
 import type { DnsSource, ResolveHost } from './answer.ts';
 import { readQuery, writeReply } from './message.ts';
@@ -50,7 +50,7 @@ export interface DnsServerOptions {
   /** The address for both UDP and TCP. */
   readonly listen: ListenAddress;
   readonly logger: Logger;
-  /** Finds the addresses of a leader that has a host name. Default: `lookUpHost`. */
+  /** Finds the addresses of a leader that has a host name. Default: `lookUpIPv4First`. */
   readonly resolveHost?: ResolveHost;
   /** The clock of the rate limits. Default: that of this machine. */
   readonly clock?: LeaseClock;
@@ -63,7 +63,7 @@ export interface DnsServerOptions {
  * in DNS.
  */
 export async function startDnsServer(options: DnsServerOptions): Promise<DnsServer> {
-  const { source, listen, logger, resolveHost = lookUpHost, clock = systemClock } = options;
+  const { source, listen, logger, resolveHost = lookUpIPv4First, clock = systemClock } = options;
   const zone = zoneOf(source.cluster);
   if (zone === undefined) {
     const message = `--dns-listen: the name of cluster ${source.cluster} cannot be part of a name in DNS`;

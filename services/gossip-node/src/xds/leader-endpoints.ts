@@ -5,7 +5,7 @@ import { InvalidValueError, parseAddress, parseElectionName, splitAddress } from
 import type { Address, ElectionName } from '@herald/core';
 import type { Member } from '@herald/member';
 import type { Endpoint, LeaderAnswer } from '@herald/wire';
-import { lookUpHost } from '../look-up-host.ts';
+import { lookUpIPv4First } from '@herald/wire/look-up-host';
 
 /**
  * Sent while nobody leads. Nothing listens there, so calls fail at once. An empty list of endpoints would be clearer,
@@ -101,7 +101,7 @@ async function endpointAt(address: Address): Promise<Endpoint | undefined> {
 }
 
 async function ipOf(host: string): Promise<string | undefined> {
-  const [first] = await lookUpHost(host).catch(() => []);
+  const [first] = await lookUpIPv4First(host).catch(() => []);
   return first;
 }
 

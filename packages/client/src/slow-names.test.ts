@@ -1,0 +1,177 @@
+/** The client's paths to nodes and leaders while the name server is late. Sockets are real, and the test answers look-ups. */
+import assert from 'node:assert/strict';
+import dns from 'node:dns';
+import { syncBuiltinESMExports } from 'node:module';
+import { isIP } from 'node:net';
+import { test } from 'node:test';
+import type { TestContext } from 'node:test';
+import { parseAddress, splitAddress } from '@herald/core';
+import { eventually } from '@herald/testbed';
+import { lookUpHost, lookUpPatiently, rememberAddresses } from '@herald/wire/look-up-host';
+import { areAllAt, peerOf } from './call/peers.ts';
+import { leaderChannel } from './grpc-native/leader-channel.ts';
+import { createClient, createGrpcTransport, createOperator } from './index.ts';
+import { claim } from './test-support/fixture.ts';
+import { answerOf, startNode } from './test-support/test-node.ts';
+import { draw, newStub, startTicketServer, startWorld } from './test-support/tickets.ts';
+
+/** Holds all look-ups until the test answers them. `fetch` and plain sockets never get an answer. */
+function holdLookUps(t: TestContext) {
+  const held: { host: string; end: (answer: readonly string[] | Error) => void }[] = [];
+  const lookup = (host: string) =>
+    new Promise((resolve, reject) => {
+      const end = (answer: readonly string[] | Error): void => {
+        if (answer instanceof Error) reject(answer);
+        else resolve(answer.map((address) => ({ address, family: isIP(address) })));
+      };
+      held.push({ host, end });
+    });
+  const usual = dns.lookup;
+  t.mock.method(dns.promises, 'lookup', lookup);
+  t.mock.method(dns, 'lookup', (...args: Parameters<typeof usual>) => {
+    if (isIP(args[0]) !== 0) usual(...args);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  // A real look-up keeps the process alive.
+  const alive = setInterval(() => undefined, 1_000);
+  t.after(() => clearInterval(alive));
+  const answer = async (host: string, found: readonly string[] | Error): Promise<void> => {
+    const index = await eventually(`a look-up of ${host}`, () => {
+      const at = held.findIndex((each) => each.host === host);
+      return at >= 0 && { at };
+    });
+    held.splice(index.at, 1)[0]?.end(found);
+  };
+  return { held, answer };
+}
+
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+const portOf = (address: string): number => splitAddress(parseAddress(address)).port;
+const { election } = claim(7);
+
+async function askAt(address: string): Promise<string> {
+  await using transport = createGrpcTransport({ insecure: true });
+  const call = { signal: new AbortController().signal };
+  return (await transport.members(parseAddress(address), call)).cluster;
+}
+
+test('channels share one look-up, and a late name server does not hold up later channels', async (t) => {
+  const { answer, held } = holdLookUps(t);
+  await using node = await startNode();
+  const address = `shared.test:${portOf(node.address)}`;
+  const asked = Promise.all([askAt(address), askAt(address)]);
+  await answer('shared.test', ['127.0.0.1']);
+  await asked;
+  assert.equal(held.length, 0);
+  assert.equal(await askAt(address), 'test');
+  assert.equal(await askAt(address), 'test');
+  assert.equal(held.length, 1);
+});
+
+test('a name that has moved is followed at once, and no name waits for another', async (t) => {
+  const { answer } = holdLookUps(t);
+  void lookUpHost('other.test');
+  rememberAddresses('moved.test', ['127.0.0.1']);
+  const found = lookUpHost('moved.test');
+  await answer('moved.test', ['::1']);
+  assert.deepEqual(await found, ['::1']);
+});
+
+test('only "no such name" removes the last addresses', async (t) => {
+  const { answer } = holdLookUps(t);
+  rememberAddresses('gone.test', ['127.0.0.1']);
+  void answer('gone.test', failure('EAI_AGAIN'));
+  assert.deepEqual(await lookUpPatiently('gone.test'), ['127.0.0.1']);
+  for (const code of ['ENOTFOUND', 'EAI_AGAIN']) {
+    void answer('gone.test', failure(code));
+    await assert.rejects(lookUpHost('gone.test'), { code });
+  }
+});
+
+test('a channel recovers from a name that was not found, and skips a dead address', async (t) => {
+  const { answer } = holdLookUps(t);
+  await using node = await startNode();
+  await using transport = createGrpcTransport({ insecure: true });
+  const address = parseAddress(`brief.test:${portOf(node.address)}`);
+  const ask = () => transport.members(address, { signal: new AbortController().signal });
+  void answer('brief.test', failure('ENOTFOUND'));
+  await assert.rejects(ask(), /host brief.test is unknown/);
+  void answer('brief.test', ['::1', '127.0.0.1']);
+  await eventually('an answer', () => ask().catch(() => false));
+});
+
+test('a channel moves when the late answer differs from the last one', async (t) => {
+  const { answer } = holdLookUps(t);
+  await using before = await startNode({ answer: () => answerOf(claim(7)) });
+  const port = portOf(before.address);
+  await using after = await startNode(
+    { answer: () => answerOf(claim(8)) },
+    parseAddress(`[::1]:${port}`),
+  );
+  await using transport = createGrpcTransport({ insecure: true });
+  rememberAddresses('late.test', ['127.0.0.1']);
+  const epoch = async () => {
+    const [address, { signal }] = [parseAddress(`late.test:${port}`), new AbortController()];
+    const found = await transport.lookup(address, { election, minVersion: undefined }, { signal });
+    return found.carried?.sealed.record.version.epoch;
+  };
+  assert.equal(await epoch(), 7n);
+  assert.equal(portOf(after.address), port);
+  await answer('late.test', ['::1']);
+  await eventually('the new address', async () => (await epoch()) === 8n);
+});
+
+test("a stub reaches the leader's last address, and leaves it when the name has moved", async (t) => {
+  const { answer } = holdLookUps(t);
+  await using world = startWorld();
+  await using server = await startTicketServer('a');
+  rememberAddresses('leader.test', ['127.0.0.1']);
+  world.elect(1, `leader.test:${portOf(server.address)}`);
+  const { options, target } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  assert.equal((await draw(stub)).by, 'a');
+  const channel = stub.getChannel();
+  const ready = channel.getConnectivityState(false);
+  await answer('leader.test', ['::1']);
+  await eventually('the connection to end', () => channel.getConnectivityState(false) !== ready);
+});
+
+test('a refusal at the last address of the leader counts without the name server', async (t) => {
+  const { answer } = holdLookUps(t);
+  rememberAddresses('peer.test', ['127.0.0.1']);
+  assert.ok(await areAllAt([peerOf('127.0.0.1', 80)], 'peer.test:80'));
+  const isNewer = areAllAt([peerOf('::1', 80)], 'peer.test:80');
+  await lookUpHost('peer.test');
+  await answer('peer.test', ['::1']);
+  assert.ok(await isNewer);
+});
+
+test('time-outs name the name server', async (t) => {
+  holdLookUps(t);
+  const cause = (host: string) => new RegExp(`the name server has not answered for ${host} in`);
+  await using client = createClient({ insecure: true, seeds: ['seed.test:1'], election });
+  await using operator = createOperator({ insecure: true, elector: 'elector.test:1' });
+  const record = claim(7, { validityMs: 60_000 });
+  const leader = { ...record.leader, address: 'service.test:8080' };
+  await using node = await startNode({ answer: () => answerOf({ ...record, leader }) });
+  await using caller = createClient({ insecure: true, seeds: [node.address], election });
+  await caller.getLeader();
+  // Known addresses do not help `fetch`.
+  rememberAddresses('service.test', ['127.0.0.1']);
+  await using world = startWorld();
+  world.elect(1, 'stub.test:1');
+  const { options, target } = leaderChannel(world.client);
+  const stub = newStub(target, options);
+  t.after(() => stub.close());
+  await Promise.all([
+    assert.rejects(draw(stub, { deadline: Date.now() + 2_000 }), cause('stub.test')),
+    assert.rejects(client.getLeader({ timeoutMs: 2_000 }), cause('seed.test')),
+    assert.rejects(operator.status({ timeoutMs: 2_000 }), cause('elector.test')),
+    assert.rejects(caller.fetch('/', { timeoutMs: 3_000 }), cause('service.test')),
+  ]);
+});

@@ -1,0 +1,187 @@
+/**
+ * Looks up host names for the whole process. Each use of a name asks the system again, so a name that has moved is
+ * followed at once. If the name server is late or fails, the last addresses are used. Only "there is no such name"
+ * removes them.
+ *
+ * Node runs two look-ups at a time, on half of its four threads, and cannot cancel one. So callers share the look-up
+ * that is in progress for a name, and its answer is kept even if all of them have given up.
+ *
+ * The guardian of a last will loads this file, so it imports only Node's own modules.
+ */
+import { ADDRCONFIG } from 'node:dns';
+import { lookup } from 'node:dns/promises';
+import { isIP } from 'node:net';
+import type { LookupFunction } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { setTimeout as delay } from 'node:timers/promises';
+
+/** IP addresses, in the order that the system prefers. */
+type Addresses = readonly string[];
+
+interface LookUp {
+  readonly startedAtMs: number;
+  readonly answer: Promise<Addresses>;
+  /** Resolves when the look-up has taken `nameServerTimeoutMs`. */
+  readonly late: Promise<void>;
+}
+
+const lookUpsInProgress = new Map<string, LookUp>();
+const lastAddresses = new Map<string, Addresses>();
+const lastAddressesMax = 1_024;
+/**
+ * How long a name server may take before the last known addresses are used instead. This must be
+ * well below the one second that callers wait.
+ */
+const nameServerTimeoutMs = 300;
+/** A look-up that takes this long outlasts a health check, and a client's question to a node. */
+export const slowLookUpMs = 1_000;
+export const slowLookUpAdvice =
+  'check that every name server of this machine answers (/etc/resolv.conf)';
+const slowListeners = new Set<(host: string) => void>();
+
+/**
+ * Finds the IP addresses of a host as this machine does. Rejects if there are none.
+ *
+ * @param onMoved Called if the last addresses were returned, and the late answer differs from them.
+ */
+export async function lookUpHost(
+  host: string,
+  onMoved?: (addresses: Addresses) => void,
+): Promise<Addresses> {
+  if (isIP(host) !== 0) return [host];
+  const { answer, late } = lookUpOf(host);
+  const before = lastAddresses.get(host);
+  if (before === undefined) return answer;
+  const inTime = await Promise.race([answer, late]);
+  if (inTime !== undefined) return inTime;
+  if (onMoved !== undefined) {
+    answer.then(
+      (now) => {
+        if (now.toSorted().join() !== before.toSorted().join()) onMoved(now);
+      },
+      () => undefined, // the next use of the name reports that it is gone
+    );
+  }
+  return before;
+}
+
+/** Like `lookUpHost`, but waits for the name server however long it takes. */
+export function lookUpPatiently(host: string): Promise<Addresses> {
+  return lookUpOf(host).answer;
+}
+
+/** Like `lookUpHost`, with the IPv4 addresses first. */
+export async function lookUpIPv4First(host: string): Promise<Addresses> {
+  return (await lookUpHost(host)).toSorted((one, other) => isIP(one) - isIP(other));
+}
+
+/** The option `lookup` of a socket. */
+export function socketLookup(
+  find: (host: string, hints: number) => Promise<Addresses> = lookUpForSocket,
+): LookupFunction {
+  return (host, { all, hints = 0 }, found) => {
+    find(host, hints).then(
+      (addresses) => {
+        const every = addresses.map((address) => ({ address, family: isIP(address) }));
+        if (all === true) found(null, every);
+        else found(null, every[0]?.address ?? '', every[0]?.family);
+      },
+      (error: unknown) => {
+        found(error as Error, []);
+      },
+    );
+  };
+}
+
+async function lookUpForSocket(host: string, hints: number): Promise<Addresses> {
+  const addresses = await lookUpHost(host);
+  return (hints & ADDRCONFIG) === 0 ? addresses : ofOwnFamilies(addresses);
+}
+
+/**
+ * Leaves out an IP family in which this machine has only a loopback address, unless nothing would remain. The hint
+ * `ADDRCONFIG` does that too, but it would need a second look-up of the same name.
+ */
+export function ofOwnFamilies(addresses: Addresses): Addresses {
+  if (new Set(addresses.map((address) => isIP(address))).size < 2) return addresses;
+  try {
+    const own = Object.values(networkInterfaces()).flatMap((infos = []) => infos);
+    const families = own.filter(({ internal }) => !internal).map(({ address }) => isIP(address));
+    const usable = addresses.filter((address) => families.includes(isIP(address)));
+    return usable.length > 0 ? usable : addresses;
+  } catch {
+    // Some sandboxes hide the interfaces.
+    return addresses;
+  }
+}
+
+export function lastAddressesOf(host: string): Addresses | undefined {
+  return lastAddresses.get(host);
+}
+
+export function rememberAddresses(host: string, addresses: Addresses): void {
+  lastAddresses.delete(host);
+  lastAddresses.set(host, addresses);
+  const [oldest = host] = lastAddresses.keys();
+  if (lastAddresses.size > lastAddressesMax) lastAddresses.delete(oldest);
+}
+
+/** Describes the look-up of `host` that is in progress, if it is late. */
+export function lateLookUpOf(host: string): string | undefined {
+  const tookMs = performance.now() - (lookUpsInProgress.get(host)?.startedAtMs ?? Infinity);
+  if (tookMs < nameServerTimeoutMs) return undefined;
+  return `the name server has not answered for ${host} in ${(tookMs / 1_000).toFixed(1)} s`;
+}
+
+/** Why `host` cannot be dialled yet, if the name server is the cause. */
+export function whyNoAddress(host: string): string | undefined {
+  return lastAddresses.has(host) ? undefined : lateLookUpOf(host);
+}
+
+/** Adds to the message of a time-out that one of these hosts still has no address, if that is so. */
+export function withSlowName(message: string, hosts: readonly string[]): string {
+  const cause = hosts.map(whyNoAddress).find(Boolean);
+  return cause === undefined ? message : `${message}; ${cause}: ${slowLookUpAdvice}`;
+}
+
+/** Calls `listener` for each look-up that takes `slowLookUpMs`, until `signal` aborts. */
+export function onSlowLookUp(listener: (host: string) => void, signal: AbortSignal): void {
+  if (signal.aborted) return;
+  slowListeners.add(listener);
+  signal.addEventListener('abort', () => slowListeners.delete(listener), { once: true });
+}
+
+function lookUpOf(host: string): LookUp {
+  const shared = lookUpsInProgress.get(host);
+  if (shared !== undefined) return shared;
+  const slow = setTimeout(() => {
+    // If this process stood still, the answer may be waiting to be read.
+    setImmediate(() => {
+      if (lookUpsInProgress.get(host) !== started) return;
+      for (const listener of slowListeners) listener(host);
+    });
+  }, slowLookUpMs).unref();
+  const started: LookUp = {
+    startedAtMs: performance.now(),
+    answer: askSystem(host).finally(() => {
+      clearTimeout(slow);
+      lookUpsInProgress.delete(host);
+    }),
+    late: delay(nameServerTimeoutMs, undefined, { ref: false }),
+  };
+  lookUpsInProgress.set(host, started);
+  return started;
+}
+
+async function askSystem(host: string): Promise<Addresses> {
+  try {
+    const addresses = (await lookup(host, { all: true })).map(({ address }) => address);
+    rememberAddresses(host, addresses);
+    return addresses;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOTFOUND') lastAddresses.delete(host);
+    const before = lastAddresses.get(host);
+    if (before === undefined) throw error;
+    return before;
+  }
+}
